@@ -18,7 +18,7 @@ from canopsis.api.access_log import Masking
 from canopsis.api.limits import Lease, Pool
 from canopsis.api.masking import hide_keys
 from canopsis.api.refusals import answer_to
-from canopsis.api.worker import greediest
+from canopsis.api.server.connection import greediest
 from canopsis.errors import RequestError
 from canopsis.store.query import Page
 
