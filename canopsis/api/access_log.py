@@ -5,10 +5,11 @@ from __future__ import annotations
 import logging
 import re
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from gunicorn.glogging import Logger
 
@@ -17,6 +18,27 @@ from canopsis.api.traffic import SHARED
 from canopsis.lines import Bounded
 
 _HEADER = re.compile(r"((?:x[-_]canopsis[-_]authkey|authorization|cookie)[\"']*\s*[:=,]?\s*)[^\r\n\"']+", re.IGNORECASE)
+
+_LINES_A_WRITE = 20
+"""All processes write to one pipe, which keeps only 4 KiB together."""
+
+
+class Entry(NamedTuple):
+    """An answered request."""
+
+    client: str
+    method: str
+    uri: str
+    protocol: str
+    status: int
+    sent: int
+    seconds: float
+
+    def line(self) -> str:
+        """Return its line of the access log."""
+        asked = f"{self.method} {hide_keys(self.uri)} {self.protocol}".replace('"', '\\"')
+        moment = _written(int(time.time()))
+        return f'{self.client} {moment} "{asked}" {self.status} {self.sent} {int(self.seconds * 1000)}ms\n'
 
 
 class Masking(Bounded):
@@ -37,23 +59,28 @@ class AccessLogger(Logger):  # type: ignore[misc]
             handler.setFormatter(Masking(self.error_fmt, self.datefmt))
 
     def access(self, resp: Any, req: Any, environ: dict[str, Any], request_time: timedelta) -> None:  # noqa: ANN401, ARG002 - gunicorn's
-        """Count an answer, and write its line: client, time, request, status, bytes, how long it took."""
-        status, seconds = str(resp.status).split(None, 1)[0], request_time.total_seconds()
-        SHARED.count(int(status), seconds)
-        asked = f"{environ['REQUEST_METHOD']} {hide_keys(environ['RAW_URI'])} {environ['SERVER_PROTOCOL']}"
-        asked = asked.replace('"', '\\"')
-        moment = _written(int(time.time()))
-        line = f'{environ.get("REMOTE_ADDR", "-")} {moment} "{asked}" {status} {resp.sent} {int(seconds * 1000)}ms\n'
+        """Count an answer of the application, and write its line."""
+        asked = environ["REQUEST_METHOD"], environ["RAW_URI"], environ["SERVER_PROTOCOL"]
+        status, seconds = int(str(resp.status).split(None, 1)[0]), request_time.total_seconds()
+        self.answered([Entry(environ.get("REMOTE_ADDR", "-"), *asked, status, resp.sent, seconds)])
+
+    def answered(self, entries: Sequence[Entry]) -> None:
+        """Count answers, and write their lines."""
+        for entry in entries:
+            SHARED.count(entry.status, entry.seconds)
+        lines = [entry.line() for entry in entries]
         for handler in self.access_log.handlers:
             stream = getattr(handler, "stream", None)
             if stream is None:  # that of --log-syslog
-                handler.handle(logging.makeLogRecord({"msg": line.rstrip(), "levelno": logging.INFO}))
+                for line in lines:
+                    handler.handle(logging.makeLogRecord({"msg": line.rstrip(), "levelno": logging.INFO}))
                 continue
             # Not by a record of the logging module: that took a tenth of the web server's time.
             # A full disk costs the line, not the answer.
             with handler.lock, suppress(OSError):
-                stream.write(line)
-                stream.flush()
+                for begin in range(0, len(lines), _LINES_A_WRITE):
+                    stream.write("".join(lines[begin : begin + _LINES_A_WRITE]))
+                    stream.flush()
 
 
 @lru_cache(1)

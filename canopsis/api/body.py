@@ -23,6 +23,9 @@ MAX_BODY = 16 << 20
 SMALL_BODY = 64 << 10
 """Bytes of the body of anything else, unless its endpoint says otherwise."""
 
+SMALL_POST = 16 << 10
+"""Bytes of a body of events that costs next to nothing while it waits."""
+
 MAX_ELEMENTS = 600_000
 """Values that a body of JSON may have: each costs more in memory than on the wire, ``[]`` fifty times as much."""
 

@@ -19,6 +19,7 @@ from canopsis.api.auth.roles import Roles, lowest_of
 from canopsis.api.auth.same_site import demand_same_site
 from canopsis.api.auth.watch import LoginServers
 from canopsis.api.auth.ways import Ways, made
+from canopsis.api.backpressure import Backpressure
 from canopsis.api.body import Body, Content, object_in, read, read_struct
 from canopsis.api.counting import RuleCounting
 from canopsis.api.etags import tagged
@@ -71,6 +72,7 @@ class Site:
     roles: Roles
     readiness: Readiness
     endpoints: tuple[Endpoint, ...]
+    backpressure: Backpressure
     slots: Pool = field(default_factory=limits.slots)
     memory: Pool = field(default_factory=limits.memory)
     rules: LiveKinds = field(default_factory=LiveKinds)
@@ -163,7 +165,8 @@ class Endpoint:
     asks; others are closed to those who have one. What writes is ``audited`` unless it says otherwise. An answer that
     is ``shown_once`` has a secret: nothing keeps it.
 
-    ``light`` needs no slot of work: it is answered however busy we are.
+    ``light`` needs no slot of work: it is answered however busy we are. Small posts to one that ``takes_events`` wait
+    in a queue of their own, large ones while the engines are behind.
     ``query`` is the struct of its parameters. ``answers`` are the statuses beside those that every call of its kind may
     have, ``answer`` the type of what stands in ``data`` when it went well, unless ``bare``: then of the whole answer.
     ``media`` is its media type where it is not JSON; then the answer is a text.
@@ -185,6 +188,7 @@ class Endpoint:
     audited: bool = True
     shown_once: bool = False
     light: bool = False
+    takes_events: bool = False
     query: type[msgspec.Struct] | None = None
     segments: Mapping[str, str] = field(default_factory=dict)
     body: Body | None = None
@@ -360,7 +364,8 @@ def attach(
     ways = made(Parts(settings, backend.database, backend.now))
     roles = Roles(backend.database, lowest_of(endpoints))
     readiness = Readiness(backend, settings.chain, logins=LoginServers(ways.logins).known)
-    return Site(settings, backend, ways, roles, readiness, tuple(endpoints), streams=streams)
+    backpressure = Backpressure(backend.database)
+    return Site(settings, backend, ways, roles, readiness, tuple(endpoints), backpressure, streams=streams)
 
 
 def current_site() -> Site:
@@ -378,6 +383,8 @@ def _view(endpoint: Endpoint) -> Callable[..., Response]:
         address = client_address(request, site.settings.trusted_proxies)
         with site.slots.held(address):
             identity, perimeter = _admit(endpoint, site)
+        if endpoint.takes_events:
+            site.backpressure.wait(request.content_length or 0)
         holder = identity.name if identity else address
         lease = Lease(site.memory, holder)
         try:

@@ -10,7 +10,7 @@ from canopsis.api.limits import THREADS as _THREADS
 from canopsis.api.traffic import SHARED as _TRAFFIC
 from canopsis.heap import give_back as _give_back
 
-worker_class = "canopsis.api.worker.Worker"
+worker_class = "canopsis.api.server.post_worker.PostWorker"
 threads = _THREADS
 # Well below the usual 1024 open files of a process: each has its connections to broker and database too.
 worker_connections = 500

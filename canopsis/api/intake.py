@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Any, NamedTuple
 from urllib.parse import unquote_to_bytes
@@ -61,13 +61,9 @@ class Wish(msgspec.Struct, frozen=True):
 
 _PLAIN = Wish()
 
-
-def take(found: object, backend: Backend, wish: Wish = _PLAIN, within: Perimeter | None = None) -> Examined:
-    """Publish the events in ``found`` (an object, or a list of them); return when the broker has them.
-
-    Raises InvalidEvent for what is not a list of events, and as ``send`` does.
-    """
-    return send(examine(elements_of(found), backend, wish, within), backend, wish)
+Examiner = Callable[[bytes], Examined]
+EXAMINER = "canopsis.examiner"
+"""Where a request leaves, in its environment, what checks the body of another one with the same head."""
 
 
 def send(examined: Examined, backend: Backend, wish: Wish = _PLAIN) -> Examined:
@@ -82,13 +78,18 @@ def send(examined: Examined, backend: Backend, wish: Wish = _PLAIN) -> Examined:
     try:
         backend.broker.publish(list(messages(examined.taken)))
     except TransportError as error:
-        raise unconfirmed(error, list(map(_doubtful, examined.results))) from error
+        raise in_doubt(error, examined) from error
     return examined
 
 
+def in_doubt(error: TransportError, examined: Examined) -> RequestError:
+    """Return the answer to events that the broker did not confirm."""
+    return unconfirmed(error, list(map(_doubtful, examined.results)))
+
+
 def publish(raws: Sequence[dict[str, Any]], backend: Backend) -> list[Taken]:
-    """Publish decoded events, all or none; return when the broker has them. Raises as ``take`` does."""
-    return take(list(raws), backend, Wish(atomic=True)).taken
+    """Publish decoded events, all or none; return when the broker has them. Raises as ``send`` does."""
+    return send(examine(elements_of(list(raws)), backend), backend, Wish(atomic=True)).taken
 
 
 def examine(

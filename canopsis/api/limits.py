@@ -15,6 +15,9 @@ THREADS = 16
 MEMORY = 320 << 20
 """Bytes that the requests of a process may cost at once: bodies, what is made of them, answers."""
 
+PATIENCE = 10.0
+"""Seconds that a request waits for its turn: the usual time-out of a client."""
+
 RETRY_AFTER = "2"
 
 
@@ -75,19 +78,21 @@ class Pool:
         # Half of the places to wait is for others: a holder alone cannot fill them.
         crowded = self._waiting.total() >= self._most_waiting or self._waiting[holder] * 2 >= self._most_waiting
         if crowded or amount > self.most:
-            raise self._busy()
+            raise busy(self._name)
         self._waiting[holder] += 1
         try:
             if not self._free.wait_for(lambda: self._fits(holder, amount), self._patience):
-                raise self._busy()
+                raise busy(self._name)
         finally:
             self._waiting[holder] -= 1
             if not self._waiting[holder]:
                 del self._waiting[holder]
 
-    def _busy(self) -> RequestError:
-        detail = f"too many requests at once ({self._name}): send the request again"
-        return RequestError(503, detail, headers={"Retry-After": RETRY_AFTER})
+
+def busy(what: str) -> RequestError:
+    """Return the refusal of a request that found no place among ``what``."""
+    detail = f"too many requests at once ({what}): send the request again"
+    return RequestError(503, detail, headers={"Retry-After": RETRY_AFTER})
 
 
 class Lease:
@@ -112,7 +117,7 @@ class Lease:
 
 def slots() -> Pool:
     """Return the slots of work of a process."""
-    return Pool("slots", THREADS, share=0.75, waiting=32, patience=10.0)
+    return Pool("slots", THREADS, share=0.75, waiting=32, patience=PATIENCE)
 
 
 def memory() -> Pool:

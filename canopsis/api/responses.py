@@ -53,8 +53,12 @@ def endless(pieces: Iterable[bytes], media: str) -> Response:
 
 def many(data: Sequence[Any], status: int = 200) -> Response:
     """Return a list that is whole."""
-    body = {"total": len(data), "success": True, "data": data}
-    return Response(_ENCODER.encode(body), status, content_type="application/json")
+    return Response(listed(data), status, content_type="application/json")
+
+
+def listed(data: Sequence[Any]) -> bytes:
+    """Return the body of a list that is whole."""
+    return _ENCODER.encode({"total": len(data), "success": True, "data": data})
 
 
 def partly(data: Sequence[Any], refused: int) -> Response:

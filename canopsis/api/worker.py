@@ -23,7 +23,7 @@ from typing import Any
 from gunicorn.workers.gthread import ThreadWorker
 
 from canopsis.api import refusals
-from canopsis.api.endpoints import EXTENSION
+from canopsis.api.endpoints import EXTENSION, Site
 from canopsis.api.responses import ENDLESS
 from canopsis.api.server.connection import CLOSING, NEVER, Connection, Input, greediest
 from canopsis.api.traffic import SHARED
@@ -64,6 +64,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         self._busy: set[Connection] = set()
         self._started: dict[int, Connection] = {}
         self._swept = 0.0
+        self._lacks_files = False
 
     def get_thread_pool(self) -> futures.ThreadPoolExecutor:
         """Return the threads."""
@@ -76,21 +77,25 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         self.cfg.__dict__.update({name: each.get() for name, each in self.cfg.settings.items()})
         application: Application = self.wsgi  # type: ignore[has-type]
         if found := getattr(application, "extensions", {}).get(EXTENSION):
-            found.work_with(self.cfg.threads)
+            self._attach(found)
         self.wsgi = partial(self._serve, application)
+
+    def _attach(self, site: Site) -> None:
+        site.work_with(self.cfg.threads)
+
+    def _has_time(self) -> bool:
+        """Tell whether the loop may pause."""
+        return True
 
     def accept(self, listener: socket.socket) -> None:
         """Accept a connection; a thread gets it when its first bytes are there."""
-        if self.nr_conns >= self.worker_connections - 1:
-            self._make_room()
-        if self.nr_conns > SHARED.fewest():
+        if self.nr_conns > SHARED.fewest() and self._has_time():
             threading.Event().wait(AFTER_YOU)
         try:
             sock, client = listener.accept()
         except OSError as error:
             # The peer went, or another process was first; or no file is free, then one of us goes.
-            if error.errno in (errno.EMFILE, errno.ENFILE):
-                self._make_room()
+            self._lacks_files = error.errno in (errno.EMFILE, errno.ENFILE)
             return
         conn = Connection(self.cfg, sock, client, listener.getsockname())
         self.nr_conns += 1
@@ -111,11 +116,19 @@ class Worker(ThreadWorker):  # type: ignore[misc]
 
     def handle(self, conn: Connection) -> Any:  # noqa: ANN401 - gunicorn's
         """Serve a request, and those that follow at once. Runs in a thread."""
+        return self._watched(conn, partial(self._answer_all, conn))
+
+    def _answer_all(self, conn: Connection) -> bool:
+        kept = self._answer(conn)
+        while kept and self._follows(conn):
+            kept = self._answer(conn)
+        return kept
+
+    def _watched(self, conn: Connection, work: Callable[[], bool]) -> bool:
+        """Do ``work`` under the deadlines of a connection; it tells whether that stays."""
         self._started[id(conn)] = conn
         try:
-            kept = self._answer(conn)
-            while kept and self._follows(conn):
-                kept = self._answer(conn)
+            kept = work()
             if not kept:
                 conn.answering = True
                 conn.waits(CLOSING)
@@ -144,7 +157,10 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         """Serve a request whose head is there. Runs in a thread."""
         conn.works()
         req.body = Input(req.body, conn)
-        return super().handle_request(req, conn)
+        return self._respond(req, conn)
+
+    def _respond(self, req: Any, conn: Connection) -> bool:  # noqa: ANN401 - gunicorn's
+        return bool(super().handle_request(req, conn))
 
     def handle_error(self, req: Any, client: Any, addr: Any, exc: BaseException) -> None:  # noqa: ANN401 - gunicorn's
         """Answer a request that is no HTTP, or that broke us."""
@@ -152,8 +168,11 @@ class Worker(ThreadWorker):  # type: ignore[misc]
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
         """Wait for what comes, and for deadlines."""
-        crowded = len(self._busy) >= self._threads
+        crowded = len(self._busy) >= self._threads or self.nr_conns >= self.worker_connections
         super().wait_for_and_dispatch_events(min(timeout, _SWEEP) if crowded else timeout)
+        # Not while events are dispatched: one of them may be of the connection that goes.
+        if self._lacks_files or self.nr_conns >= self.worker_connections:
+            self._make_room()
         if self.alive:
             SHARED.hold(self.nr_conns)
         else:
@@ -193,7 +212,10 @@ class Worker(ThreadWorker):  # type: ignore[misc]
             conn.cut()
 
     def _make_room(self) -> None:
-        idle = [conn for conn in (*self.pending_conns, *self.keepalived_conns) if not conn.closed]
+        """Close an idle connection. The senders of a burst are not idle yet: the kernel holds those that follow."""
+        self._lacks_files, before = False, time.monotonic() - PATIENCE
+        idle = [conn for conn in self.pending_conns if conn.timeout - HEAD < before]
+        idle += [conn for conn in self.keepalived_conns if conn.timeout - self.cfg.keepalive < before]
         for conn in greediest(idle, 1):
             (self.pending_conns if conn in self.pending_conns else self.keepalived_conns).remove(conn)
             self.poller.unregister(conn.sock)

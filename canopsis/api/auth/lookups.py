@@ -9,8 +9,9 @@ from typing import Generic, TypeVar
 
 from canopsis.errors import StoreError
 
-FRESH = 3.0
-"""Seconds during which an answer is not asked again: a disabled key works that long at most."""
+FRESH, REUSED = 2.5, 0.5
+"""Seconds during which an answer is not asked again, and those for which the fast path relies on a request that it
+let in: a disabled key works for both together at most."""
 
 STALE = 300.0
 """Seconds during which an answer may still be used while the database is away."""

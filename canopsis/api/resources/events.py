@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Literal
 
 import msgspec
-from flask import Response
+from flask import Response, request
 from msgspec import structs
 
-from canopsis.api import intake
+from canopsis.api import idempotency, intake
 from canopsis.api.body import FORM, JSON, MAX_BODY, Body
 from canopsis.api.endpoints import Call, Resource, Thing
 from canopsis.api.intake import Examined, Wish
 from canopsis.api.responses import many, partly
 from canopsis.core.body import loads
+from canopsis.core.normalise import elements_of
 from canopsis.store import event_log, events
 from canopsis.store.events import EventQuery, StoredEvent
 
@@ -63,12 +65,13 @@ class Result(msgspec.Struct):
     query=Wish,
     answer=Result,
     bounded=True,
+    takes_events=True,
     body=Body(EVENTS, example=_EXAMPLE, limit=MAX_BODY),
     answers=ANSWERS,
 )
 def send(call: Call) -> Response:
     """Publish the events of the body."""
-    return answer_of(intake.take(loads(call.content.data), call.backend, wish_of(call), call.perimeter))
+    return _take(call, loads)
 
 
 @classic.post(
@@ -79,6 +82,7 @@ def send(call: Call) -> Response:
     query=Wish,
     answer=Result,
     bounded=True,
+    takes_events=True,
     body=Body(
         {"oneOf": [{"type": "object", "properties": {"event": EVENTS}}, *EVENTS["oneOf"]]},
         types=(JSON, FORM),
@@ -88,9 +92,22 @@ def send(call: Call) -> Response:
 )
 def send_classic(call: Call) -> Response:
     """Publish the events of the form or of the body."""
-    data, form = call.content.data, call.content.type == FORM
-    found = loads(intake.form_event(data)) if form else intake.unwrap(loads(data))
-    return answer_of(intake.take(found, call.backend, wish_of(call), call.perimeter))
+    if call.content.type == FORM:
+        return _take(call, lambda data: loads(intake.form_event(data)))
+    return _take(call, lambda data: intake.unwrap(loads(data)))
+
+
+def _take(call: Call, decode: Callable[[bytes], object]) -> Response:
+    backend, wish, perimeter = call.backend, wish_of(call), call.perimeter
+
+    def examine(data: bytes) -> Examined:
+        return intake.examine(elements_of(decode(data)), backend, wish, perimeter)
+
+    # A session ends at once, an idempotency key is good for one body, and debugging wants to see each request.
+    has_key = call.identity is not None and call.identity.via == "authkey"
+    if has_key and idempotency.HEADER not in request.headers and not call.site.settings.debug:
+        request.environ[intake.EXAMINER] = examine
+    return answer_of(intake.send(examine(call.content.data), backend, wish))
 
 
 EVENT = Thing("event", "event_id", event_log.get, entity="entity_id")

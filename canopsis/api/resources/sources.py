@@ -129,6 +129,7 @@ def _declare(suffix: str) -> None:
         segments=_SEGMENTS,
         answer=Result,
         bounded=True,
+        takes_events=True,
         body=Body({}, (JSON, TEXT, FORM), limit=MAX_BODY),
         answers=ANSWERS | {404: "There is no such kind of source."},
     )(take)

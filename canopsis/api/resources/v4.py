@@ -49,6 +49,7 @@ class Sent(msgspec.Struct):
     answer=Sent,
     bare=True,
     bounded=True,
+    takes_events=True,
     body=Body(EVENTS, limit=MAX_BODY),
     answers={200: "The broker has those of `sent_events` safely; those of `failed_events` are refused for good."},
 )

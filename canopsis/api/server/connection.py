@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import select
 import socket
 import time
@@ -10,6 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from gunicorn import util
+from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn
 
 BODY, BYTES_A_SECOND, LONGEST = 10.0, 16 << 10, 120.0
@@ -48,6 +50,20 @@ class Connection(TConn):  # type: ignore[misc]
         waiting.register(self.sock, select.POLLRDHUP)
         return bool(waiting.poll(0))
 
+    def is_plain(self) -> bool:
+        """Tell whether the next request begins in the socket, and can be read there as it is."""
+        is_framed = self.cfg.is_ssl or self.cfg.proxy_protocol != "off"
+        return not is_framed and not (self.parser and self.parser.unreader.buf.getvalue())
+
+    def send_now(self, data: bytes) -> bytes:
+        """Send what the peer takes without waiting; return the rest."""
+        try:
+            if self.sock.getblocking():
+                self.sock.setblocking(False)
+            return data[self.sock.send(data) :]
+        except OSError:
+            return data  # the thread that tries again learns why
+
     def cut(self) -> None:
         """End the waiting: who reads finds the end, who writes finds nobody."""
         self.late = True
@@ -78,6 +94,7 @@ class Input:
         self._ended = False
         self._begun: float | None = None
         self._size = 0
+        self._error: Exception | None = None
 
     @property
     def late(self) -> bool:
@@ -95,6 +112,21 @@ class Input:
         self._ended = not data and size != 0
         return data
 
+    def whole(self, most: int, length: int | None) -> bytes | None:
+        """Return a body of ``most`` bytes or fewer. Of any other, ``read`` gives all: its bytes, or its error."""
+        try:
+            data = self._waited(lambda: self._body.read(most + 1))
+        except (OSError, ParseException) as error:
+            self._error = error
+            return None
+        if len(data) <= most and length in (None, len(data)) and not self.late:
+            self._ended = True
+            return data
+        self._size = 0
+        self._body.buf = io.BytesIO(data + self._body.buf.getvalue())
+        self._body.buf.seek(0, io.SEEK_END)
+        return None
+
     def readline(self, size: int | None = None) -> bytes:
         """Return a line."""
         return self._waited(lambda: self._body.readline(size))
@@ -109,6 +141,8 @@ class Input:
         return line
 
     def _waited(self, read: Callable[[], bytes]) -> bytes:
+        if self._error:
+            raise self._error
         if self.late or self._ended:
             return b""
         now = time.monotonic()

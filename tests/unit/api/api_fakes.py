@@ -141,6 +141,7 @@ class FakeDatabase:
             dead_letters.mark_discarded: lambda *_letter: True,
             dead_letters.recent: lambda _seconds: self.letters,
             leases.all_instances: lambda: self.living,
+            leases.instances: lambda _age: self.living,
             leases.chain: lambda: self.noted,
             migrations.version: lambda: self.version,
             users.get: self.users.get,

@@ -1,0 +1,169 @@
+"""The worker of the API: it takes small posts of events out of the threads, and answers them from its loop."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import lru_cache, partial
+from http import HTTPStatus
+from typing import Any
+
+from gunicorn import SERVER, util
+
+from canopsis.api import limits
+from canopsis.api.access_log import Entry
+from canopsis.api.endpoints import Site
+from canopsis.api.intake import EXAMINER
+from canopsis.api.server.connection import Connection
+from canopsis.api.server.fast_path import Admission, Answer, FastPath, refusal
+from canopsis.api.server.post_queue import PostQueue
+from canopsis.api.server.posts import Post, PostReader
+from canopsis.api.worker import ANSWER, Application, Start, Worker
+
+
+class PostWorker(Worker):
+    """Threads read what the loop cannot (TLS, a body that follows its head) and hand it to the same queue."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:  # noqa: ANN401 - gunicorn's
+        super().__init__(*args, **kwargs)
+        self._reader = PostReader(())
+        self._queue = PostQueue(lambda _post: None, 0)
+        self._publisher = ThreadPoolExecutor(1, "fast path")
+        self._read: dict[Connection, Post] = {}
+        self._served: dict[Connection, Post] = {}
+
+    def _attach(self, site: Site) -> None:
+        super()._attach(site)
+        self._reader = PostReader(site.endpoints)
+        self._fast_path = FastPath(site)
+        self._queue = PostQueue(self._fast_path.admission, site.slots.most)
+
+    def enqueue_req(self, conn: Connection) -> None:
+        """Queue a post that is there whole; give any other request to a thread."""
+        if post := self._reader.without_waiting(conn):
+            self._queue.add(post)
+        else:
+            super().enqueue_req(conn)
+
+    def _respond(self, req: Any, conn: Connection) -> bool:  # noqa: ANN401 - gunicorn's
+        if post := self._reader.after_head(conn, req):
+            self._read[conn] = post
+            return True
+        return super()._respond(req, conn)
+
+    def _follows(self, conn: Connection) -> bool:
+        return conn not in self._read and super()._follows(conn)
+
+    def finish_request(self, conn: Connection, fs: Future[Any]) -> None:
+        """Take a connection back from its thread, with the post that it read."""
+        self._release(conn)
+        if (post := self._read.pop(conn, None)) and not conn.closed:
+            self._busy.discard(conn)
+            self._queue.add(post)
+        else:
+            super().finish_request(conn, fs)
+
+    def _release(self, conn: Connection) -> None:
+        if self._served.pop(conn, None):
+            self._queue.thread_done()
+
+    def _has_time(self) -> bool:
+        return not self._queue
+
+    def wait_for_and_dispatch_events(self, timeout: float) -> None:
+        """Wait for what comes; then start what the queue allows."""
+        super().wait_for_and_dispatch_events(timeout)
+        for post in self._queue.for_threads():
+            self._served[post.connection] = post
+            self._in_thread(post.connection, partial(self._by_application, post))
+        if batch := self._queue.batch():
+            published = self._publisher.submit(self._fast_path.publish, batch)
+            published.add_done_callback(partial(self.method_queue.defer, self._published, batch))
+
+    def _sweep(self, now: float) -> None:
+        super()._sweep(now)
+        self._send({post: refusal(limits.busy("posts")) for post in self._queue.overdue(now)})
+
+    def _in_thread(self, conn: Connection, work: Callable[[], bool]) -> None:
+        self._busy.add(conn)
+        conn.sock.setblocking(True)
+        done = self.tpool.submit(self._watched, conn, work)
+        done.add_done_callback(partial(self.method_queue.defer, self.finish_request, conn))
+
+    def _by_application(self, post: Post) -> bool:
+        post.request.body = post.unread()
+        return super()._respond(post.request, post.connection)
+
+    def _serve(self, application: Application, environ: dict[str, Any], start: Start) -> Iterable[bytes]:
+        post, asked = self._served.get(environ["wsgi.input"].connection), time.monotonic()
+        if post is None:
+            return super()._serve(application, environ, start)
+
+        def noting(status: str, headers: list[tuple[str, str]], *error: object) -> object:
+            if status.startswith("202") and EXAMINER in environ:
+                self._fast_path.remember(post, environ[EXAMINER], headers, asked)
+            # Now: a client that is slow to take its answer must not keep the next post waiting.
+            self.method_queue.defer(self._release, post.connection)
+            return start(status, headers, *error)
+
+        return super()._serve(application, environ, noting)
+
+    def _published(self, batch: Sequence[tuple[Post, Admission]], done: Future[dict[Post, Answer]]) -> None:
+        self._queue.batch_done()
+        if bug := done.exception():
+            self.log.error("a bug, in the fast path", exc_info=bug)
+        answers = {} if bug else done.result()
+        for post, _ in batch:
+            if post not in answers:
+                post.failed_fast = True
+                self._queue.add(post)
+        self._send(answers)
+
+    def _send(self, answers: Mapping[Post, Answer]) -> None:
+        stays = self.alive and bool(self.cfg.keepalive) and self.nr_conns < self.max_keepalived
+        for post, answer in answers.items():
+            conn, kept = post.connection, stays and not post.request.should_close()
+            left = conn.send_now(_head(answer, kept) + answer.body)
+            if left:
+                self._in_thread(conn, partial(_send_rest, conn, left, kept))
+                continue
+            if not kept:
+                conn.close()
+            self.finish_request(conn, _result(kept))
+        if answers:
+            self.log.answered([_entry(post, answer) for post, answer in answers.items()])
+
+
+def _send_rest(conn: Connection, data: bytes, kept: bool) -> bool:
+    conn.answering = True
+    conn.waits(ANSWER)
+    conn.sock.sendall(data)
+    return kept
+
+
+def _head(answer: Answer, kept: bool) -> bytes:
+    first = _first_lines(answer.status, kept, int(time.time()))
+    return f"{first}Content-Length: {len(answer.body)}\r\n{answer.headers}\r\n".encode("latin-1")
+
+
+@lru_cache(4)
+def _first_lines(status: int, kept: bool, second: int) -> str:
+    return (
+        f"HTTP/1.1 {status} {HTTPStatus(status).phrase.upper()}\r\nServer: {SERVER}\r\n"
+        f"Date: {util.http_date(second)}\r\nConnection: {'keep-alive' if kept else 'close'}\r\n"
+    )
+
+
+@lru_cache(2)
+def _result(kept: bool) -> Future[bool]:
+    """Return what gunicorn expects of a thread that has answered."""
+    done: Future[bool] = Future()
+    done.set_result(kept)
+    return done
+
+
+def _entry(post: Post, answer: Answer) -> Entry:
+    request, seconds = post.request, time.monotonic() - post.arrived
+    protocol = "HTTP/{}.{}".format(*request.version)
+    return Entry(post.connection.address, "POST", request.uri, protocol, answer.status, len(answer.body), seconds)

@@ -1,0 +1,85 @@
+"""Which small post is served next, and which large one waits."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from canopsis.api import backpressure
+from canopsis.api.body import SMALL_POST
+from canopsis.api.limits import PATIENCE
+from canopsis.api.server.post_queue import PostQueue
+from canopsis.api.server.posts import Post
+from canopsis.errors import StoreError
+
+
+def queued(queue, addresses, arrived=0.0):
+    posts = [Post(SimpleNamespace(address=address), None, b"{}", arrived) for address in addresses]
+    for post in posts:
+        queue.add(post)
+    return posts
+
+
+def test_addresses_take_turns_for_the_threads():
+    queue = PostQueue(lambda _: None, 2)
+    posts = queued(queue, "aaab")
+    assert list(queue.for_threads()) == [posts[0], posts[3]]
+    queue.thread_done()
+    assert list(queue.for_threads()) == [posts[1]]
+
+
+def test_a_lone_post_goes_at_once_and_those_that_come_meanwhile_together():
+    queue = PostQueue(lambda _: "known", 2)
+    queued(queue, "a")
+    assert len(queue.batch()) == 1
+    queued(queue, "abc")
+    assert queue.batch() == []
+    queue.batch_done()
+    assert len(queue.batch()) == 3
+
+
+def test_the_first_post_of_a_burst_opens_the_fast_path_for_the_others():
+    known = {}
+    queue = PostQueue(lambda post: known.get(post.connection.address), 1)
+    queued(queue, "aaa")
+    assert len(list(queue.for_threads())) == 1
+    known["a"] = "known"
+    queue.thread_done()
+    assert (list(queue.for_threads()), len(queue.batch())) == ([], 2)
+
+
+@pytest.mark.parametrize("admission", [None, "known"])
+def test_only_what_waited_longer_than_a_client_does_is_refused(admission):
+    queue = PostQueue(lambda _: admission, 0)
+    old, new = queued(queue, "ab"), queued(queue, "a", 5.0)
+    assert [list(queue.overdue(PATIENCE + more)) for more in (0, 1, 6)] == [[], old, new]
+    assert not queue
+
+
+BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "waited": 0.9}
+
+
+@pytest.mark.parametrize(
+    ("size", "said", "asked"),
+    [
+        (1 << 20, [BEHIND, BEHIND, KEEPING_UP], 3),
+        (SMALL_POST, [BEHIND], 0),
+        (1 << 20, [BEHIND | {"state": "waiting for the database"}], 1),
+        (1 << 20, [None], 1),
+    ],
+    ids=["until they keep up", "never a small post", "not in an outage", "not without a database"],
+)
+def test_f1_a_bulk_load_waits_for_the_engines(size, said, asked):
+    left = list(said)
+
+    def ask(*_):
+        if found := left.pop(0):
+            return [found]
+        raise StoreError("away")
+
+    backpressure.Backpressure(SimpleNamespace(ask=ask)).wait(size)
+    assert len(said) - len(left) == asked
+
+
+@pytest.mark.timeout(30)
+def test_f1_engines_that_stay_behind_refuse_nobody():
+    assert backpressure.Backpressure(SimpleNamespace(ask=lambda *_: [BEHIND])).wait(SMALL_POST + 1) is None
