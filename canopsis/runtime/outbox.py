@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from canopsis.core.entity import partition_of
 from canopsis.core.envelope import Envelope
@@ -11,7 +11,7 @@ from canopsis.errors import InputError
 from canopsis.runtime.contract import Dead, Message, Outgoing
 from canopsis.runtime.manifest import Input, Registry
 from canopsis.runtime.pipeline import Outcome, as_messages
-from canopsis.transport.codec import pack
+from canopsis.transport.codec import BATCH_BYTES, pack
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import ALERTS, queue_name
 
@@ -19,29 +19,52 @@ DEFAULT_EXCHANGE = ""
 
 
 class Outbox:
-    """Publishes outcomes. ``registry`` says what the engines of other processes take."""
+    """Publishes outcomes. ``registry`` says what the engines of other processes take.
 
-    def __init__(self, publisher: ConfirmingPublisher, registry: Registry, partitions: int) -> None:
+    One that ``holds`` keeps events for partitions until ``release``: nothing may be acknowledged before that.
+    """
+
+    def __init__(
+        self, publisher: ConfirmingPublisher, registry: Registry, partitions: int, *, holds: bool = False
+    ) -> None:
         self._publisher = publisher
         self._inputs: dict[str, Input] = {name: kind.input for name, kind in registry.items()}
         self._partitions = partitions
+        self.holds = holds
+        self._held: dict[tuple[str, int], list[bytes]] = {}
+        self._held_bytes = 0
 
     def publish(self, outcome: Outcome) -> list[tuple[str, Dead]]:
-        """Publish all of ``outcome`` and wait until the broker has it. Raises TransportError.
+        """Publish what is not held of ``outcome`` and wait until the broker has it. Raises TransportError.
 
         Returns what cannot travel, as dead letters: a key or a body that is too long.
         """
-        dead = []
-        for message in (*outcome.publish, *self._hops(outcome)):
-            mandatory = message.exchange != ALERTS
+        dead, messages = [], [*outcome.publish, *self._hops(outcome)]
+        for message in messages:
             try:
-                self._publisher.send(message.exchange, message.routing_key, message.body, mandatory=mandatory)
+                self._send(message)
             except InputError as error:
                 origin = Message(message.body, message.exchange, message.routing_key)
                 dead.append(("publisher", Dead(message.body, str(error), error.field, origin=origin)))
-        if outcome.publish or outcome.hops:
+        if messages:
             self._publisher.flush()
         return dead
+
+    def hurry(self, entities: Iterable[str]) -> None:
+        """Send what is held for the partitions of ``entities``, without waiting. Raises TransportError."""
+        urgent = {partition_of(entity, self._partitions) for entity in entities}
+        for message in self._take([key for key in self._held if key[1] in urgent]):
+            self._send(message)
+        self._publisher.push()
+
+    def release(self) -> None:
+        """Send all that is held, and wait until the broker has all that was sent. Raises TransportError."""
+        for message in self._take([*self._held]):
+            self._send(message)
+        self._publisher.flush()
+
+    def _send(self, message: Outgoing) -> None:
+        self._publisher.send(message.exchange, message.routing_key, message.body, mandatory=message.exchange != ALERTS)
 
     def _hops(self, outcome: Outcome) -> Iterator[Outgoing]:
         for name, events in outcome.hops.items():
@@ -50,8 +73,19 @@ class Outbox:
                     yield Outgoing(DEFAULT_EXCHANGE, message.routing_key, message.body)
                 continue
             for partition, bodies in enumerate(by_partition(events, outcome.envelope, self._partitions)):
-                for body in pack(bodies):
-                    yield Outgoing(DEFAULT_EXCHANGE, queue_name(name, partition), body)
+                if bodies:
+                    self._held.setdefault((name, partition), []).extend(bodies)
+                    self._held_bytes += sum(map(len, bodies))
+        # What may be too long to travel goes now, while it can still become a dead letter.
+        if not self.holds or self._held_bytes > BATCH_BYTES:
+            yield from self._take([*self._held])
+
+    def _take(self, keys: Sequence[tuple[str, int]]) -> Iterator[Outgoing]:
+        for key in keys:
+            bodies = self._held.pop(key)
+            self._held_bytes -= sum(map(len, bodies))
+            for body in pack(bodies):
+                yield Outgoing(DEFAULT_EXCHANGE, queue_name(*key), body)
 
 
 def by_partition(events: Sequence[Event], envelope: Envelope, partitions: int) -> list[list[bytes]]:

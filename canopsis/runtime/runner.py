@@ -9,7 +9,9 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 
+from canopsis.core.health import BEHIND
 from canopsis.errors import Fenced, StoreError, TransportError, reason_of
+from canopsis.runtime.batcher import Batcher
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.counters import Counters, Tally
 from canopsis.runtime.fence import Fence
@@ -225,7 +227,9 @@ class Runner:
         """Declare the queues of the site and return what publishes and what consumes. Raises TransportError."""
         chain = self._settings.chain
         declare(connection, chain.topology(self._registry))
-        outbox = Outbox(ConfirmingPublisher(connection), self._registry, chain.partitions)
+        # Once, at the door: behind it the batches come as they were made there.
+        holds = not self.intake.shared_partitions
+        outbox = Outbox(ConfirmingPublisher(connection), self._registry, chain.partitions, holds=holds)
         return outbox, Consumer(connection, stamped=stamps(connection.version, self._settings.amqp))
 
     def restore(self, connection: Connection) -> None:
@@ -246,28 +250,52 @@ class _Session:
         self._lease = lease
         self._outbox, self._consumer = runner.session_parts(connection)
         self._restored = time.monotonic()
+        self._batcher = Batcher()
+        self._unsettled: list[Delivery] = []
+        self._uncounted: list[tuple[int, Taken, Outcome]] = []
 
     def work(self) -> None:
         """Handle batch after batch. Raises TransportError."""
         runner, intake = self._runner, self._runner.intake
         intake.subscribe(self._consumer, frozenset())
-        rest = Rest()
+        rest, is_behind = Rest(), False
         while not runner.is_stopping():
             has_changed = runner.hold(self._consumer, self._lease.wanted)
-            if runner.running() or has_changed:
+            was_behind, is_behind = is_behind, runner.waited() > BEHIND
+            if runner.running() or has_changed or is_behind != was_behind:
                 self._lease.hurry()
-            most = intake.pace.messages()
-            deliveries = self._consumer.gather(most, _IDLE_SECONDS)
+            most = max(1, intake.pace.messages() - len(self._unsettled))
+            wait = self._batcher.seconds_left() if self._unsettled else _IDLE_SECONDS
+            deliveries = self._consumer.gather(most, wait)
             self._restore()
+            begun = time.monotonic()
+            self._batch(deliveries)
+            self._send_due(is_full=len(deliveries) == most)
             if not deliveries:
                 runner.rested()
             else:
-                begun = time.monotonic()
-                self._batch(deliveries)
                 pause = rest.seconds()
                 if len(deliveries) < most:
                     runner.rest(begun + pause - time.monotonic())
+        self._settle()
         self._consumer.close()
+
+    def _send_due(self, *, is_full: bool) -> None:
+        if is_full or self._batcher.is_all_due():
+            self._settle()
+        elif urgent := self._batcher.take_urgent():
+            self._outbox.hurry(urgent)
+
+    def _settle(self) -> None:
+        """Have the broker confirm all that follows from the messages handled so far; then acknowledge them."""
+        if not self._unsettled:
+            return
+        self._outbox.release()
+        self._consumer.ack(self._unsettled)
+        for batch in self._uncounted:
+            self._runner.done(*batch)
+        self._unsettled, self._uncounted = [], []
+        self._batcher.all_sent()
 
     def _restore(self) -> None:
         # A broker that blocks us reads nothing of what we ask.
@@ -300,6 +328,7 @@ class _Session:
             taken = self._runner.take(deliveries)
             outcome = self._runner.handle(taken, self._outbox, self._alive)
         except Fenced as error:
+            self._settle()
             self._runner.fenced(error)
             self._consumer.give_back()
             return False
@@ -309,8 +338,13 @@ class _Session:
             return self._find_poison(deliveries, error)
         if outcome is None:
             return False
-        self._consumer.ack(deliveries)
-        self._runner.done(len(deliveries), taken, outcome)
+        self._unsettled += deliveries
+        self._uncounted.append((len(deliveries), taken, outcome))
+        # What came back is not held: the next end of a process would count against it.
+        if self._outbox.holds and not deliveries[0].redelivered:
+            self._batcher.see(len(deliveries), (event for events in outcome.hops.values() for event in events))
+        else:
+            self._settle()
         return True
 
     def _find_poison(self, deliveries: Sequence[Delivery], error: Exception) -> bool:
@@ -322,6 +356,8 @@ class _Session:
         return self._handle(deliveries[:middle]) and self._handle(deliveries[middle:])
 
     def _put_aside(self, delivery: Delivery, reason: str) -> bool:
+        # Its acknowledge covers all messages before it.
+        self._settle()
         done = self._runner.put_aside(delivery, reason, self._alive)
         if done:
             self._consumer.ack([delivery])

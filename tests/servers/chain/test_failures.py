@@ -113,6 +113,15 @@ def test_kill_of_an_engine_process_loses_and_doubles_nothing(site, process):
         check_everything(site, load)
 
 
+def test_kill_of_a_cleaner_that_holds_quiet_events_loses_none(site, feed):
+    site.start()
+    for turn in range(60):
+        feed.events(check(f"quiet{number}", 0, event_id=f"{turn}-{number}") for number in range(20))
+    site.chain.processes["cleaner"].kill()
+    site.chain.add("cleaner")
+    site.await_count(1200, connector="test")
+
+
 @pytest.mark.long
 def test_kill_of_one_engine_in_a_process_of_its_own(site):
     site.configure(one_process_each(site.chain.settings))

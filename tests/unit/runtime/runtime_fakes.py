@@ -79,6 +79,9 @@ class FakePublisher:
             raise self._failures.pop(0)
         self.sent.append((exchange, routing_key, body, mandatory))
 
+    def push(self):
+        pass
+
     def flush(self):
         self.flushes += 1
 
