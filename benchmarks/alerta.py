@@ -24,7 +24,8 @@ from canopsis.store.client import Store
 VERSION = "9.1.0"
 _SEVERITIES = ("warning", "critical", "minor")
 _BATCH = 5000
-_GUNICORN = ("-w", "2", "--threads", "8", "-k", "gthread", "--access-logfile", "/dev/null", "alerta:create_app()")
+# Processes, not threads: Alerta closes its one database client after each request.
+_GUNICORN = ("-w", "8", "--access-logfile", "/dev/null", "alerta:create_app()")
 
 
 def alert(number: int, severity: str) -> dict[str, Any]:

@@ -129,7 +129,15 @@ class Run:
         return self.stored() - first
 
     def _await_stored(self, total: int) -> None:
-        if not wait.until(lambda: self.stored() >= total, DRAIN_SECONDS):
+        if wait.until(lambda: self.stored() >= total, SETTLED_SECONDS):
+            return
+
+        def recounted() -> bool:
+            # A batch that took longer than it takes to settle was missed.
+            self.settled, self.counted = self.begin, 0
+            return self.stored() >= total
+
+        if not wait.until(recounted, DRAIN_SECONDS):
             print(f"{self.case.title()}: {total - self.stored()} events are missing after {DRAIN_SECONDS:g} s")
 
     def _lost(self, total: int) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import resource
 import selectors
 import socket
 import time
@@ -48,10 +49,13 @@ class _Client:
 
     def __init__(self, port: int) -> None:
         self.port = port
-        self.sock = socket.create_connection((HOST, port))
-        self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.begun = 0.0
         self.data = b""
+        self.connect()
+
+    def connect(self) -> None:
+        self.sock = socket.create_connection((HOST, self.port))
+        self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def send(self, data: bytes) -> None:
         self.data = b""
@@ -95,14 +99,44 @@ def flood(port: int, requests: Iterator[bytes], connections: int, seconds: float
             now = time.perf_counter()
             result.statuses[answer[0]] += 1
             result.latencies.append(now - key.data.begun)
-            if now - began < seconds:
-                key.data.send(next(requests))
-            else:
+            if now - began >= seconds:
                 selector.unregister(key.data.sock)
                 busy -= 1
+                continue
+            if b"\r\nConnection: close\r\n" in key.data.data:
+                selector.unregister(key.data.sock)
+                key.data.sock.close()
+                key.data.connect()
+                selector.register(key.data.sock, selectors.EVENT_READ, key.data)
+            key.data.send(next(requests))
     result.seconds = time.perf_counter() - began
     for client in clients:
         client.sock.close()
+    return result
+
+
+def cron(port: int, requests: Iterator[bytes], senders: int, bursts: int) -> Result:
+    """Have ``senders`` connect and post once, all at the beginning of each of ``bursts`` seconds. Nobody tries again.
+
+    Latencies count from the beginning of that second.
+    """
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    result, selector = Result(), selectors.DefaultSelector()
+    began, second = time.perf_counter(), 0
+    while second < bursts or selector.get_map():
+        if second < bursts and time.perf_counter() >= began + second:
+            for client in [_Client(port) for _ in range(senders)]:
+                client.send(next(requests))
+                client.begun = began + second
+                selector.register(client.sock, selectors.EVENT_READ, client)
+            second += 1
+        for key, _ in selector.select(0.01):
+            if answer := key.data.receive():
+                result.statuses[answer[0]] += 1
+                result.latencies.append(time.perf_counter() - key.data.begun)
+                selector.unregister(key.data.sock)
+                key.data.sock.close()
+    result.seconds = time.perf_counter() - began
     return result
 
 

@@ -12,44 +12,50 @@ import random
 import sys
 import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from itertools import count
+from itertools import count, islice
 from pathlib import Path
 from typing import Any
 
 import alerta
+import empty_flask
 import filling
 from figures import cpu_seconds, listeners, table
-from http_load import flood, request
-from load import MIXES, OUTPUT, Mix, bodies, endless
+from http_load import Result, ask, cron, flood, request
+from load import MIXES, OUTPUT, Mix, bodies, endless, warm_up
 from own_events import OwnEvents
-from site_of_benchmark import Site, for_web, headers_of, own_engines, own_servers, own_web
+from site_of_benchmark import Site, for_web, free_port, headers_of, own_engines, own_servers, own_web
 
 from canopsis.ops import wait
 from canopsis.store import client
 from canopsis.store.client import Store
 
 BURST = 100_000
+SENDERS = 1000
+BULK = 5000
 DRAIN_SECONDS = 300.0
 
 
-def single(name: str) -> Iterator[bytes]:
-    """Yield requests with one event of the normal mix."""
-    for event in _events(name):
+def single(name: str, mix: str = "normal") -> Iterator[bytes]:
+    """Yield requests with one event of a mix."""
+    for event in _events(name, mix):
         yield request("POST", "/api/v1/events", headers_of("operator"), event)
 
 
-def arrays(name: str, size: int) -> Iterator[bytes]:
+def arrays(name: str, size: int, mix: str = "normal") -> Iterator[bytes]:
     """Yield requests with ``size`` events."""
-    events = _events(name)
+    events = _events(name, mix)
     while True:
-        body = b"[" + b",".join(next(events) for _ in range(size)) + b"]"
-        yield request("POST", "/api/v1/events", headers_of("operator"), body)
+        yield _array(islice(events, size))
 
 
-def _events(name: str) -> Iterator[bytes]:
-    for _, body in endless(Mix("normal", bodies(name), MIXES["normal"])):
+def _array(events: Iterable[bytes]) -> bytes:
+    return request("POST", "/api/v1/events", headers_of("operator"), b"[" + b",".join(events) + b"]")
+
+
+def _events(name: str, mix: str) -> Iterator[bytes]:
+    for _, body in endless(Mix(mix, bodies(name), MIXES[mix])):
         yield body
 
 
@@ -88,15 +94,25 @@ class Run:
         """
         before, cpu, began = self.own.count(), self._cpu(), time.monotonic()
         result = flood(self.port, requests, connections, self.seconds)
-        accepted = result.statuses[202] * size
         taken = self.own.count() - before
-        wait.until(lambda: self.own.count() - before >= accepted, DRAIN_SECONDS)
+        accepted = self.settle(result, before, size)
         drained = time.monotonic() - began
-        self.lost += max(0, accepted - (self.own.count() - before))
-        self.refused += sum(result.statuses.values()) - result.statuses[202]
         used = {f"{name} µs": (end - cpu[name]) * 1e6 / accepted for name, end in self._cpu().items()}
         rates = {"events/s": result.rate * size, "stored/s": taken / result.seconds, "drained/s": accepted / drained}
         return {"Canopsis": what, **rates, **result.row(), **used}
+
+    def settle(self, result: Result, before: int, size: int) -> int:
+        """Wait until what was accepted is stored, beside the events ``before``; return how many that is."""
+        accepted = result.statuses[202] * size
+        wait.until(lambda: self.own.count() - before >= accepted, DRAIN_SECONDS)
+        self.lost += max(0, accepted - (self.own.count() - before))
+        self.refused += result.statuses.total() - result.statuses[202]
+        return accepted
+
+    def warm_up(self) -> None:
+        """Make the entities known, as they are on a site that has run for some minutes."""
+        events = [body for _, body in warm_up(Mix("normal", bodies(self.name), MIXES["normal"]))]
+        self.settle(flood(self.port, iter([_array(events)]), 1, 0.0), 0, len(events))
 
     def burst(self) -> dict[str, Any]:
         """Open many alarms at once; return how long it takes from the first event until all are open."""
@@ -138,31 +154,72 @@ def prepare(db: Store, opened: int) -> None:
     filling.fill_alarms(db, opened, 0)
 
 
+def rates(run: Run) -> Iterator[dict[str, Any]]:
+    """Yield the rates of single posts and of arrays."""
+    for connections in (1, 16, 64, 256):
+        yield run.case(f"single, {connections} connections", single(run.name), 1, connections)
+    yield run.case("arrays of 50, 8 connections", arrays(run.name, 50), 50, 8)
+
+
+def beside_flask(run: Run) -> Iterator[dict[str, Any]]:
+    """Yield our rate and that of an empty route at 16 connections, in turns."""
+    with empty_flask.running(free_port()) as port:
+        for mix in ("normal", "normal", "normal", "flips"):
+            empty = flood(port, single(run.name), 16, run.seconds).rate
+            ours = run.case(f"{mix}, 16 connections", single(run.name, mix), 1, 16)
+            yield {"empty Flask/s": empty, "ours ÷ it": ours["events/s"] / empty, **ours}
+
+
+def cron_jobs(run: Run) -> Iterator[dict[str, Any]]:
+    """Yield how senders fare that all come in the same second."""
+    for bursts in (1, 5):
+        before = run.own.count()
+        result = cron(run.port, iter([*islice(single(run.name), SENDERS * bursts)]), SENDERS, bursts)
+        run.settle(result, before, 1)
+        yield {"cron": f"{bursts} x {SENDERS} senders", **result.row(), "slowest s": max(result.latencies)}
+
+
+def bulk_load(run: Run) -> Iterator[dict[str, Any]]:
+    """Yield how long a new alarm waits right after one sender's bulk load."""
+    before = run.own.count()
+    result = flood(run.port, arrays(run.name, BULK, "flips"), 2, 3 * run.seconds)
+    urgent, began = _opening(run.name + "u", 0), time.monotonic()
+    ask(run.port, request("POST", "/api/v1/events", headers_of("operator"), json.dumps(urgent).encode()))
+    wait.until(lambda: run.site.seen(run.db, ["resource:{component}/{resource}".format(**urgent)]), DRAIN_SECONDS)
+    waited = time.monotonic() - began
+    yield {"bulk load, events": run.settle(result, before, BULK), "s": result.seconds, "next alarm after s": waited}
+
+
+PARTS: dict[str, Callable[[Run], Iterable[dict[str, Any]]]] = {
+    "runs": rates,
+    "flask": beside_flask,
+    "cron": cron_jobs,
+    "bulk": bulk_load,
+    "burst": lambda run: [run.burst()],
+}
+
+
 def main() -> int:
     """Fill, send, print; return 1 when an event was refused or lost."""
     arguments = _arguments()
-    rows: list[dict[str, Any]] = []
-    with own_servers() as servers:
+    tables: dict[str, list[dict[str, Any]]] = {"alerta": []}
+    with own_servers() as servers, client.opened(for_web(servers).store) as db:
         site = for_web(servers)
         with (
             own_engines(site, site.chain, partial(prepare, opened=arguments.open), arguments.workers) as running,
             own_web(site) as port,
-            client.opened(site.store) as db,
         ):
             running.await_ready(db)
             run = Run(running, db, port, arguments.seconds)
-            for connections in (1, 8, 16, 32):
-                rows.append(run.case(f"single, {connections} connections", single(run.name), 1, connections))
-                print(table(rows[-1:]), flush=True)
-            rows.append(run.case("arrays of 50, 8 connections", arrays(run.name, 50), 50, 8))
-            print(table(rows[-1:]), flush=True)
-            bursts = [run.burst()]
-            print(table(bursts), flush=True)
-        beside = list(of_alerta(site, db, arguments)) if arguments.alerta else []
-    print(table(rows))
-    print(table(beside))
+            run.warm_up()
+            for name in arguments.only:
+                tables[name] = list(PARTS[name](run))
+                print(table(tables[name]), end="\n\n", flush=True)
+        if arguments.alerta:
+            tables["alerta"] = list(of_alerta(site, db, arguments))
+            print(table(tables["alerta"]))
     if arguments.json:
-        arguments.json.write_text(json.dumps({"runs": rows, "burst": bursts, "alerta": beside}, indent=1))
+        arguments.json.write_text(json.dumps(tables, indent=1))
     return 1 if run.lost or run.refused else 0
 
 
@@ -171,6 +228,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--open", type=int, default=100_000, help="open alarms at the beginning (default 100000)")
     parser.add_argument("--workers", type=int, default=1, help="instances of the worker (default 1)")
     parser.add_argument("--seconds", type=float, default=20.0, help="length of each run (default 20)")
+    parser.add_argument("--only", nargs="*", choices=PARTS, default=[*PARTS], help="measure only these parts")
     parser.add_argument("--alerta", action="store_true", help="install Alerta and send to it too")
     parser.add_argument("--json", type=Path, help="write all figures to this file")
     return parser.parse_args()
