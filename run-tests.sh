@@ -40,7 +40,6 @@ cannot() {
 }
 
 need() { command -v "$1" >/dev/null || lacking+=("$2"); }
-
 wants() { [[ " ${stages[*]} " == *" $1 "* ]]; }
 
 install_packages() {
@@ -69,17 +68,18 @@ bring_packages() {
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
     fi
     ((${#lacking[@]} == 0)) || install_packages
-    python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
-        cannot "Python 3.11 or newer is needed, $(python3 --version) was found"
+    # The system's own, last in the PATH, comes first: sites run on it, and one that pyenv built is slower.
+    for PYTHON in $(type -ap python3 | tac); do "$PYTHON" -c 'import ensurepip, tomllib' 2>/dev/null && return; done
+    cannot "Python 3.11 or newer is needed, $(python3 --version) was found"
 }
 
 # The environment is made anew when its pins or the Python have changed, and is whole or not there.
 bring_python() {
     local wanted
-    wanted=$(cat requirements/dev.txt <(python3 --version) | sha256sum)
+    wanted=$(cat requirements/dev.txt <("$PYTHON" --version) | sha256sum)
     if [[ ! -f $VENV/complete || $(<"$VENV/complete") != "$wanted" ]]; then
         printf 'making the Python environment of the tests in %s\n' "$VENV"
-        python3 -m venv --clear "$VENV"
+        "$PYTHON" -m venv --clear "$VENV"
         # All that is needed is pinned there: nothing is left to resolve, and four can work side by side.
         grep -o '^[^# ]*' requirements/dev.txt | xargs --max-procs=4 --max-args=25 \
             "$VENV/bin/pip" --quiet --disable-pip-version-check install --no-compile --no-deps

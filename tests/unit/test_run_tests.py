@@ -42,7 +42,7 @@ def scratch(tmp_path):
     (tmp_path / "requirements/dev.txt").touch()
     (tmp_path / ".venv").mkdir()
     (tmp_path / ".venv/bin").symlink_to(Path(sys.prefix) / "bin")
-    version = subprocess.run(["python3", "--version"], capture_output=True, check=True).stdout
+    version = subprocess.run([sys.executable, "--version"], capture_output=True, check=True).stdout
     (tmp_path / ".venv/complete").write_text(f"{hashlib.sha256(version).hexdigest()}  -\n")
     return tmp_path
 
