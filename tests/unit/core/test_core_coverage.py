@@ -8,12 +8,17 @@ from checkout import ROOT
 
 pytestmark = pytest.mark.long
 
+TESTS = (
+    *("-m", "not long", "tests/unit/core", "tests/unit/engines", "tests/unit/sources"),
+    *(f"tests/unit/api/test_api_{name}.py" for name in ("parameters", "reading", "roles")),
+)
+
 
 def test_every_branch_of_the_core_is_covered(tmp_path):
     coverage = (sys.executable, "-m", "coverage")
     data = f"--data-file={tmp_path / 'coverage'}"
     measured = ("run", "--branch", "--source=canopsis/core", data, "-m", "pytest", "-q", "-p", "no:cacheprovider")
-    done = subprocess.run([*coverage, *measured, "tests/unit"], cwd=ROOT, capture_output=True, text=True, check=False)
+    done = subprocess.run([*coverage, *measured, *TESTS], cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-4000:]
     report = ("report", data, "--show-missing", "--skip-covered", "--fail-under=100")
     done = subprocess.run([*coverage, *report], cwd=ROOT, capture_output=True, text=True, check=False)

@@ -370,3 +370,9 @@ def test_warnings_are_bounded():
 
 def test_what_is_missing_is_shown_as_nothing():
     assert repr(fields.MISSING) == "nothing"
+
+
+def test_an_end_of_an_alert_that_is_no_time_is_left_out_and_named():
+    notes = Notes()
+    assert fields.alert_ends("soon", notes) is None
+    assert "alert_ends" in notes.texts()[0]

@@ -43,3 +43,8 @@ def test_too_many_wildcards_are_refused():
         InputError, match="component: 'a\\*b\\*c\\*d\\*' is refused; allowed: a name with at most 3 \\*"
     ):
         search.expression("component", "a*b*c*d*")
+
+
+def test_a_wildcard_is_any_part_of_a_name_and_stays_within_a_word():
+    assert search.expression("component", "a.*") == r"^a\..*$"
+    assert search.within("*di*k*") == r"di\S*k"
