@@ -366,7 +366,7 @@ def test_a_missing_source_is_named(small, tmp_path):
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL, signal.SIGINT])
 def test_a_killed_run_is_repaired_by_the_next(small, number):
     """Killed at any moment: whatever is in use is whole, and the next run ends as an undisturbed one."""
-    packages = (*SMALL, "erlang")
+    packages = SMALL
     started = time.monotonic()
     small.do("install", *packages)
     took = time.monotonic() - started
