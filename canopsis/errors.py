@@ -16,6 +16,7 @@
     ├── LoginServerError      a login server does not answer, or not so that it is of use (try again)
     ├── RequestError          an HTTP request is refused for its sender or its target, not for its content
     └── SiteError             a command of the operator's cannot be done: what, why, what next
+        └── SiteAwayError     the API does not answer, or cannot do it now (try again)
 """
 
 from __future__ import annotations
@@ -127,6 +128,10 @@ class RequestError(CanopsisError):
 
 class SiteError(CanopsisError):
     """A command cannot be done; the text says what, why and what to do next."""
+
+
+class SiteAwayError(SiteError):
+    """The API does not answer, or cannot do it now; the same request may succeed later."""
 
 
 class _Brief(reprlib.Repr):

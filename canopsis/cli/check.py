@@ -10,29 +10,29 @@ from pathlib import Path
 from typing import Any
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
+from canopsis.cli.sending import add_options, sender_of
 from canopsis.core import plugin
 from canopsis.core.normalise import normalise
 from canopsis.core.status import STATES
 from canopsis.errors import InvalidEvent
-from canopsis.ops import config, pluginrun
-from canopsis.ops.apiclient import Api
+from canopsis.ops import pluginrun
 from canopsis.ops.pluginrun import Ran
-from canopsis.ops.prefix import Prefix
-from canopsis.ops.sending import Result, Sender
+from canopsis.ops.sending import Result
 
 EXAMPLES = """
 canopsis check -- /usr/lib/nagios/plugins/check_load -w 5 -c 10
 canopsis check --resource disk-root -- check_disk -w 20% -c 10% -p /
 canopsis check --component web1 --resource http --timeout 10 --exit-code -- check_http -H web1
+canopsis check --spool ~/spool -- ./my_plugin keeps the result while the site is away
 canopsis check --dry-run -- ./my_plugin       shows the event and sends nothing
 """
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis check``; return 0 when the result was sent, or the plugin's state with ``--exit-code``."""
+    """Run ``canopsis check``; return 0 once the result is sent or spooled, or its state with ``--exit-code``."""
     args = _parse(argv)
-    sender = None if args.dry_run else Sender(Api(config.client(Prefix.find())), args.retry_for)
+    sender = None if args.dry_run else sender_of(args)
     ran = pluginrun.run(args.command, args.timeout, STATES.index(args.broken))
     event = event_of(ran, args)
     result = sender.send([event])[0] if sender else None
@@ -52,7 +52,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--timeout", type=float, default=60.0, help="time limit of the plugin, in seconds (%(default)g)")
     broken = "state of a plugin that ends by a signal, or with another code than 0 to 3 (%(default)s; Nagios: critical)"
     parse.add_argument("--broken", choices=("unknown", "critical"), default="unknown", help=broken)
-    parse.add_argument("--retry-for", type=float, default=0.0, metavar="SECONDS", help="wait for a broker that is away")
+    add_options(parse)
     parse.add_argument("--exit-code", action="store_true", help="exit with the plugin's state once the event is sent")
     parse.add_argument("--dry-run", action="store_true", help="show the event, send nothing")
     parse.add_argument("--json", action="store_true", help="print the event and what became of it as JSON")
@@ -91,10 +91,11 @@ def expected_warnings(event: dict[str, Any]) -> list[str]:
 def _show(event: dict[str, Any], result: Result | None, args: argparse.Namespace) -> None:
     error = result.error if result else ""
     warnings = list(result.warnings) if result else expected_warnings(event)
+    spooled = bool(result and result.spooled)
     if args.json:
-        sent = bool(result and not error)
+        sent = bool(result and not error and not spooled)
         told = {"event_id": result.event_id if result else "", "error": error, "warnings": warnings}
-        show_json({"event": event, "sent": sent} | told)
+        show_json({"event": event, "sent": sent, "spooled": spooled} | told)
         return
     what = f"{event['component']}/{event['resource']}"
     say(f"{what}: {STATES[event['state']].upper()} - {event['output']}")
@@ -104,6 +105,6 @@ def _show(event: dict[str, Any], result: Result | None, args: argparse.Namespace
     for text in warnings:
         murmur(f"warning: {text}")
     if error:
-        complain(f"refused: {error}")
+        complain(f"{'spooled' if spooled else 'refused'}: {error}")
     else:
-        say(f"  sent: {result.event_id}" if result else "  not sent (--dry-run)")
+        say(f"  {'spooled' if spooled else 'sent'}: {result.event_id}" if result else "  not sent (--dry-run)")

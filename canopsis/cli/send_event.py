@@ -9,13 +9,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
+from canopsis.cli.sending import add_options, sender_of
 from canopsis.core.event_types import FIELDS, SENT_BY_SOURCES
 from canopsis.errors import InputError
-from canopsis.ops import config
-from canopsis.ops.apiclient import Api
-from canopsis.ops.prefix import Prefix
 from canopsis.ops.reading import Event, Found, Unreadable, read_csv, read_json
 from canopsis.ops.sending import Result, Sender, chunks
+from canopsis.ops.spool import Spool
 from canopsis.ops.texts import lines_of
 
 EXAMPLES = """
@@ -23,6 +22,8 @@ send-event --component web1 --resource disk --state 2 --output 'disk is full' --
 send-event --event-type ack --component web1 --resource disk --author alice --output 'on it'
 send-event < event.json                 an object, an array, or an object a line
 send-event --csv events.csv             the first line names the fields
+send-event --spool ~/spool events.json  keeps them while the site is away
+send-event --spool ~/spool --flush      sends what is kept
 tail -F app.json | send-event --batch 1 --connector app -
 """
 
@@ -45,9 +46,16 @@ _FIELDS = {
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``send-event``; return its exit code: 0 when every event was accepted."""
+    """Run ``send-event``; return its exit code: 0 when every event was accepted or spooled."""
     args = _parse(argv)
-    sender = Sender(Api(config.client(Prefix.find())), args.retry_for)
+    sender = sender_of(args)
+    if args.flush and isinstance(sender, Spool):
+        accepted = sender.flush()
+        if args.json:
+            show_json({"accepted": accepted}, lines=True)
+        elif not args.quiet:
+            say(f"{accepted} accepted")
+        return DONE
     good = _send(sender, _events(args), args)
     return DONE if good else NOT_DONE
 
@@ -61,13 +69,16 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--field", action="append", default=[], metavar="NAME=VALUE", help="any other field")
     parse.add_argument("--csv", action="store_true", help="the input is CSV with a header")
     parse.add_argument("--batch", type=int, default=500, metavar="N", help="events a request (%(default)s)")
-    parse.add_argument("--retry-for", type=float, default=0.0, metavar="SECONDS", help="wait for a broker that is away")
+    add_options(parse)
+    parse.add_argument("--flush", action="store_true", help="only send what --spool keeps")
     parse.add_argument("--quiet", action="store_true", help="show refused events only")
     parse.add_argument("--json", action="store_true", help="print the results as JSON, an object a line")
     args = parse.parse_args(argv)
     if args.batch < 1:
         parse.error("--batch: at least 1")
-    if not args.file and not args.component and sys.stdin.isatty():
+    if args.flush and (not args.spool or args.file or args.component):
+        parse.error("--flush: give --spool DIR, and no events")
+    if not (args.flush or args.file or args.component) and sys.stdin.isatty():
         parse.error("give --component and more, or a FILE, or events on standard input")
     return args
 
@@ -109,18 +120,20 @@ def _read(args: argparse.Namespace) -> Iterator[Found]:
         raise InputError("FILE", name, f"a file that can be read ({error.strerror})") from error
 
 
-def _send(sender: Sender, events: Iterable[Found], args: argparse.Namespace) -> bool:
-    counts = {"accepted": 0, "refused": 0}
+def _send(sender: Sender | Spool, events: Iterable[Found], args: argparse.Namespace) -> bool:
+    counts = {"accepted": 0, "refused": 0, "spooled": 0}
+    good = True
     for chunk in chunks(enumerate(events), args.batch):
         sendable = [found for _, found in chunk if not isinstance(found, Unreadable)]
         results = iter(sender.send(sendable) if sendable else ())
         for index, found in chunk:
             told = _told(found) if isinstance(found, Unreadable) else _result(next(results))
             counts[told["status"]] += 1
+            good = good and not told["error"]
             _show(index, told, args)
     if not args.json and sum(counts.values()) != 1:
-        murmur(f"{counts['accepted']} accepted, {counts['refused']} refused")
-    return counts["refused"] == 0
+        murmur(", ".join(f"{count} {status}" for status, count in counts.items() if count or status != "spooled"))
+    return good
 
 
 def _told(found: Unreadable) -> dict[str, Any]:
@@ -129,7 +142,7 @@ def _told(found: Unreadable) -> dict[str, Any]:
 
 
 def _result(result: Result) -> dict[str, Any]:
-    status = "refused" if result.error else "accepted"
+    status = "spooled" if result.spooled else "refused" if result.error else "accepted"
     return {
         "status": status,
         "event_id": result.event_id,
@@ -144,9 +157,9 @@ def _show(index: int, told: dict[str, Any], args: argparse.Namespace) -> None:
         show_json({"index": index} | told, lines=True)
         return
     if told["error"]:
-        complain(f"event {index}: refused: {told['error']}")
+        complain(f"event {index}: {told['status']}: {told['error']}")
         return
     for text in told["warnings"]:
         murmur(f"warning: event {index}: {text}")
     if not args.quiet:
-        say(f"event {index}: accepted {told['event_id']}")
+        say(f"event {index}: {told['status']} {told['event_id']}")

@@ -7,13 +7,13 @@ import re
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from email.utils import parsedate_to_datetime
 from typing import Annotated
 from urllib.parse import urlsplit
 
 import msgspec
 
 from canopsis import __version__
+from canopsis.core.retry_after import seconds_to_wait
 from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.notifiers.deadline import ended_after
@@ -134,13 +134,7 @@ def _is_later(status: int) -> bool:
 
 
 def _wait_of(response: http.client.HTTPResponse) -> float:
-    """Return the seconds that an answer wants us to wait: it says so as a number, or as a date."""
-    given = response.headers.get("Retry-After", "").strip()
-    try:
-        seconds = float(given) if given.isdecimal() else parsedate_to_datetime(given).timestamp() - time.time()
-    except ValueError:
-        return 0.0
-    return min(max(seconds, 0.0), _LONGEST_WAIT)
+    return min(seconds_to_wait(response.headers.get("Retry-After", ""), time.time()) or 0.0, _LONGEST_WAIT)
 
 
 @contextmanager

@@ -5,13 +5,15 @@ from __future__ import annotations
 import http.client
 import json
 import ssl
+import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
-from canopsis.errors import SiteError
+from canopsis.core.retry_after import seconds_to_wait
+from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.config import ClientSettings
 
 PREFIX = "/api/v1"
@@ -75,7 +77,7 @@ class Api:
     ) -> Answer:
         """Return the answer, whatever its status. ``query`` leaves out values that are None.
 
-        Raises SiteError when nobody answers in time, or the key is refused.
+        Raises SiteAwayError when nobody answers in time, SiteError when the key or a certificate is refused.
         """
         given = {name: value for name, value in (query or {}).items() if value is not None}
         target = quote(path, safe=_SAFE) + (f"?{urlencode(given, doseq=True)}" if given else "")
@@ -140,22 +142,23 @@ class Api:
             try:
                 connection = self._connected(url)
             except SiteError as error:
-                failures.append(str(error))
+                failures.append(error)
                 continue
             self._urls.sort(key=lambda each: each != url)
             return url, connection
-        raise SiteError("; ".join(failures))
+        kind = SiteAwayError if any(isinstance(each, SiteAwayError) for each in failures) else SiteError
+        raise kind("; ".join(map(str, failures)))
 
     @contextmanager
     def _errors(self, where: str, timeout: float) -> Iterator[None]:
         try:
             yield
         except TimeoutError:
-            raise SiteError(f"{where} gave no answer in {timeout:g} s; {_NEXT}") from None
+            raise SiteAwayError(f"{where} gave no answer in {timeout:g} s; {_NEXT}") from None
         except ssl.SSLError as error:
             raise SiteError(f"{where}: {error}; see ca_file in {self._settings.source}") from None
         except (OSError, http.client.HTTPException) as error:
-            raise SiteError(f"no API at {where} ({_reason(error)}); {_NEXT}") from None
+            raise SiteAwayError(f"no API at {where} ({_reason(error)}); {_NEXT}") from None
 
     def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> Answer:
         where, connection = self._any()
@@ -179,5 +182,5 @@ def _reason(error: Exception) -> str:
 
 
 def _seconds(response: http.client.HTTPResponse) -> float:
-    given = response.headers.get("Retry-After", "")
-    return float(given) if given.isdecimal() else 0.0
+    seconds = seconds_to_wait(response.headers.get("Retry-After", ""), time.time())
+    return 0.0 if seconds is None else max(seconds, 1.0)

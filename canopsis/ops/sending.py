@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+import random
 import threading
 import time
 import uuid
@@ -12,26 +13,36 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, TypeVar
 
-from canopsis.errors import SiteError
+from canopsis.errors import SiteAwayError
 from canopsis.ops.apiclient import PREFIX, Answer, Api
 
 Event = dict[str, Any]
 T = TypeVar("T")
 
+PATIENCE = 30.0
+"""Seconds for which a request is repeated when the site asks for that, unless the caller chooses."""
+
 _PAUSE = 2.0
+_TAKEN = (http.client.ACCEPTED, http.client.MULTI_STATUS)
+_JUDGED = (*_TAKEN, http.client.BAD_REQUEST, http.client.REQUEST_ENTITY_TOO_LARGE)
+_LATER = (408, 429, 502, 503, 504)
+"""Statuses by which the site, or a proxy before it, says that it cannot now."""
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
     """What became of one event. ``error`` is empty when the broker has it; ``field`` is what was wrong.
 
-    ``warnings`` say what of it was left out or mended.
+    ``warnings`` say what of it was left out or mended. ``unread`` says that the request was refused, not the event:
+    a right is missing, or another program answered. ``spooled`` says that a spool keeps the event for later.
     """
 
     event_id: str
     error: str = ""
     field: str = ""
     warnings: tuple[str, ...] = ()
+    unread: bool = False
+    spooled: bool = False
 
 
 def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
@@ -41,19 +52,25 @@ def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
         yield chunk
 
 
-class Sender:
-    """Sends events. A broker or database that is away is waited for, up to ``patience`` seconds a request."""
+def completed(event: Mapping[str, Any], **defaults: object) -> Event:
+    """Return ``event`` with an id, and with ``defaults``, where it has none: sent twice, it then counts once."""
+    wanted = {"event_id": uuid.uuid4().hex, **defaults}
+    return {**event, **{name: value for name, value in wanted.items() if event.get(name) in (None, "")}}
 
-    def __init__(self, api: Api, patience: float = 0.0) -> None:
+
+class Sender:
+    """Sends events. It waits for a site that is away, up to ``patience`` seconds a request.
+
+    With None it waits only where an answer has ``Retry-After``, up to ``PATIENCE``.
+    """
+
+    def __init__(self, api: Api, patience: float | None = None) -> None:
         self._api = api
         self._patience = patience
 
     def send(self, events: Sequence[Mapping[str, Any]]) -> list[Result]:
-        """Send ``events``; return a result for each. Raises SiteError when the API cannot be reached.
-
-        An event without an id gets one, so that sending it again after a doubtful answer makes no second one.
-        """
-        ready = [{"event_id": uuid.uuid4().hex, **event} for event in events]
+        """Send ``events``; return a result for each. Raises SiteAwayError, SiteError."""
+        ready = [completed(event) for event in events]
         results: dict[int, Result] = {}
         self._send(dict(enumerate(ready)), results)
         return [results[index] for index in range(len(ready))]
@@ -76,15 +93,27 @@ class Sender:
 
     def _post(self, events: Sequence[Event]) -> Answer:
         body = _encoded(events)
-        deadline = time.monotonic() + self._patience
+        deadline = time.monotonic() + (PATIENCE if self._patience is None else self._patience)
         while True:
-            answer = self._api.call("POST", f"{PREFIX}/events", body)
-            pause = answer.retry_after or _PAUSE
-            if answer.status != http.client.SERVICE_UNAVAILABLE:
+            try:
+                answer = self._api.call("POST", f"{PREFIX}/events", body)
+            except SiteAwayError:
+                if self._waited(0.0, deadline):
+                    continue
+                raise
+            if answer.status not in _LATER:
                 return answer
-            if time.monotonic() + pause > deadline:
-                raise SiteError(_unconfirmed(events, answer))
-            threading.Event().wait(pause)
+            if not self._waited(answer.retry_after, deadline):
+                raise SiteAwayError(_unconfirmed(events, answer))
+
+    def _waited(self, asked: float, deadline: float) -> bool:
+        """Wait for the next attempt, at least as long as the site ``asked``; False when there is none."""
+        pause, left = asked or _PAUSE, deadline - time.monotonic()
+        if pause > left or (self._patience is None and not asked):
+            return False
+        # Cron jobs that were refused in the same second must not all come back in the same second.
+        threading.Event().wait(min(pause * random.uniform(1.0, 1.5), left))  # noqa: S311 - no secret
+        return True
 
 
 def _unconfirmed(events: Sequence[Event], answer: Answer) -> str:
@@ -115,7 +144,9 @@ def _told(answer: Answer) -> dict[int, Mapping[str, Any]]:
 
 def _result(event_id: str, told: Mapping[str, Any], answer: Answer) -> Result:
     """Return the result of one event; what an answer that is no success does not tell apart, it says of all."""
-    if answer.good and told.get("status") != "refused":
+    if answer.status in _TAKEN and told.get("status") != "refused":
         warnings = tuple(str(text) for text in told.get("warnings", ()))
         return Result(str(told.get("event_id", event_id)), warnings=warnings)
-    return Result(event_id, str(told.get("detail") or answer.problem()), str(told.get("field", "")))
+    hint = ", which is not how the API takes events: check url in client.conf" if answer.good and not told else ""
+    error = str(told.get("detail") or answer.problem() + hint)
+    return Result(event_id, error, str(told.get("field", "")), unread=answer.status not in _JUDGED)

@@ -240,7 +240,7 @@ class TestFeeding:
 
     def test_a_broker_that_is_away_is_told(self, host, api):
         api.status = 503
-        done = host.command("send_event", "--component", "c")
+        done = host.command("send_event", "--retry-for", "0", "--component", "c")
         assert done.returncode == 1
         assert "may count or not: 503 Service Unavailable: the broker is away" in done.stderr
         assert api.events == []

@@ -170,7 +170,8 @@ class TestAway:
         monkeypatch.setattr(threading.Event, "wait", lambda _self, timeout: waited.append(timeout))
         send, api = sender(self.away(3, retry_after=4.0), patience=60)
         assert send.send([{"n": 1}])[0].error == ""
-        assert waited == [4.0, 4.0, 4.0]
+        assert len(set(waited)) == 3
+        assert all(4.0 <= pause <= 6.0 for pause in waited)
         assert len({json.dumps(request) for request in api.requests}) == 1
 
     def test_patience_ends(self, monkeypatch):
