@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Annotated, Any, TypeVar
@@ -13,8 +14,10 @@ from canopsis.api.crud import Crud
 from canopsis.api.endpoints import Call, Thing
 from canopsis.core.rules.rule import Declared, DeclaredKind, demand_storable, parse
 from canopsis.store import rules
+from canopsis.store.client import Store
 from canopsis.store.operations import Document
-from canopsis.store.rules import RuleQuery, Stored, written
+from canopsis.store.query import Page
+from canopsis.store.rules import Replaced, RuleQuery, Stored, written
 
 LARGEST = 8 << 20
 """Bytes of a rule or a table; a document of the database holds 16 MiB."""
@@ -48,9 +51,41 @@ class RuleCounts(msgspec.Struct):
 _ADDED = (("rev", int), ("author", str), ("created", datetime), ("updated", datetime), ("counts", RuleCounts))
 
 
-def crud_of(kind: DeclaredKind[D]) -> Crud[D, RuleQuery]:
+class Masked(Stored[D]):
+    """Rules with secrets. ``shown`` hides them; ``restored`` puts the stored ones back into what was sent."""
+
+    def __init__(self, kind: str, shown: Callable[[Document], Document], restored: Callable[[D, Document], D]) -> None:
+        super().__init__(kind)
+        self._shown = shown
+        self._restored = restored
+
+    def listing(self, db: Store, query: RuleQuery) -> Page:
+        """Return a page without secrets."""
+        page = super().listing(db, query)
+        return replace(page, data=[self._shown(each) for each in page.data])
+
+    def get(self, db: Store, rule_id: str) -> Document | None:
+        """Return a rule without its secrets."""
+        found = super().get(db, rule_id)
+        return None if found is None else self._shown(found)
+
+    def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
+        """Store a rule; return it without its secrets."""
+        stored = super().put(db, rule, author, rev)
+        return None if stored is None else self._shown(stored)
+
+    def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
+        """Store rules; return them without their secrets."""
+        return [(old and self._shown(old), self._shown(new)) for old, new in super().put_all(db, rules, author)]
+
+    def whole(self, db: Store, rule: D) -> D:
+        """Return ``rule`` with the stored secrets where it has them as they are shown."""
+        return self._restored(rule, super().get(db, rule.id) or {})
+
+
+def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, RuleQuery]:
     """Return the calls for what is stored of ``kind``; what is not good is refused."""
-    stored: Stored[D] = Stored(kind.name)
+    stored: Stored[D] = masked or Stored(kind.name)
     return Crud(
         f"/{kind.path}",
         Thing(kind.noun or kind.name, "rule_id", stored.get),

@@ -32,6 +32,7 @@ canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored eve
 canopsis rules delete owners
 canopsis rules list --kind table         tables that rules look into
 canopsis rules list --kind notification-rule           who is told of alarms
+canopsis rules list --kind mail-server                 the servers that send their mail
 canopsis rules try mapper.yml --payload payload.json   what a mapper would make of what a tool sends
 """
 
@@ -155,7 +156,8 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
     # All are read before one is sent: a file that cannot be read changes nothing.
     wanted = [(kind, document) for name in args.files for kind, document in rules_in(name, args.kind)]
     results: dict[str, tuple[bool, str]] = {}
-    for kind in dict.fromkeys(kind for kind, _ in wanted):
+    # What rules refer to goes first: a mail server, a table.
+    for kind in sorted(dict(wanted), key=lambda kind: issubclass(KINDS[kind].struct, Rule)):
         for part in _parts([document for of, document in wanted if of == kind]):
             results |= _put(api, kind, part)
     return _tell(args, results)

@@ -20,6 +20,7 @@ from canopsis.runtime.manifest import Manifest, Options, Place, count, seconds
 from canopsis.store import notifications
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.notifications import Claimed
+from canopsis.store.rules import get as get_rule
 
 CLAIM_SECONDS = 120.0
 """An attempt is over by then, or who made it is dead."""
@@ -103,6 +104,11 @@ class _Turn:
             settings = notifier.read(rule.settings)
         except (RuleFailure, InputError) as error:
             raise DeliveryError(str(error), again=False) from None
+        try:
+            settings = settings.completed(lambda kind, name: self.ctx.ask(get_rule, kind, name))
+        except InputError as error:
+            # The message is good: it goes out once somebody has set what the site lacks.
+            raise DeliveryError(str(error), again=True) from None
         return notifier.deliver(replace(message, reached=claimed.reached), settings)
 
 

@@ -2,29 +2,32 @@
 
 from __future__ import annotations
 
-import re
 import smtplib
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from email.message import EmailMessage
 from email.policy import SMTP
 from email.utils import formatdate, parseaddr
-from typing import Annotated, Literal
+from typing import Annotated, Self
 
-from msgspec import Meta
+from msgspec import Meta, structs
 
+from canopsis.core.rules import mail_server
+from canopsis.core.rules.mail_server import ADDRESS, DEFAULT, MailServer
 from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.notifiers.deadline import ended_after
-from canopsis.notifiers.notifier import Notifier, Receipt, Settings, secret, setting, tls_context
+from canopsis.notifiers.notifier import Lookup, Notifier, Receipt, Settings, secret, setting, tls_context
 
 DOMAIN = "canopsis.invalid"
 """Behind the ``@`` of the ids of our messages, which lead nowhere."""
 
 MOST_RECEIVERS = 50
 
-_ADDRESS = re.compile(r"[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]{1,64}@[A-Za-z0-9.-]{1,253}")
-_HOST = re.compile(r"[A-Za-z0-9.:_-]{1,253}")
+_CONNECTION = ("host", "port", "security", "user", "password", "timeout", "verify", "ca_file")
+"""These come all from the rule or all from the site: the site's password never goes to the host of a rule."""
+
+_WITH_HOST = Meta(extra_json_schema={"x-with": "host"})
 _TAKEN = (250, 251)
 
 LINES = SMTP.clone(cte_type="7bit")
@@ -34,34 +37,49 @@ Said = tuple[int, bytes]
 
 
 class MailSettings(Settings, frozen=True):
-    """The server that takes our mail, who we are to it, and who gets it."""
+    """Who gets the mail, and by which server: one of the site, or a ``host`` of the rule's own."""
 
-    host: Annotated[str, setting("The mail server.")]
-    sender: Annotated[str, setting("The sender, such as ops@example.org or Ops <ops@example.org>.")]
     to: Annotated[
         list[str], Meta(description="The recipients, one address per line.", min_length=1, max_length=MOST_RECEIVERS)
     ]
-    port: Annotated[int, setting("The port of the mail server.", ge=1, le=65535)] = 25
-    security: Annotated[
-        Literal["starttls", "tls", "none"], setting("starttls encrypts after the greeting, tls from the start.")
-    ] = "starttls"
-    user: Annotated[str, setting("The user name on the mail server; empty: no login.")] = ""
-    password: Annotated[str, secret("The password of this user.")] = ""
-    timeout: Annotated[float, setting("Seconds before an attempt fails.", ge=0.1, le=30)] = 20.0
-    verify: Annotated[bool, setting("Refuse a server whose certificate is not trusted.")] = True
-    ca_file: Annotated[str, setting("Trusted certificates on the hosts of the engines; empty: the system's.")] = ""
+    server: Annotated[str, setting("The id of a mail server of the site; empty: default.", max_length=64)] = ""
+    sender: Annotated[str, setting("The sender; empty: that of the site's mail server.")] = ""
+    host: Annotated[str, setting("A mail server for this rule alone; empty: that of the site.")] = ""
+    port: Annotated[mail_server.Port, _WITH_HOST] = 25
+    security: Annotated[mail_server.Security, _WITH_HOST] = "starttls"
+    user: Annotated[mail_server.User, _WITH_HOST] = ""
+    password: Annotated[str, secret("The password of this user."), _WITH_HOST] = ""
+    timeout: Annotated[mail_server.Timeout, _WITH_HOST] = 20.0
+    verify: Annotated[mail_server.Verify, _WITH_HOST] = True
+    ca_file: Annotated[mail_server.CaFile, _WITH_HOST] = ""
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell."""
-        if not _HOST.fullmatch(self.host):
-            raise InputError("host", self.host, "a name or an address of a host")
-        if not _ADDRESS.fullmatch(parseaddr(self.sender)[1]) or not self.sender.isprintable():
-            raise InputError("sender", self.sender, "an address such as ops@example.org, or Ops <ops@example.org>")
         for at, address in enumerate(self.to):
-            if not _ADDRESS.fullmatch(address):
+            if not ADDRESS.fullmatch(address):
                 raise InputError(f"to[{at}]", address, "an address such as ops@example.org, without a name beside it")
-        if self.user and self.security == "none":
-            raise InputError("user", self.user, "none, where security is none: the password could be read on its way")
+        own = {name: getattr(self, name) for name in _CONNECTION}
+        if self.host and self.server:
+            raise InputError("server", self.server, "either server or host, not both")
+        if self.host:
+            MailServer(id=DEFAULT, sender=self.sender, **own).check()
+            return
+        if self.sender:
+            mail_server.check_sender(self.sender)
+        for name, value in own.items():
+            if value != getattr(MailSettings(self.to), name):
+                raise InputError(name, value, "only beside host; without one, set it in the mail server of the site")
+
+    def completed(self, lookup: Lookup) -> Self:
+        """Return the settings with the site's mail server, unless they have a host. Raises InputError."""
+        if self.host:
+            return self
+        found = lookup(mail_server.KIND.name, self.server or DEFAULT)
+        if found is None:
+            allowed = "the id of a mail server of the site: make it first (kind: mail-server), or give the rule a host"
+            raise InputError("settings.server", self.server or DEFAULT, allowed)
+        connection = {name: found[name] for name in _CONNECTION if name in found}
+        return structs.replace(self, sender=self.sender or found["sender"], **connection)
 
 
 def deliver(message: Message, settings: MailSettings) -> Receipt:

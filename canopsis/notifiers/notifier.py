@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, get_args, get_type_hints
+from typing import Any, Self, get_args, get_type_hints
 from urllib.parse import urlsplit
 
 import msgspec
@@ -22,12 +22,19 @@ GROUP = "canopsis.notifiers"
 MASK = "********"
 """What stands in the place of a secret wherever settings are shown."""
 
+Lookup = Callable[[str, str], Mapping[str, Any] | None]
+"""Returns what the site stores under a kind and an id, or None."""
+
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings of a notifier, each with its meaning by one of the functions below."""
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell."""
+
+    def completed(self, _lookup: Lookup) -> Self:
+        """Return the settings with what they leave to the site. Raises InputError when the site lacks that."""
+        return self
 
 
 def setting(doc: str, **bounds: Any) -> msgspec.Meta:  # noqa: ANN401 - those of Meta
@@ -88,7 +95,7 @@ class Notifier:
         shown, secrets = self.shown(stored), self._secrets()
         found = dict(given)
         for name in secrets.keys() & given.keys():
-            found[name] = _unmasked(given[name], shown.get(name), stored.get(name), f"settings.{name}")
+            found[name] = unmasked(given[name], shown.get(name), stored.get(name), f"settings.{name}")
         return found
 
     def _refused(self, name: str, shown: str, allowed: str) -> InputError:
@@ -121,11 +128,12 @@ def _masked(value: object, is_url: bool) -> object:
     return f"{parts.scheme}://{host_of(value)}/{MASK}" if parts is not None and parts.scheme else MASK
 
 
-def _unmasked(given: object, shown: object, stored: object, field: str) -> object:
+def unmasked(given: object, shown: object, stored: object, field: str) -> object:
+    """Return the secret ``given``, or the ``stored`` one where it is sent as it was ``shown``. Raises InputError."""
     if isinstance(given, dict):
         before = stored if isinstance(stored, dict) else {}
         masked = dict.fromkeys(before, MASK)
-        return {k: _unmasked(v, masked.get(k), before.get(k), f"{field}.{k}") for k, v in given.items()}
+        return {k: unmasked(v, masked.get(k), before.get(k), f"{field}.{k}") for k, v in given.items()}
     if not isinstance(given, str) or MASK not in given:
         return given
     if given == shown:

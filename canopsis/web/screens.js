@@ -19,6 +19,7 @@ export const SCREENS = [
   { name: "entities", title: "Entities", path: "/api/v1/entities", columns: "name type component connectors created" },
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
   { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },
+  { name: "mail-servers", title: "Mail servers", group: "Rules", path: "/api/v1/mail-servers", columns: "id host port security sender description updated" },
   { name: "mappers", title: "Mappers", group: "Rules", path: "/api/v1/mappers", columns: "id enabled priority sources description counts.matched counts.failed updated" },
   { name: "tables", title: "Tables", group: "Rules", path: "/api/v1/tables", columns: "id description author updated" },
   { name: "status", title: "Status", group: "Site", path: "/api/v1/status", view: Status },

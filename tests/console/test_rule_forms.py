@@ -114,7 +114,7 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
 
 @pytest.mark.parametrize("language", ["en", "fr"])
 def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session, language):
-    words = {"en": ("New", "Save", "Host *"), "fr": ("Nouveau", "Enregistrer", "Machine *")}[language]
+    words = {"en": ("New", "Save"), "fr": ("Nouveau", "Enregistrer")}[language]
     with visiting(browser, site, storage_state=session, locale=language, **PHONE) as visitor:
         page = visitor.page
         visitor.open("screen=notification-rules")
@@ -128,8 +128,10 @@ def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session,
         expect(dialog.locator("[name=host]")).to_have_count(0)
         dialog.locator("[value=mail]").check(force=True)
         dialog.get_by_role("button", name=words[1]).click()
-        expect(dialog.locator(".field", has=page.get_by_label(words[2])).last.get_by_role("alert")).to_be_visible()
+        expect(dialog.locator(".field", has=page.locator("[name=to]")).last.get_by_role("alert")).to_be_visible()
+        expect(dialog.locator("[name=port]")).to_have_count(0)
         dialog.locator("[name=host]").fill("mail.example.org")
+        expect(dialog.locator("[name=port]")).to_be_visible()
         dialog.locator("[name=sender]").fill("ops@example.org")
         dialog.locator("[name=to]").fill("nobody")
         expect(dialog.locator(".field", has=page.locator("[name=to]")).last.get_by_role("alert")).to_contain_text(
@@ -143,3 +145,23 @@ def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session,
     settings = site.web.get(f"{NOTIFICATIONS}/team").json["data"][0]["settings"]
     assert settings["to"] == ["dba@example.org"]
     site.web.call("DELETE", f"{NOTIFICATIONS}/team")
+
+
+def test_b3_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(admin, site):
+    dialog = admin.page.get_by_role("dialog")
+    admin.open("screen=mail-servers")
+    admin.page.get_by_role("button", name="New").click()
+    for name, value in {"id": "default", "host": "mail.example.org", "sender": "ops@example.org"}.items():
+        dialog.locator(f"[name={name}]").fill(value)
+    admin.take_picture("mail-server")
+    dialog.get_by_role("button", name="Save").click()
+    expect(admin.page.get_by_role("cell", name="mail.example.org")).to_be_visible()
+    rule = {"id": "short", "pattern": {"component": "none"}, "on": ["opened"], "notifier": "mail"}
+    assert site.web.post(NOTIFICATIONS, rule | {"settings": {"to": ["a@example.org"]}}, "admin").status == 201
+    admin.open("screen=notification-rules&item=short")
+    admin.page.get_by_role("button", name="Change", exact=True).click()
+    dialog.locator("[name=to]").fill("b@example.org")
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog).to_have_count(0)
+    assert site.web.get(f"{NOTIFICATIONS}/short").json["data"][0]["settings"] == {"to": ["b@example.org"]}
+    site.web.call("DELETE", f"{NOTIFICATIONS}/short")

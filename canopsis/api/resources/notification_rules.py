@@ -14,7 +14,7 @@ from msgspec import structs
 from canopsis.api.body import body_of
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import many, one
-from canopsis.api.rules import MOST_TRIED, Few, checked, crud_of, once_stored, parsed
+from canopsis.api.rules import MOST_TRIED, Few, Masked, checked, crud_of, once_stored, parsed
 from canopsis.core.alarm import Alarm
 from canopsis.core.alert import facts_of
 from canopsis.core.rules.kernel import make
@@ -22,11 +22,8 @@ from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RuleFailure
 from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
-from canopsis.store import alarms, notifications
-from canopsis.store.client import Store
+from canopsis.store import alarms, notifications, rules
 from canopsis.store.operations import Document
-from canopsis.store.query import Page
-from canopsis.store.rules import Replaced, RuleQuery, Stored
 
 _LOG = logging.getLogger(__name__)
 
@@ -43,28 +40,9 @@ class Kind(msgspec.Struct):
     settings: dict[str, Any]
 
 
-class _Masked(Stored[NotificationRule]):
-    """The rules as they are shown; a secret that is sent as it is shown stays the one that is stored."""
-
-    def listing(self, db: Store, query: RuleQuery) -> Page:
-        page = super().listing(db, query)
-        return replace(page, data=[_shown(each) for each in page.data])
-
-    def get(self, db: Store, rule_id: str) -> Document | None:
-        found = super().get(db, rule_id)
-        return None if found is None else _shown(found)
-
-    def put(self, db: Store, rule: NotificationRule, author: str, rev: int | None) -> Document | None:
-        stored = super().put(db, rule, author, rev)
-        return None if stored is None else _shown(stored)
-
-    def put_all(self, db: Store, rules: Sequence[NotificationRule], author: str) -> list[Replaced]:
-        return [(old and _shown(old), _shown(new)) for old, new in super().put_all(db, rules, author)]
-
-    def whole(self, db: Store, rule: NotificationRule) -> NotificationRule:
-        before = super().get(db, rule.id) or {}
-        kept = before.get("settings", {}) if before.get("notifier") == rule.notifier else {}
-        return structs.replace(rule, settings=notifier_of(rule.notifier).restored(rule.settings, kept))
+def _restored(rule: NotificationRule, before: Document) -> NotificationRule:
+    kept = before.get("settings", {}) if before.get("notifier") == rule.notifier else {}
+    return structs.replace(rule, settings=notifier_of(rule.notifier).restored(rule.settings, kept))
 
 
 def _shown(rule: Document) -> Document:
@@ -92,16 +70,13 @@ def _demand_settings(rule: NotificationRule) -> None:
         raise InvalidRule.of(rule.id, error) from None
 
 
-_MASKED = _Masked(KIND.name)
-_PLAIN = crud_of(KIND)
-RULES = replace(
-    _PLAIN,
-    thing=replace(_PLAIN.thing, get=_MASKED.get),
-    listing=_MASKED.listing,
-    put=_MASKED.put,
-    put_all=_MASKED.put_all,
-    parse=_parsed,
-)
+def _demand_complete(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
+    """Raise InputError when the site lacks what ``rule`` leaves to it; a rule can always be turned off."""
+    if rule is not None and rule.enabled:
+        notifier_of(rule.notifier).read(rule.settings).completed(lambda kind, name: call.ask(rules.get, kind, name))
+
+
+RULES = replace(crud_of(KIND, Masked(KIND.name, _shown, _restored)), parse=_parsed, allow=_demand_complete)
 RULES.declare(resource)
 
 

@@ -34,11 +34,11 @@ function kindOf(schema) {
 export const fieldsOf = (schema) => Object.entries(schema.properties ?? {}).map(([name, each]) => [name, resolved(/** @type {Schema} */ (each))]);
 
 /**
- * Returns the fields that a form asks for as it is: some are only for a certain type.
+ * Returns the fields that a form asks for as it is: some are only for a certain type, or only beside another field.
  * @param {Schema} schema @param {Drafts} drafts
  */
 export const askedOf = (schema, drafts) =>
-  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given));
+  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && (!each["x-with"] || drafts[each["x-with"]]?.given));
 
 /**
  * Returns the schema of an item of a type, without the type itself.

@@ -38,3 +38,24 @@ def test_secrets_of_a_rule_stay_where_they_are(web, site_db):
     waiting = web.call("GET", f"/api/v1/notifications/{sent.json['data'][0]['notification_id']}", "reader")
     assert (waiting.json["data"][0]["state"], waiting.json["data"][0]["rule"]) == ("waiting", "r")
     assert web.call("GET", "/api/v1/notifications?state=failed", "reader").json["data"] == []
+
+
+def test_b3_the_mail_server_is_set_once_for_the_site(web, site_db):
+    place, server = "/api/v1/mail-servers/default", {"host": "mail", "sender": "a@example.org", "user": "u"}
+    rule = RULE | {"id": "m", "notifier": "mail", "settings": {"to": ["b@example.org"]}}
+    assert web.call("POST", PATH, "admin", rule).json["field"] == "settings.server"
+    assert web.call("PUT", place, "operator", server).status == 403
+    answers = [
+        web.call("PUT", place, "admin", server | {"password": MASK}),
+        web.call("PUT", place, "admin", server | {"password": ["S3CRET"]}),
+        web.call("PUT", place, "admin", server | {"password": "S3CRET"}),
+        web.call("PATCH", place, "admin", {"port": 587}),
+        web.call("GET", "/api/v1/mail-servers", "reader"),
+        web.call("GET", "/api/v1/audit", "admin"),
+    ]
+    assert [each.status for each in answers] == [400, 400, 201, 200, 200, 200]
+    assert "S3CRET" not in str([each.json for each in answers])
+    assert rules.get(site_db, "mail-server", "default").items() >= {"password": "S3CRET", "port": 587}.items()
+    assert web.call("POST", PATH, "admin", rule).status == 201
+    assert web.call("DELETE", place, "admin").json["detail"].endswith("first change m")
+    assert [web.call("DELETE", each, "admin").status for each in (f"{PATH}/m", place)] == [200, 200]

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from aiosmtpd.controller import Controller
+from aiosmtpd.handlers import Mailbox
 from chain_processes import with_options
 from conftest import Site
 from feeding import check
@@ -67,6 +69,24 @@ def test_an_alarm_is_told_once_and_so_is_its_end(site, feed, receiver, grouping)
         "rule": "r",
         "reason": "opened",
     }
+
+
+def test_b3_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_path, monkeypatch, request):
+    monkeypatch.setattr(notification_sender, "FIRST_PAUSE", 0.2)
+    smtp = Controller(Mailbox(tmp_path / "mail"), hostname="127.0.0.1", port=free_port())
+    smtp.start()
+    request.addfinalizer(smtp.stop)
+    rule = {"id": "m", "pattern": PATTERN, "on": ["opened"], "notifier": "mail", "settings": {"to": ["b@example.org"]}}
+    rules.put(site.db, Change(KIND.name, rule))
+    for process in ("cleaner", "worker", "sender"):
+        site.run_in_thread(process)
+    site.await_running()
+    feed.events([check("web", 2)])
+    eventually(lambda: stored(site, state="waiting", reason={"$regex": "mail server of the site"}))
+    server = {"id": "default", "host": smtp.hostname, "port": smtp.port, "security": "none", "sender": "a@example.org"}
+    rules.put(site.db, Change("mail-server", server))
+    eventually(lambda: stored(site, state="sent"))
+    assert [(mail["From"], mail["To"]) for mail in smtp.handler.mailbox] == [("a@example.org", "b@example.org")]
 
 
 @pytest.mark.long

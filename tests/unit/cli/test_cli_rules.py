@@ -87,16 +87,16 @@ def test_apply_sends_what_several_documents_hold(api, capsys, file):
     api.respond = taken
     assert rules.main(["apply", str(file.parent)]) == 0
     assert [(asked.method, asked.path) for asked in api.asked] == [
-        ("PUT", "/api/v1/event-filters"),
         ("PUT", "/api/v1/tables/hosts"),
+        ("PUT", "/api/v1/event-filters"),
     ]
-    first, second = api.asked[0].json["data"]
+    first, second = api.asked[1].json["data"]
     assert (first["start"], second["id"]) == ("2026-05-01T22:00:00Z", "listed")
     assert "kind" not in first
     assert capsys.readouterr().out.splitlines() == [
+        "table hosts: made",
         "event-filter r: made",
         "event-filter listed: made",
-        "table hosts: made",
     ]
 
 

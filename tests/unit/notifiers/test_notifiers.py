@@ -77,6 +77,9 @@ class TestSecrets:
         ("webhook", {}, "settings.url", "url"),
         ("webhook", WEBHOOK | {"timeout": 60}, "settings.timeout", "<= 30"),
         ("mail", MAIL | {"to": ["b"]}, "settings.to[0]", "such as ops@example.org"),
+        ("mail", MAIL | {"server": "default"}, "settings.server", "not both"),
+        ("mail", {"to": MAIL["to"], "verify": False}, "settings.verify", "only beside host"),
+        ("mail", {"to": MAIL["to"], "sender": "me"}, "settings.sender", "such as ops@example.org"),
         ("mail", MAIL | {"host": "a b"}, "settings.host", "a name or an address"),
     ],
 )
@@ -115,3 +118,16 @@ def test_a_notifier_of_an_installed_package_is_one_of_the_site_and_one_that_is_l
 def test_nothing_of_ours_is_broken():
     assert notifiers().broken == {}
     assert set(notifiers().things) >= {"mail", "webhook"}
+
+
+@pytest.mark.parametrize(
+    ("own", "used"),
+    [
+        ({}, ("default", "S3CRET", "a@example.org")),
+        ({"server": "lyon", "sender": "c@example.org"}, ("lyon", "S3CRET", "c@example.org")),
+        ({"host": "own", "sender": "c@example.org"}, ("own", "", "c@example.org")),
+    ],
+)
+def test_b3_a_rule_takes_the_whole_server_of_the_site_or_nothing_of_it(own, used):
+    found = notifier_of("mail").read({"to": MAIL["to"]} | own).completed(lambda _kind, name: MAIL | {"host": name})
+    assert (found.host, found.password, found.sender) == used

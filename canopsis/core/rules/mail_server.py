@@ -1,0 +1,60 @@
+"""Mail servers of the site: set once, used by every notification rule that names no host of its own."""
+
+from __future__ import annotations
+
+import re
+from email.utils import parseaddr
+from typing import Annotated, Literal
+
+from msgspec import Meta
+
+from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.errors import InputError
+
+DEFAULT = "default"
+"""The id of the server for rules that name none."""
+
+ADDRESS = re.compile(r"[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]{1,64}@[A-Za-z0-9.-]{1,253}")
+_HOST = re.compile(r"[A-Za-z0-9.:_-]{1,253}")
+
+Port = Annotated[int, Meta(description="The port of the mail server.", ge=1, le=65535)]
+Security = Annotated[
+    Literal["starttls", "tls", "none"], Meta(description="starttls encrypts after the greeting, tls from the start.")
+]
+User = Annotated[str, Meta(description="The user name on the mail server; empty: no login.")]
+Timeout = Annotated[float, Meta(description="Seconds before an attempt fails.", ge=0.1, le=30)]
+Verify = Annotated[bool, Meta(description="Refuse a server whose certificate is not trusted.")]
+CaFile = Annotated[str, Meta(description="Trusted certificates on the hosts of the engines; empty: the system's.")]
+
+
+class MailServer(Declared, kw_only=True):
+    """A server that takes the mail of the site, and who we are to it."""
+
+    id: Annotated[str, Meta(description="Call it default: rules use that server unless they name another.")]
+    host: Annotated[str, Meta(description="The mail server.")]
+    sender: Annotated[str, Meta(description="The sender, such as ops@example.org or Ops <ops@example.org>.")]
+    port: Port = 25
+    security: Security = "starttls"
+    user: User = ""
+    password: Annotated[str, Meta(description="The password of this user.", extra_json_schema={"writeOnly": True})] = ""
+    timeout: Timeout = 20.0
+    verify: Verify = True
+    ca_file: CaFile = ""
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        super().check()
+        if not _HOST.fullmatch(self.host):
+            raise InputError("host", self.host, "a name or an address of a host")
+        check_sender(self.sender)
+        if self.user and self.security == "none":
+            raise InputError("user", self.user, "none, where security is none: the password could be read on its way")
+
+
+def check_sender(sender: str) -> None:
+    """Raise InputError unless mail can come from ``sender``."""
+    if not ADDRESS.fullmatch(parseaddr(sender)[1]) or not sender.isprintable():
+        raise InputError("sender", sender, "an address such as ops@example.org, or Ops <ops@example.org>")
+
+
+KIND: DeclaredKind[MailServer] = DeclaredKind("mail-server", MailServer, noun="mail server", columns=("host", "sender"))
