@@ -17,8 +17,9 @@ PAUSE = 10.0
 """Seconds before the next try after one that failed, or after a supervisord that did not live as long."""
 
 _LOOK = 20.0
-"""supervisord waits one second longer after each start that failed: what a night without its disk or its broker made
-wait for minutes is started again so often."""
+_WAITED = 50.0
+"""supervisord waits one second longer after each failed start, without limit. The keeper starts what has waited so
+long: a program that cannot start is tried once a minute, and is back within one when its cause is gone."""
 
 
 def keep(prefix: Prefix, say: Say, pause: float = PAUSE) -> None:
@@ -42,7 +43,7 @@ def _await_end(prefix: Prefix) -> float:
     begin, running = time.monotonic(), daemon.running(prefix)
     while running is not None and not processes.await_end(running.pid, _LOOK):
         with suppress(SiteError, Fault):
-            Supervisor(prefix.socket).hurry()
+            Supervisor(prefix.socket).hurry(_WAITED)
     return time.monotonic() - begin
 
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import http.client
+import shlex
+import shutil
 import socket
 from dataclasses import dataclass
 from pathlib import Path
@@ -129,12 +131,17 @@ class Supervisor:
         """
         self._ask("startProcess", name, Faults.ALREADY_STARTED, Faults.SPAWN_ERROR, Faults.ABNORMAL_TERMINATION)
 
-    def hurry(self) -> None:
-        """Have each program started now whose start failed, and that waits for its next."""
+    def hurry(self, waited: float) -> None:
+        """Have each program started now whose last start failed, ``waited`` seconds ago or more."""
         for program in self.programs():
-            if program.state == "BACKOFF":
+            if program.state == "BACKOFF" and program.now - program.start >= waited and self._has_command(program):
                 self.stop(program.full_name)
                 self.start(program.full_name)
+
+    def _has_command(self, program: Program) -> bool:
+        """Whether its command can be run: supervisord refuses to start another, and once stopped never tries again."""
+        own = (each for each in self.call("getAllConfigInfo") if each["name"] == program.name)
+        return any(shutil.which(shlex.split(each["command"])[0]) for each in own)
 
     def stop(self, name: str) -> None:
         """Have ``name`` stopped, without waiting. A program that is down already is fine."""

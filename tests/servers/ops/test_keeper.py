@@ -10,6 +10,7 @@ from servers import eventually
 
 from canopsis.cli import status
 from canopsis.ops import daemon, keeper, processes
+from canopsis.ops.supervisor import Supervisor
 
 pytestmark = pytest.mark.long
 
@@ -101,3 +102,15 @@ def test_a_killed_keeper_is_there_again_after_the_next_start(kept):
     assert kept.command("hypcontrol", "start").returncode == 0
     assert len(kept.keepers()) == 1
     assert kept.supervisord() == supervisord
+
+
+def test_b20_a_program_whose_command_is_missing_starts_once_it_is_back(host):
+    host.program("webserver", command=f"{host.prefix.path}/away")
+    daemon.ensure(host.prefix, host.say, everything=True)
+    supervisor = Supervisor(host.prefix.socket)
+    eventually(lambda: supervisor.program("webserver").state == "BACKOFF")
+    supervisor.hurry(0)
+    assert supervisor.program("webserver").state == "BACKOFF"
+    host.write("away", "#!/bin/sh\nexec tail -f /dev/null\n").chmod(0o755)
+    supervisor.hurry(0)
+    assert supervisor.program("webserver").pid

@@ -75,7 +75,7 @@ def missing():
 def test_one_that_lives_on_is_waited_for(prefix, starts, monkeypatch):
     ends, hurried = iter([False, False, True]), []
     monkeypatch.setattr(processes, "await_end", lambda _pid, _timeout: next(ends))
-    monkeypatch.setattr(keeper.Supervisor, "hurry", lambda _self: hurried.append(1) or missing())
+    monkeypatch.setattr(keeper.Supervisor, "hurry", lambda _self, _waited: hurried.append(1) or missing())
     starts += ["stopped"]
     assert len(kept(prefix)) == 1
     assert list(ends) == []

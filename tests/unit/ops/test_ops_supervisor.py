@@ -224,12 +224,13 @@ def test_wait():
     assert spoken.wait("web", DOWN, 10).state == "STOPPED"
 
 
-def test_b20_what_waits_for_its_next_start_is_started_now():
-    waiting = INFO | {"name": "db", "group": "db", "statename": "BACKOFF"}
-    found = [INFO, waiting, INFO | {"name": "off", "statename": "STOPPED"}]
-    spoken, proxy = speaking(getAllProcessInfo=found, stopProcess=True, startProcess=True)
-    spoken.hurry()
-    assert proxy.calls[1:] == [("stopProcess", "db", False), ("startProcess", "db", False)]
+def test_b20_only_what_has_waited_long_for_its_next_start_is_started_now():
+    states = {"db": ("BACKOFF", 52), "young": ("BACKOFF", 53), "off": ("STOPPED", 0), "up": ("RUNNING", 0)}
+    found = [INFO | {"name": n, "group": n, "statename": state, "start": at} for n, (state, at) in states.items()]
+    files = [{"name": name, "command": "/bin/sh -c false"} for name in states]
+    spoken, proxy = speaking(getAllProcessInfo=found, getAllConfigInfo=files, stopProcess=True, startProcess=True)
+    spoken.hurry(50)
+    assert proxy.calls[2:] == [("stopProcess", "db", False), ("startProcess", "db", False)]
 
 
 def test_wait_gives_up():
