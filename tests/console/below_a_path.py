@@ -2,7 +2,7 @@
 
 import http.client
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 PATH = "/canopsis"
@@ -28,10 +28,9 @@ def proxied(host, port, stream_port):
                 if name.lower() not in _OWN:
                     self.send_header(name, PATH + value if name == "Location" and value[0] == "/" else value)
             self.end_headers()
-            while part := answer.read1(1 << 16):
-                self.wfile.write(part)
-                self.wfile.flush()
-            asked.close()
+            with closing(answer), closing(asked), suppress(ConnectionError):
+                while part := answer.read1(1 << 16):
+                    self.wfile.write(part)
 
         do_GET = do_POST = do_PUT = do_DELETE = pass_on  # noqa: N815 - as http.server calls them
 

@@ -17,6 +17,9 @@ from web import PASSWORD
 PATIENCE = 60_000
 """Milliseconds that anything may take, on a busy machine too."""
 
+PLAIN = "console.test"
+"""A name of this host that a browser does not trust as it trusts loopback: a page there is no secure context."""
+
 PICTURES = Path(__file__).parents[2] / "log" / "tests" / "console"
 THEMES = ("light", "dark", "contrast", "safe")
 DESK = {"viewport": {"width": 1440, "height": 810}}
@@ -63,9 +66,9 @@ class Visitor:
         """Go to an address of the console."""
         self.page.goto(f"{self.site.url}?{query}")
 
-    def log_in(self, name: str = "some-admin", query: str = ""):
-        """Come in with name and password."""
-        self.open(query)
+    def log_in(self, name: str = "some-admin", query: str = "", url: str = ""):
+        """Come in with name and password; ``url`` is another address of the console."""
+        self.page.goto(f"{url or self.site.url}?{query}")
         self.page.get_by_label("Name").fill(name)
         self.page.get_by_label("Password").fill(PASSWORD)
         self.page.keyboard.press("Enter")

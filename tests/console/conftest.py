@@ -4,15 +4,16 @@ import shutil
 import signal
 
 import pytest
-from browser import visiting
+from browser import PLAIN, visiting
 from console_site import USUAL, check, ordinary_day, running
 from playwright.sync_api import sync_playwright
-from servers import eventually
+from servers import HOST, eventually
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 CHROMIUM = "chromium"
+OPTIONS = ["--no-sandbox", "--disable-dev-shm-usage", "--no-proxy-server", f"--host-resolver-rules=MAP {PLAIN} {HOST}"]
 HOSTS = 12
 
 
@@ -32,7 +33,7 @@ def browser():
     program = shutil.which(CHROMIUM)
     assert program, f"there is no {CHROMIUM}: apt-get install {CHROMIUM}"
     with sync_playwright() as playwright:
-        found = playwright.chromium.launch(executable_path=program, args=["--no-sandbox", "--disable-dev-shm-usage"])
+        found = playwright.chromium.launch(executable_path=program, args=OPTIONS)
         yield found
         found.close()
 

@@ -27,8 +27,9 @@ SERVED = frozenset({".css", ".js", ".json", ".svg"})
 
 _SOURCE_LANGUAGE = "en"
 """The one that texts in the code are written in; each other one has a file."""
-LATER = frozenset({"vendor/uplot.js", "vendor/yaml.js"})
-"""Loaded when somebody asks for a plot, or writes YAML."""
+_WORKER = "stream/worker.js"
+LATER = frozenset({"vendor/uplot.js", "vendor/yaml.js", _WORKER})
+"""Loaded when somebody asks for a plot, or writes YAML, or not by the page at all."""
 _HOST = re.compile(r"[\w.-]+")
 
 resource = Resource("console", service="console", prefix=PAGE)
@@ -81,6 +82,9 @@ def file(call: Call) -> Response:
     if name not in names():
         raise RequestError(404, f"the console has no file {name}", {"field": "name", "value": name})
     response = packing.send(read(name))
+    if name == _WORKER:
+        # A worker is held to the policy of its own file, not to that of the page.
+        response.headers["Content-Security-Policy"] = _policy()
     if call.path["release"] == release():
         response.headers["Cache-Control"] = "public, max-age=31536000, immutable"
     return response

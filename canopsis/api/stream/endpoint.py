@@ -2,24 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Annotated, ClassVar
+from urllib.parse import parse_qsl
 
 from flask import Request, Response, request
+from werkzeug.datastructures import MultiDict
 
-from canopsis.api import auth
+from canopsis.api import arguments, auth
 from canopsis.api.auth.proxies import host_of, scheme_of
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import endless
-from canopsis.api.stream.history import View
+from canopsis.api.stream.history import View, Views
 from canopsis.core import parameters
-from canopsis.errors import RequestError, StoreError
+from canopsis.errors import InputError, RequestError, StoreError
 from canopsis.store.alarms import AlarmQuery
 
 resource = Resource("stream", service="alarms")
 
 MEDIA = "text/event-stream"
+
+MOST_VIEWS = 30
+"""Lists of alarms that one stream tells of."""
 
 
 class StreamQuery(AlarmQuery, frozen=True):
@@ -30,6 +35,10 @@ class StreamQuery(AlarmQuery, frozen=True):
     last_event_id: Annotated[
         str, parameters.text("The `id` of the last message, for programs that cannot send the header `Last-Event-ID`.")
     ] = ""
+    view: Annotated[
+        Sequence[str] | None,
+        parameters.repeated("The query of a list of alarms, in place of filters; once for each list.", "a query"),
+    ] = None
 
 
 @resource.get(
@@ -47,12 +56,25 @@ def stream(call: Call) -> Response:
     if streams is None:
         return _elsewhere(call)
     position = request.headers.get("Last-Event-ID") or call.query.last_event_id
-    messages = streams.open(View(call.query, call.perimeter), position, _admission(call))
+    messages = streams.open(_views(call), position, _admission(call))
     streams.places.take(call.user)
     response = endless(messages, MEDIA)
     response.call_on_close(partial(streams.places.give, call.user))
     response.headers["X-Accel-Buffering"] = "no"
     return response
+
+
+def _views(call: Call) -> Views:
+    """Return which alarms the client asks for. Raises InputError."""
+    given = call.query.view
+    if given is None:
+        return View(call.query, call.perimeter)
+    if len(given) > MOST_VIEWS:
+        raise InputError("view", f"{len(given)} views", f"at most {MOST_VIEWS}")
+    for name in request.args.keys() - {"view", "last_event_id", *arguments.EVERYWHERE}:
+        raise InputError(name, request.args[name], "no filter beside view: put it into each view")
+    queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)
+    return tuple(View(arguments.read(AlarmQuery, query, call.now), call.perimeter) for query in queries)
 
 
 def _elsewhere(call: Call) -> Response:

@@ -43,6 +43,10 @@ class View:
         return self._may_meet(alarm) and (self.perimeter is None or self.perimeter.holds(alarm["entity_id"]))
 
 
+Views = View | tuple[View, ...]
+"""What one stream tells of: one list of alarms, or several."""
+
+
 class Change(NamedTuple):
     """An alarm that changed before ``position``: its JSON, nothing when it is not there any more."""
 
@@ -68,16 +72,25 @@ class Batch:
         self._changes = changes
         self._lock = threading.Lock()
         self._alarms: Sequence[Document | None] | None = None
-        self._messages: dict[Hashable, bytes] = {}
+        self._news: dict[Hashable, bytes] = {}
 
-    def message(self, view: View) -> bytes:
-        """Return what a client with this view is sent; nothing when none of it concerns the client."""
+    def message(self, views: Views) -> bytes:
+        """Return what a client with these views is sent; nothing when none of it concerns the client."""
         if not self._changes:
             return b""
+        if isinstance(views, View):
+            news = self._news_of(views)
+            return news and message(self.position, "alarms", news)
+        # One message for all: a client that was cut off between two would go on behind the second.
+        parts = [self._news_of(view) for view in views]
+        data = b'{"views":[%b]}' % b",".join(part or b"null" for part in parts)
+        return message(self.position, "views", data) if any(parts) else b""
+
+    def _news_of(self, view: View) -> bytes:
         with self._lock:
-            if view.key not in self._messages:
-                self._messages[view.key] = self._encoded(view)
-            return self._messages[view.key]
+            if view.key not in self._news:
+                self._news[view.key] = self._encoded(view)
+            return self._news[view.key]
 
     def _encoded(self, view: View) -> bytes:
         if self._alarms is None:
@@ -93,7 +106,7 @@ class Batch:
                 gone.append(change.alarm_id)
         if not changed and not gone:
             return b""
-        return message(self.position, "alarms", b'{"changed":[%b],"gone":%b}' % (b",".join(changed), encode(gone)))
+        return b'{"changed":[%b],"gone":%b}' % (b",".join(changed), encode(gone))
 
 
 class History:

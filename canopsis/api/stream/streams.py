@@ -9,7 +9,7 @@ from canopsis.api.limits import Pool
 from canopsis.api.ports import Database
 from canopsis.api.responses import encode
 from canopsis.api.stream.feed import Feed
-from canopsis.api.stream.history import History, View, message
+from canopsis.api.stream.history import History, Views, message
 from canopsis.errors import StoreError
 from canopsis.store.changes import is_position
 
@@ -54,7 +54,7 @@ class Streams:
         self.places = Places()
         self._feed = Feed(database)
 
-    def open(self, view: View, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
+    def open(self, views: Views, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
         """Return what a client is sent that knows what was up to ``position``; an empty one begins.
 
         It ends when ``is_admitted`` says no: who may see something else now begins anew. Nothing (``b""``) comes at
@@ -62,12 +62,12 @@ class Streams:
         Raises StoreError when the database does not tell what changed.
         """
         self._feed.join()
-        return self._messages(view, position, is_admitted)
+        return self._messages(views, position, is_admitted)
 
-    def _messages(self, view: View, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
+    def _messages(self, views: Views, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
         now = time.monotonic()
         pulse, check, was_behind = now, now + CHECK, False
-        for known, told in self._told(view, position):
+        for known, told in self._told(views, position):
             yield from (told[begin : begin + PIECE] for begin in range(0, len(told), PIECE))
             now = time.monotonic()
             if now >= check:
@@ -82,7 +82,7 @@ class Streams:
             elif not told:
                 yield b""
 
-    def _told(self, view: View, position: str) -> Iterator[tuple[str, bytes]]:
+    def _told(self, views: Views, position: str) -> Iterator[tuple[str, bytes]]:
         """Yield what there is to tell of alarms, nothing when there is nothing, and the position after it."""
         reason = "too old" if position else "begin"
         while (history := self._joined()) is not None:
@@ -93,7 +93,7 @@ class Streams:
             position = min(position, history.position)
             while (batch := history.after(position, WAKE)).whole:
                 position = batch.position
-                yield position, batch.message(view)
+                yield position, batch.message(views)
             position, reason = "", "too old"
 
     def _joined(self) -> History | None:

@@ -1,4 +1,5 @@
 /** The list on a wall: nothing to press, large, and always as new as the site. */
+import { fetched } from "../base/api.js";
 import { html, useEffect } from "../base/html.js";
 import { change, route, show } from "../base/route.js";
 import { useStore } from "../base/store.js";
@@ -42,7 +43,7 @@ let known = "";
 
 /** Loads the page again when the site has another release. */
 async function renew() {
-  const answer = await fetch(location.pathname, { cache: "no-cache" }).catch(() => null);
+  const answer = await fetched(location.pathname, { cache: "no-cache" }).then(({ response }) => response, () => null);
   const found = answer?.ok ? answer.headers.get("ETag") ?? "" : known;
   if (known && found !== known) location.reload();
   known = found;

@@ -1,9 +1,11 @@
 /**
  * Keeps a list of alarms as it is on the site: by the live stream, or by asking again and again where there is none.
  */
-import { address, get, Problem } from "../base/api.js";
+import { encoded, get, Problem } from "../base/api.js";
 import { operation } from "../base/document.js";
+import { me } from "../base/me.js";
 import { Store } from "../base/store.js";
+import { subscribe } from "../stream/tab.js";
 import { alertOf, announce } from "./notice.js";
 
 /** @typedef {import("./list.js").AlarmList} AlarmList */
@@ -44,41 +46,32 @@ export class Live {
     this.position = "";
     this.heard = 0;
     this.behind = 0;
-    /** @type {EventSource | null} */
-    this.source = null;
+    /** @type {(() => void) | null} ends the stream, while there is one */
+    this.leave = null;
     this.asked = 0;
     /** @type {Reading | null} the reading of the list that goes on */
     this.reading = null;
     this.looked = 0;
     this.looks = false;
-    /** @type {((streamed: boolean) => void) | null} */
-    this.ended = null;
+    /** Whether the site has taken the search: a wrong one would end the stream of all tabs. */
+    this.isTaken = false;
   }
 
   start() {
     this.timer = setInterval(() => this.look(), SECOND);
-    document.addEventListener("visibilitychange", () => setTimeout(() => this.rests && this.pause(), REST), { signal: this.ending.signal });
+    document.addEventListener("visibilitychange", () => setTimeout(() => this.rests && this.leave?.(), REST), { signal: this.ending.signal });
     this.run();
-    // The stream has the list read again once it is there: until then these rows are better than none.
-    this.read();
   }
 
   stop() {
     this.ending.abort();
-    this.source?.close();
+    this.leave?.();
     clearInterval(this.timer);
   }
 
-  /** Whether nobody looks, nor wants to be told: a browser has six connections to a site for all of its tabs. */
+  /** Whether nobody looks, nor wants to be told: the list catches up when somebody looks again. */
   get rests() {
     return document.hidden && !alertOf(this.filter);
-  }
-
-  /** Gives the stream up until somebody looks again; then it goes on where it ended. */
-  pause() {
-    this.source?.close();
-    this.source = null;
-    this.ended?.(true);
   }
 
   get over() {
@@ -86,12 +79,14 @@ export class Live {
   }
 
   async run() {
+    // The stream has the list read again once it is there: until then these rows are better than none.
+    await new Promise((done) => this.read(() => done(true)).then(done));
     while (!this.over) {
       if (this.rests) {
         await new Promise((done) => document.addEventListener("visibilitychange", done, { once: true }));
         continue;
       }
-      const streamed = operation("GET", "/api/v1/stream") && (await this.follow());
+      const streamed = this.isTaken && operation("GET", "/api/v1/stream") && (await this.follow());
       if (this.over) return;
       if (!streamed && Date.now() - this.asked > ASK) await this.ask();
       await new Promise((done) => setTimeout(done, AGAIN));
@@ -101,38 +96,29 @@ export class Live {
   /** Follows the stream until it ends; tells whether there was one. */
   follow() {
     return new Promise((done) => {
-      this.ended = done;
-      const query = { ...this.filter, last_event_id: this.position };
-      const source = new EventSource(address("/api/v1/stream", query), { withCredentials: true });
+      const view = encoded({ ...this.filter, show: this.filter.show || "open", limit: "", after: "" });
       let opened = false;
-      this.source = source;
-      source.onopen = () => {
-        opened = true;
-        this.hear();
-      };
-      source.onerror = () => {
-        source.close();
-        this.source = null;
-        if (opened) tell("cut", "the live stream ended");
-        done(opened);
-      };
-      source.addEventListener("reset", (event) => (this.hear(event), this.read()));
-      source.addEventListener("alarms", (event) => this.change(this.hear(event)));
-      source.addEventListener("pulse", (event) => {
-        this.behind = this.hear(event).behind;
-        this.look();
+      this.leave = subscribe({ view, position: this.position, user: me.value?.name ?? "" }, (word) => {
+        opened ||= word.type === "open";
+        if (word.type !== "end") return this.hear(word);
+        this.leave = null;
+        this.heard = 0;
+        if (opened && !this.over) tell(this.rests ? "begins" : "cut", "the live stream ended");
+        return done(opened);
       });
     });
   }
 
-  /**
-   * Notes that the stream spoke; returns what it said.
-   * @param {MessageEvent} [event]
-   */
-  hear(event) {
+  /** @param {import("../stream/hub.js").Word} word */
+  hear({ type, position, data }) {
     this.heard = Date.now();
-    if (event?.lastEventId) this.position = event.lastEventId;
-    return event ? JSON.parse(event.data) : {};
+    if (type !== "open") this.position = position;
+    if (type === "reset") this.read();
+    if (type === "alarms" && data) this.change(data);
+    if (type === "pulse") {
+      this.behind = data.behind;
+      this.look();
+    }
   }
 
   /** @param {{changed: import("./list.js").Row[], gone: string[]}} news */
@@ -162,13 +148,16 @@ export class Live {
   /**
    * Reads the whole list; what the site does not have any more leaves it. Tells whether it was read to its end: a later
    * reading takes the place of this one.
+   * @param {() => void} [answered] called after each page
    */
-  async read() {
+  async read(answered) {
     const { list } = this;
     const reading = { left: new Set(), missing: new Set(list.known.keys()) };
     this.reading = reading;
     try {
       for await (const page of this.pages()) {
+        this.isTaken = true;
+        answered?.();
         if (this.reading !== reading) return false;
         for (const alarm of page.data) reading.missing.delete(alarm._id);
         this.take(page.data.filter((/** @type {any} */ each) => !reading.left.has(each._id)));
@@ -178,7 +167,7 @@ export class Live {
       list.whole = true;
       list.take([], [...reading.missing]);
       this.reading = null;
-      if (this.source) this.look();
+      if (this.heard) this.look();
       return true;
     } catch (error) {
       if (this.over) return false;
@@ -205,7 +194,7 @@ export class Live {
   startOver() {
     this.reading = null;
     this.position = "";
-    this.source?.dispatchEvent(new Event("error"));
+    this.leave?.();
   }
 
   async *pages() {
@@ -221,7 +210,7 @@ export class Live {
 
   /** Looks whether what is told is still true: the stream may be silent, and events may not come in. */
   async look() {
-    if (this.source && this.heard) {
+    if (this.heard) {
       const silent = Date.now() - this.heard;
       if (silent > SILENCE) return tell("cut", "the site sends nothing");
       if (this.behind) return tell("delayed", "the database does not answer");
@@ -231,7 +220,7 @@ export class Live {
     const late = setTimeout(() => tell("delayed", "the web server is slow to answer"), LATE);
     try {
       await get("/api/v1/readyz", {}, this.ending.signal);
-      if (this.source && this.heard && this.list.whole && !this.reading) tell("live");
+      if (this.heard && this.list.whole && !this.reading) tell("live");
     } catch (error) {
       if (error instanceof Problem) tell(error.status ? "delayed" : "cut", error.message);
     } finally {

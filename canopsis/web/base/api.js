@@ -23,14 +23,49 @@ export const session = { lost: () => {} };
 const BASE = /^(.*)\/console\/[^/]+\/base\/api\.js$/.exec(new URL(import.meta.url).pathname)?.[1] ?? "";
 
 /**
- * Returns the address of a path with a query; what is empty is left out. Several values are joined by commas where any of them will do,
+ * Returns a query as text; what is empty is left out. Several values are joined by commas where any of them will do,
  * and by tabs where the name is to stand there for each.
- * @param {string} path @param {Query} query
+ * @param {Query} query
  */
-export function address(path, query = {}) {
+export function encoded(query) {
   const given = Object.entries(query).filter(([, value]) => value !== "" && value !== null && value !== undefined);
-  const text = new URLSearchParams(given.flatMap(([name, value]) => String(value).split("\t").map((each) => [name, each]))).toString();
+  return new URLSearchParams(given.flatMap(([name, value]) => String(value).split("\t").map((each) => [name, each]))).toString();
+}
+
+/** @param {string} path @param {Query} query */
+export function address(path, query = {}) {
+  const text = encoded(query);
   return `${BASE}${path}${text && "?"}${text}`;
+}
+
+/**
+ * Returns an answer and its whole text. Throws Problem when they do not come in time.
+ * @param {string} url @param {RequestInit} options
+ */
+export async function fetched(url, { signal, ...options } = {}) {
+  const ending = new AbortController();
+  const end = () => ending.abort();
+  const late = setTimeout(end, LONGEST);
+  signal?.addEventListener("abort", end);
+  try {
+    const response = await fetch(url, { ...options, signal: ending.signal });
+    return { response, text: await response.text() };
+  } catch (error) {
+    if (signal?.aborted) throw error;
+    throw new Problem(0, { detail: "the web server does not answer" });
+  } finally {
+    clearTimeout(late);
+    signal?.removeEventListener("abort", end);
+  }
+}
+
+/** @param {string} text of an answer; that of a proxy is no JSON */
+function parsed(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return {};
+  }
 }
 
 /**
@@ -43,20 +78,9 @@ export async function call(method, path, { query, body, headers = {}, signal } =
   /** @type {Record<string, string>} */
   const sent = { Accept: "application/json", "X-Requested-With": "console", ...headers };
   if (body !== undefined) sent["Content-Type"] ??= "application/json";
-  const ending = new AbortController();
-  const late = setTimeout(() => ending.abort(), LONGEST);
-  signal?.addEventListener("abort", () => ending.abort(), { once: true });
-  let response;
-  try {
-    const content = body === undefined ? undefined : JSON.stringify(body);
-    response = await fetch(address(path, query), { method, headers: sent, body: content, signal: ending.signal });
-  } catch (error) {
-    if (signal?.aborted) throw error;
-    throw new Problem(0, { detail: "the web server does not answer" });
-  } finally {
-    clearTimeout(late);
-  }
-  const found = await response.json().catch(() => ({}));
+  const content = body === undefined ? undefined : JSON.stringify(body);
+  const { response, text } = await fetched(address(path, query), { method, headers: sent, body: content, signal });
+  const found = parsed(text);
   if (response.ok) return { ...found, data: found.data ?? found, etag: response.headers.get("ETag") ?? "" };
   if (response.status === 401 && !path.endsWith("/login")) session.lost();
   throw new Problem(response.status, found);

@@ -3,6 +3,7 @@
  *
  * The text in the code is English and the key of the others: `languages/fr.json` has the French one.
  */
+import { fetched } from "./api.js";
 import { prefs } from "./prefs.js";
 
 const page = document.documentElement;
@@ -16,11 +17,11 @@ export const language = () => prefs.value.language || page.lang;
 /** How times and numbers are written: as the browser is told, where that is a kind of the language. */
 export const locale = () => navigator.languages.find((each) => each.split("-")[0] === language()) ?? language();
 
-/** Loads the texts of the chosen language. */
+/** Loads the texts of the chosen language; when they do not come, English is better than an empty page. */
 export async function loadLanguage() {
   page.lang = language();
   if (page.lang !== languages[0]) {
-    catalogue = await (await fetch(`${page.dataset.files}/languages/${page.lang}.json`)).json();
+    catalogue = await fetched(`${page.dataset.files}/languages/${page.lang}.json`).then(({ text }) => JSON.parse(text)).catch(() => ({}));
   }
 }
 
