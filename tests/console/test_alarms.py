@@ -270,3 +270,38 @@ def test_the_console_reads_a_search_as_the_api_does(admin):
         texts,
     )
     assert found == [dict(search.read(text, named_in_text(AlarmQuery))) for text in texts]
+
+
+def test_d1_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, site, group):
+    page, chosen = admin.page, admin.page.get_by_role("toolbar")
+    open_alarms(site, group, 1)
+    admin.open(f"search={group}&acked=false")
+    admin.await_live()
+    admin.press("*")
+    open_alarms(site, group, 5)
+    expect(page.locator(".summary b").first).to_have_text("5")
+    assert page.locator(".facets small").first.inner_text() == "5"
+    expect(page.locator(".row")).to_have_count(1)
+    page.get_by_text("Show", exact=True).click()
+    page.get_by_role("button", name="Handover report").click()
+    expect(page.get_by_role("dialog").locator("pre")).to_contain_text("Unhandled (5)")
+    admin.press("Escape")
+    chosen.get_by_role("button", name="Select all 5").click()
+    admin.press("a")
+    page.get_by_role("button", name="0 new, 5 gone").click()
+    expect(chosen).to_have_count(0)
+
+
+def test_d2_all_is_all_that_match_or_none_while_they_load(admin, site, group):
+    open_alarms(site, group, 101)
+    later = re.compile(r"/alarms\?.*after=")
+    admin.page.route(later, lambda _route: None)
+    admin.open(f"search={group}")
+    expect(admin.row(group).first).to_be_visible()
+    admin.press("*")
+    expect(admin.said("still loading")).to_be_visible()
+    expect(admin.page.get_by_role("toolbar")).to_have_count(0)
+    admin.page.unroute(later)
+    admin.await_live()
+    admin.press("*")
+    expect(admin.page.get_by_role("toolbar")).to_contain_text("101 selected")

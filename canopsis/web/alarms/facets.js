@@ -1,6 +1,6 @@
 /** What the alarms of the list have in common, counted; a press narrows the list. */
 import { html, useMemo, useState } from "../base/html.js";
-import { useCalm } from "../base/store.js";
+import { useStore } from "../base/store.js";
 import { number, t, title } from "../base/text.js";
 import { State } from "../ui/format.js";
 
@@ -9,7 +9,6 @@ import { State } from "../ui/format.js";
 
 const FEW = 6;
 const MANY = 40;
-const PAUSE = 1500;
 
 /**
  * Values of a row by the parameters of the list that find them.
@@ -42,8 +41,8 @@ export function counted(rows, name) {
 
 /** @param {{list: import("./list.js").AlarmList, filter: Filter, change: (filter: Filter) => void}} props */
 export function Facets({ list, filter, change }) {
-  const rows = useCalm(list, PAUSE);
-  const facets = useMemo(() => Object.keys(FACETS).map((name) => ({ name, counts: counted(list.current, name) })), [rows]);
+  const rows = useStore(list.tally);
+  const facets = useMemo(() => (rows ? Object.keys(FACETS).map((name) => ({ name, counts: counted(rows, name) })) : []), [rows]);
   return html`<aside class="facets" aria-label=${t("Filters")}>
     ${facets.filter((each) => each.counts.length || filter[each.name]).map((each) => html`<${Facet} key=${each.name} ...${each} filter=${filter} change=${change} />`)}
   </aside>`;
@@ -64,6 +63,7 @@ function Facet({ name, counts, filter, change }) {
     ${shown.map(([value, count]) => html`<li><button aria-pressed=${chosen.includes(value)} onClick=${() => press(value)}>
       <span>${labelOf(name, value)}</span><small>${number(count)}</small></button></li>`)}
     ${counts.length > FEW && html`<li><button class="more" aria-expanded=${all} onClick=${() => setAll(!all)}>${all ? t("Fewer") : t("{count} more", { count: counts.length - FEW })}</button></li>`}
+    ${all && counts.length > MANY && html`<li><small>${t("{count} more: use the search.", { count: number(counts.length - MANY) })}</small></li>`}
   </ul></section>`;
 }
 

@@ -1,5 +1,6 @@
 /** What the next shift is to know of the alarms of a list, as a text to send. */
 import { html } from "../base/html.js";
+import { useStore } from "../base/store.js";
 import { brief, number, relative, t } from "../base/text.js";
 import { STATES, RANK } from "../ui/format.js";
 import { Copied } from "../ui/copy.js";
@@ -44,6 +45,7 @@ export function handover(rows) {
 
 /** @param {{list: import("./list.js").AlarmList}} props */
 export const Handover = ({ list }) => {
-  const text = () => handover(list.value.filter((row) => row.open && !list.gone.has(row._id)));
-  return html`<button onClick=${() => open(t("Handover report"), () => html`<${Copied} text=${text()} />`)}>${t("Handover report")}</button>`;
+  const isWhole = useStore(list.tally) !== null;
+  const text = () => handover(list.current.filter((row) => row.open));
+  return html`<button disabled=${!isWhole} onClick=${() => open(t("Handover report"), () => html`<${Copied} text=${text()} />`)}>${t("Handover report")}</button>`;
 };

@@ -57,6 +57,9 @@ export const OWN = "canopsis";
 /** @param {Row} row */
 export const isOwn = (row) => row.connector === OWN;
 
+/** Milliseconds between two countings of a list that keeps changing. */
+const COUNT = 500;
+
 /** @extends {Store<Row[]>} */
 export class AlarmList extends Store {
   constructor() {
@@ -77,6 +80,19 @@ export class AlarmList extends Store {
     /** Whether rows may come, go and move as things happen. */
     this.follows = false;
     this.drawing = 0;
+    /** What all counters count, so that they agree: `current` as it was a moment ago, null until the list is whole. */
+    this.tally = new Store(/** @type {Row[] | null} */ (null));
+    this.tallied = 0;
+    this.tallying = 0;
+  }
+
+  changed() {
+    super.changed();
+    this.tallying ||= setTimeout(() => {
+      this.tallying = 0;
+      this.tallied = this.whole ? Date.now() : 0;
+      this.tally.set(this.whole ? this.current : null);
+    }, this.whole ? this.tallied + COUNT - Date.now() : 0);
   }
 
   /**

@@ -143,10 +143,11 @@ function Nothing({ list, filtered }) {
  */
 function Chosen({ list, selection }) {
   const { size } = useStore(selection);
+  const all = useStore(list.tally) ?? [];
   if (!size) return "";
   return html`<div class="chosen" role="toolbar" aria-label=${t("Actions")}>
     <b>${t("{count} selected", { count: number(size) })}</b>
-    ${size < list.current.length && html`<button class="quiet" onClick=${() => selection.all()}>${t("Select all {count}", { count: number(list.current.length) })}</button>`}
+    ${all.some((row) => !selection.value.has(row._id)) && html`<button class="quiet" onClick=${() => selection.all()}>${t("Select all {count}", { count: number(all.length) })}</button>`}
     ${actions().filter((each) => each.key || each.name === "ackremove").map((each) => html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, selection.rows, event.shiftKey)}>${each.label}</button>`)}
     <button class="quiet" aria-label=${t("Clear the selection")} onClick=${() => selection.none()}>✕</button>
   </div>`;

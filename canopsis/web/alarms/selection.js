@@ -13,6 +13,13 @@ export class Selection extends Store {
     this.list = list;
     this.at = "";
     this.anchor = "";
+    list.watch(() => this.prune());
+  }
+
+  /** Lets go of alarms whose rows have left the list. */
+  prune() {
+    const kept = [...this.value].filter((id) => this.list.known.has(id));
+    if (kept.length < this.value.size) this.set(new Set(kept));
   }
 
   /** Returns the place of the row on which the keys work, -1 for none. */

@@ -1,18 +1,17 @@
 /** How many alarms of each state there are now: rows may wait, the counters never do. */
 import { html, useMemo } from "../base/html.js";
-import { useCalm } from "../base/store.js";
+import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { State, STATES } from "../ui/format.js";
 import { counted } from "./facets.js";
 
 const SHOWN = [2, 1, 3];
-const PAUSE = 500;
 
 /** @param {{list: import("./list.js").AlarmList, filter: Record<string, string>, change: (filter: Record<string, string>) => void}} props */
 export function Summary({ list, filter, change }) {
-  const rows = useCalm(list, PAUSE);
-  const counts = useMemo(() => new Map(counted(list.current, "state")), [rows]);
-  const shown = (/** @type {number} */ state) => (list.whole ? number(counts.get(String(state)) ?? 0) : "…");
+  const rows = useStore(list.tally);
+  const counts = useMemo(() => new Map(counted(rows ?? [], "state")), [rows]);
+  const shown = (/** @type {number} */ state) => (rows ? number(counts.get(String(state)) ?? 0) : "…");
   const press = (/** @type {string} */ state) => change({ ...filter, state: filter.state === state ? "" : state });
   return html`<div class="summary" role="group" aria-label=${t("States")}>${SHOWN.map((state) => html`<button class=${STATES[state]}
     aria-pressed=${filter.state === String(state)} onClick=${() => press(String(state))}><b>${shown(state)}</b> <${State} state=${state} /></button>`)}</div>`;

@@ -34,35 +34,12 @@ export class Store {
  */
 export function useStore(store) {
   const [, draw] = useState(0);
-  useEffect(() => store.watch(() => draw((count) => count + 1)), [store]);
-  return store.value;
-}
-
-/**
- * Returns the value of a store as it was a moment ago: what is costly to draw follows many changes at once.
- * @template T @param {Store<T>} store @param {number} pause milliseconds between two of them
- * @returns {T}
- */
-export function useCalm(store, pause) {
-  const [value, setValue] = useState(store.value);
+  const { value } = store;
   useEffect(() => {
-    let timer = 0;
-    let last = 0;
-    const draw = () => {
-      timer = 0;
-      last = Date.now();
-      setValue(() => store.value);
-    };
-    const later = () => {
-      timer ||= setTimeout(draw, Math.max(0, last + pause - Date.now()));
-    };
-    const end = store.watch(later);
-    // What changed before this watched; else the first change is shown at once.
-    if (store.value !== value) later();
-    return () => {
-      end();
-      clearTimeout(timer);
-    };
+    const again = () => draw((count) => count + 1);
+    // It may have changed before this watched.
+    if (store.value !== value) again();
+    return store.watch(again);
   }, [store]);
   return value;
 }
