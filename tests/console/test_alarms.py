@@ -305,3 +305,13 @@ def test_d2_all_is_all_that_match_or_none_while_they_load(admin, site, group):
     admin.await_live()
     admin.press("*")
     expect(admin.page.get_by_role("toolbar")).to_contain_text("101 selected")
+
+
+def test_d2_two_tags_find_what_has_both(admin, site, group):
+    site.send(check(f"{group}-both", 2, tags=["a", group]), check(f"{group}-one", 2, tags=[group]))
+    eventually(lambda: site.alarms(f"&search={group}") == 2)
+    admin.open(f"search={group}")
+    expect(admin.page.locator(".row")).to_have_count(2)
+    admin.page.get_by_role("combobox").fill(f"tag:a tag:{group} ")
+    admin.press("Enter")
+    expect(admin.page.locator(".row")).to_have_text([re.compile("-both")])

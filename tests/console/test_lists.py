@@ -47,3 +47,9 @@ def test_events_begin_without_those_of_the_engines(admin, site):
     admin.page.get_by_role("link", name="Events", exact=True).click()
     expect(admin.page.get_by_role("cell", name="poller1").first).to_be_visible()
     expect(admin.page.get_by_role("cell", name="engine", exact=True)).to_have_count(0)
+
+
+def test_d7_the_rights_of_the_shipped_roles_are_shown(admin):
+    admin.open("screen=roles")
+    admin.page.get_by_text("Rights of the built-in roles").click()
+    expect(admin.page.locator(".shipped").get_by_role("cell", name="alarms:act")).to_be_visible()

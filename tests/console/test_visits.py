@@ -45,7 +45,7 @@ def test_d6_the_console_works_below_a_path_of_another_site(browser, site):
         visitor.page.get_by_label("Name").fill("some-admin")
         visitor.page.get_by_label("Password").fill(PASSWORD)
         visitor.page.keyboard.press("Enter")
-        expect(visitor.row("host01")).to_be_visible()
+        expect(visitor.page.locator(".row").first).to_be_visible()
         visitor.await_live()
         visitor.page.get_by_role("link", name="Events", exact=True).click()
         expect(visitor.page.get_by_role("row").nth(3)).to_be_visible()

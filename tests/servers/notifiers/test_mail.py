@@ -166,3 +166,8 @@ def test_nobody_there():
     port = free_port()
     error = failure(port)
     assert (str(error), error.again) == (f"localhost:{port}: Connection refused", True)
+
+
+def test_c24_mail_needs_no_server_that_takes_8_bits(start, box):
+    send(start())
+    assert box.mails[0]["Content-Transfer-Encoding"] in ("quoted-printable", "base64")

@@ -119,6 +119,16 @@ class TestInput:
             ("web2", None, "0"),
         ]
 
+    def test_c2_a_file_of_a_spreadsheet(self, taking, tmp_path):
+        (tmp_path / "in").write_text("sep=;\nComponent;State\nwüb1;2\n", "cp1252")
+        assert send_event.main(["--csv", str(tmp_path / "in")]) == 0
+        assert [event.get("component") for event in sent(taking)] == ["wüb1"]
+
+    def test_f8_a_file_of_powershell(self, taking, tmp_path):
+        (tmp_path / "in").write_text('{"component": "wüb1"}', "utf-16")
+        assert send_event.main([str(tmp_path / "in")]) == 0
+        assert [event["component"] for event in sent(taking)] == ["wüb1"]
+
     def test_batches(self, taking, monkeypatch, capsys):
         stdin(monkeypatch, b"".join(b'{"component": "c%d"}\n' % number for number in range(7)))
         assert send_event.main(["--batch", "3"]) == 0

@@ -226,3 +226,10 @@ def test_try_wants_what_one_kind_is_tried_on(api, capsys, words):
         rules.main(["try", *words])
     assert "--event FILE, --payload FILE or --stored EVENT_ID" in capsys.readouterr().err
     assert api.asked == []
+
+
+def test_c1_a_file_is_sent_as_it_was_typed(api, tmp_path):
+    api.respond = taken
+    (tmp_path / "t.yml").write_text("kind: table\nid: t\nrows: {007: {country: NO, opens: 12:30}}")
+    assert rules.main(["apply", str(tmp_path / "t.yml")]) == 0
+    assert api.asked[0].json["rows"] == {"007": {"country": "NO", "opens": "12:30"}}

@@ -74,6 +74,41 @@ def test_a_payload_of_another_kind_is_refused(kind, payload):
         mapped(kind, payload)
 
 
+EXPIRY = "[shop][https://shop.example.com] server certificate shop.example.com will expire in 7 days"
+PUSH = {"name": "backup", "url": "https://", "hostname": None, "type": "push"}
+BUTTON = {"host": "{HOST.HOST}", "trigger_id": "{TRIGGER.ID}", "event_value": "{EVENT.VALUE}"}
+
+
+@pytest.mark.parametrize(
+    ("payload", "wanted"),
+    [
+        ({"heartbeat": None, "monitor": None, "msg": EXPIRY}, {"state": 1}),
+        ({"heartbeat": None, "monitor": None, "msg": "something new"}, {"state": 1}),
+        ({"heartbeat": {"status": 0, "time": "2026-11-30 06:00:00"}, "monitor": PUSH}, {"component": "backup"}),
+        (BUTTON | {"trigger_name": "{TRIGGER.NAME}", "event_nseverity": "{EVENT.NSEVERITY}"}, {"component": "zabbix"}),
+    ],
+)
+def test_a4_shipped_mappers_do_not_guess(payload, wanted):
+    assert mapped("generic", payload)[0].items() >= wanted.items()
+
+
+def test_a4_a_text_with_commas_becomes_a_list():
+    fields = {"component": "web1", "state": 2, "tags": "{{ tags|split(',') }}"}
+    mappers = make(KIND, [{"id": "datadog", "pattern": {"tags": {"$exists": True}}, "fields": fields}], {})
+    (made,) = sources().things["generic"].map({"tags": "env:prod,shop"}, Arrival(NOW, (), "one", mappers))
+    assert made.found["tags"] == ["env:prod", "shop"]
+
+
+def test_a10_zabbix_is_asked_for_the_name_without_live_values():
+    assert "{TRIGGER.NAME.ORIG}" in (ROOT / "docs" / "mappers" / "zabbix.yml").read_text()
+
+
+def test_a2_an_alert_that_burns_again_with_its_old_start_is_not_late():
+    payload = json.loads((PAYLOADS / "alertmanager" / "firing.json").read_text())["payload"]
+    who = {"connector": "alertmanager", "connector_name": "one"}
+    assert normalise(mapped("alertmanager", payload)[0] | who, NOW).timestamp == NOW
+
+
 def spoilt(payload: Any, odd: Any) -> Iterator[Any]:
     """Yield ``payload`` with ``odd`` in place of one of its values, for each of them."""
     for key, value in payload.items() if isinstance(payload, dict) else enumerate(payload):
