@@ -16,7 +16,7 @@ from canopsis.cli.alarms import cut
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json, table
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ADDED, DeclaredKind, Rule
-from canopsis.errors import InputError, SiteError
+from canopsis.errors import InputError, SiteError, bounded
 from canopsis.ops import config, sheets, yaml12
 from canopsis.ops.apiclient import PREFIX, Api
 from canopsis.ops.prefix import Prefix
@@ -290,7 +290,9 @@ def documents_in(name: str) -> Iterator[object]:
     except OSError as error:
         raise SiteError(f"{name} cannot be read: {error.strerror or error}") from None
     except yaml.YAMLError as error:
-        raise InputError(name, str(error), "YAML or JSON") from None
+        why = " ".join(str(error).replace('in "<unicode string>",', "at").split())
+        hint = "indent with spaces, not tabs, and put a plain space after each colon"
+        raise InputError(name, why, "YAML or JSON", f"{name} is not YAML or JSON: {bounded(why)}; {hint}") from None
 
 
 def _json(document: object) -> bytes:

@@ -145,6 +145,7 @@ def test_what_is_refused_is_said_and_the_rest_is_done(api, capsys, file):
         ("[1]", "objects with an id"),
         ("id: x\nkind: nope", ", ".join(kinds())),
         ("a: [", "YAML or JSON"),
+        ("a:\n\tb: 1", "cannot start any token at line 2, column 1"),
     ],
 )
 def test_a_file_that_is_wrong_changes_nothing(api, capsys, file, text, why):
