@@ -67,7 +67,7 @@ def read_csv(lines: Iterable[str]) -> Iterator[Found]:
 
 def _of_row(row: sheets.Row) -> Found:
     event: Event = {_field(name): cell for name, cell in row.cells.items() if cell}
-    if str(event.get("component")).strip(" :").lower() in _SUMS:
+    if sheets.is_sum(str(event.get("component"))):
         return Unreadable(row.line, f"{event['component']} looks like the sum of a column, not like a component")
     if "tags" in event:
         event["tags"] = event["tags"].split()
@@ -78,9 +78,6 @@ def _field(name: str) -> str:
     """Return the field that a column is for, however its name is written; others keep their names."""
     known = "_".join(name.lower().replace("-", " ").replace("_", " ").split())
     return known if known in _FIELDS else name
-
-
-_SUMS = frozenset({"total", "totals", "sum", "gesamt", "summe", "somme", "totaux", "grand total"})
 
 
 def _of_line(number: int, line: str) -> Iterator[Found]:

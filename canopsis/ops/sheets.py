@@ -81,6 +81,11 @@ def _row(line: int, names: Sequence[str], cells: Sequence[str]) -> Row:
     return Row(line, {name: cell.strip() for name, cell in zip(names, cells, strict=False)})
 
 
+def is_sum(cell: str) -> bool:
+    """Tell whether a cell names the row in which a spreadsheet adds up its columns."""
+    return cell.strip(" :").lower() in {"total", "totals", "sum", "gesamt", "summe", "somme", "totaux", "grand total"}
+
+
 def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
     """Return the rows of a sheet by their first cell, each with its other cells. Raises InputError."""
     allowed = "names of columns, each once; the first column has the keys"
@@ -90,5 +95,8 @@ def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
         if row.problem or not key or key in found:
             why = row.problem or (f"the key {key} a second time" if key else "no key")
             raise InputError(f"CSV line {row.line}", why, "one row for each key")
+        if is_sum(key):
+            cure = "no sum of columns: delete that row, or write the table in YAML if this is a key"
+            raise InputError(f"CSV line {row.line}", key, cure)
         found[key] = {name: value for name, value in zip([*row.cells][1:], values, strict=True) if value}
     return found

@@ -87,3 +87,8 @@ def test_c2_a_sheet_is_a_table_by_its_first_column():
     for lines in (["host\n", "web1\n"], ["host,team\n", "a,b\n", "a,c\n"], ["host,team\n", ",b\n"]):
         with pytest.raises(InputError, match="CSV"):
             sheets.table(lines)
+
+
+def test_c2_the_sum_of_a_column_is_no_key_of_a_table():
+    with pytest.raises(InputError, match="CSV line 3: 'Total' is refused"):
+        sheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
