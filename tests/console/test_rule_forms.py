@@ -165,3 +165,17 @@ def test_b3_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(adm
     expect(dialog).to_have_count(0)
     assert site.web.get(f"{NOTIFICATIONS}/short").json["data"][0]["settings"] == {"to": ["b@example.org"]}
     site.web.call("DELETE", f"{NOTIFICATIONS}/short")
+
+
+def test_d5_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    page.clock.install(time=0)
+    admin.open("screen=notification-rules")
+    page.get_by_role("button", name="New").click()
+    expect(dialog).to_be_visible()
+    page.clock.pause_at(3600)
+    dialog.locator("[name=id]").fill("quick")
+    admin.press("Enter")
+    expect(dialog.get_by_role("alert")).to_be_visible()
+    page.clock.run_for(2000)
+    assert dialog.get_by_role("alert").count() == 1

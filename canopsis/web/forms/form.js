@@ -25,6 +25,8 @@ export function Form({ schema, act, done, value = {}, button = t("Do it"), check
   const [seen, setSeen] = useState(/** @type {any} */ (null));
   /** @type {{current: Set<string>}} the fields that somebody has changed */
   const touched = useRef(new Set());
+  /** The drafts that were sent last: a check begun while they were typed must not wipe out what sending them said. */
+  const sent = useRef(/** @type {any} */ (null));
   const result = useRef(/** @type {any} */ (null));
   useEffect(() => result.current?.scrollIntoView({ block: "start" }), [seen]);
 
@@ -50,7 +52,7 @@ export function Form({ schema, act, done, value = {}, button = t("Do it"), check
     if (!check || !touched.current.size) return undefined;
     let isLatest = true;
     const look = async (/** @type {Values} */ given) => check(given);
-    const timer = setTimeout(() => attempted(look, () => isLatest), PAUSE);
+    const timer = setTimeout(() => attempted(look, () => isLatest && sent.current !== drafts), PAUSE);
     return () => {
       isLatest = false;
       clearTimeout(timer);
@@ -64,6 +66,7 @@ export function Form({ schema, act, done, value = {}, button = t("Do it"), check
   };
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
+    sent.current = drafts;
     setBusy(true);
     const good = await attempted(act);
     setBusy(false);
