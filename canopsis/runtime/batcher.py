@@ -18,7 +18,7 @@ LONGEST = 0.25
 
 BUSY = 500.0
 
-_URGENT_PART = 0.1
+_URGENT_PART = 0.04
 """Of that time, between two sendings of urgent events: in a storm all are urgent."""
 
 _MOST_PROBLEMS = 200_000
