@@ -11,7 +11,7 @@ from canopsis.api.ports import Backend, Depth, Look
 from canopsis.core import health
 from canopsis.core.health import Facts, Instance, Letters, Process, Queue, Server
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarms, dead_letters, leases, migrations, notifications
+from canopsis.store import alarms, dead_letters, leases, migrations, notifications, rules
 from canopsis.store.alarms import Standing
 from canopsis.store.operations import Document
 
@@ -26,6 +26,8 @@ GRACE = 30.0
 
 ENTRY = "Engine_cleaner_events"
 """The queue that new events come to."""
+
+_Records = tuple[list[Document], tuple[int, int], Letters, list[health.UnusableRule]]
 
 
 @dataclass(slots=True)
@@ -115,9 +117,9 @@ class Readiness:
         facts = Facts(shown, None, chain, self._queues(look), logins=self._logins())
         if records is None:
             return facts, [], look
-        instances, schema, letters = records
+        instances, schema, letters, unusable = records
         found = [instance_of(each) for each in instances]
-        return replace(facts, instances=found, schema=schema, letters=letters), instances, look
+        return replace(facts, instances=found, schema=schema, letters=letters, unusable=unusable), instances, look
 
     def _ask_broker(self, queues: Sequence[str]) -> tuple[Look | None, str]:
         try:
@@ -125,11 +127,12 @@ class Readiness:
         except TransportError as error:
             return None, str(error)
 
-    def _ask_database(self) -> tuple[tuple[list[Document], tuple[int, int], Letters] | None, str]:
+    def _ask_database(self) -> tuple[_Records | None, str]:
         ask = self._backend.database.ask
         try:
             letters = Letters(*ask(dead_letters.recent, health.LETTERS_WITHIN))
-            return (ask(leases.all_instances), (ask(migrations.version), migrations.VERSION), letters), ""
+            schema = ask(migrations.version), migrations.VERSION
+            return (ask(leases.all_instances), schema, letters, ask(rules.unusable)), ""
         except StoreError as error:
             return None, str(error)
 

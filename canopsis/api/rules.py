@@ -48,7 +48,15 @@ class RuleCounts(msgspec.Struct):
     failure: Failure | None = None
 
 
-_ADDED = (("rev", int), ("author", str), ("created", datetime), ("updated", datetime), ("counts", RuleCounts))
+_Unusable = Annotated[str, msgspec.Meta(description="Why this release cannot use what an earlier one stored.")]
+_ADDED = (
+    ("rev", int),
+    ("author", str),
+    ("created", datetime),
+    ("updated", datetime),
+    ("counts", RuleCounts),
+    ("unusable", _Unusable, ""),
+)
 
 
 class Masked(Stored[D]):

@@ -115,7 +115,7 @@ def _site(prefix: Prefix, args: argparse.Namespace) -> Site:
     found = settings_of(prefix, args.url)
     return Site(
         lambda: [Api(each) for each in found],
-        lambda: [each.text() for each in look(prefix).problems],
+        lambda: [each.text() for each in look(prefix).problems if each.is_fault],
         delays_of(prefix, args.patience),
     )
 

@@ -106,6 +106,9 @@ def _list(api: Api, args: argparse.Namespace) -> int:
         rows = [_row(KINDS[args.kind], each) for each in found]
         lines = table([*rows[0]], [[*row.values()] for row in rows]).splitlines()
         say("\n".join(cut(line, _WIDTH) for line in lines))
+        for each in found:
+            if "unusable" in each:
+                say(f"{each['id']} cannot be used: {each['unusable']}")
     return DONE
 
 
@@ -115,7 +118,7 @@ def _row(kind: DeclaredKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
     shown = {"id": rule["id"]} | own
     if issubclass(kind.struct, Rule):
         told = {name: str(rule["counts"][name]) for name in ("matched", "dropped", "failed")}
-        enabled = "yes" if rule.get("enabled", True) else "no"
+        enabled = ("UNUSABLE" if "unusable" in rule else "yes") if rule.get("enabled", True) else "no"
         shown = {"priority": str(rule.get("priority", 100))} | shown | {"enabled": enabled} | told
     return {name.upper(): text for name, text in (shown | {"description": rule.get("description", "")}).items()}
 
@@ -134,7 +137,7 @@ def _show(api: Api, args: argparse.Namespace) -> int:
         show_json(rule)
         return DONE
     say(_file(args.kind, rule).rstrip())
-    facts = {name: rule[name] for name in ("rev", "author", "created", "updated")} | rule["counts"]
+    facts = {name: rule[name] for name in ADDED if name in rule and name != "counts"} | rule["counts"]
     for name, value in facts.items():
         say(f"# {name}: {_failure(value) if name == 'failure' else value}")
     return DONE

@@ -48,7 +48,7 @@ def look(prefix: Prefix) -> Report:
         problems += health.of_site(status)
     if any(each.program == "rabbitmq-server" and each.ok for each in found):
         problems += _stuck(prefix)
-    if problems:
+    if any(each.is_fault for each in problems):
         problems += _logs(prefix, found, status)
     return Report(found, status, problems)
 
@@ -91,6 +91,7 @@ def _logs(prefix: Prefix, found: Sequence[services.State], status: Facts | None)
 
 
 HEADS = {
+    "well": "it works, with warnings:",
     "starting": "it is starting:",
     "degraded": "what is wrong:",
     "down": "it does not work; what is wrong:",

@@ -6,8 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-Severity = Literal["starting", "degraded", "down"]
-"""``down``: no event is accepted, or none is worked off. ``starting``: time alone is needed."""
+Severity = Literal["warning", "starting", "degraded", "down"]
+"""``down``: no event is accepted, or none is worked off. ``starting``: time alone is needed.
+``warning``: somebody has something to correct, but the site is well.
+"""
 
 SILENT_AFTER = 10.0
 """Seconds without a word after which the other instances, and so we, take an instance for dead."""
@@ -33,8 +35,11 @@ WAITED = 30.0
 LETTERS, LETTERS_WITHIN = 10, 300.0
 """So many dead letters within so many seconds are no accident."""
 
-SEVERITIES: Sequence[Severity] = ("down", "degraded", "starting")
+SEVERITIES: Sequence[Severity] = ("down", "degraded", "starting", "warning")
 """The worst first."""
+
+NAMED_RULES = 20
+"""Unusable rules of one kind that are named; their list shows all."""
 
 _RUNNING = "running"
 
@@ -47,6 +52,11 @@ class Problem:
     where: str
     what: str
     todo: str = ""
+
+    @property
+    def is_fault(self) -> bool:
+        """Whether the site is not well because of it."""
+        return self.severity != "warning"
 
     def text(self) -> str:
         """Return it as one line."""
@@ -139,6 +149,14 @@ class Letters:
     reason: str = ""
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class UnusableRule:
+    """An enabled rule that this release cannot use. The reason quotes it, so only readers of rules get that."""
+
+    kind: str
+    id: str
+
+
 @dataclass(frozen=True, slots=True)
 class Facts:
     """What is known of a site. ``instances`` and ``queues`` are None when nobody could be asked.
@@ -154,6 +172,7 @@ class Facts:
     schema: tuple[int, int] = (0, 0)
     letters: Letters = Letters()
     logins: Sequence[Server] = ()
+    unusable: Sequence[UnusableRule] = ()
 
     def of_process(self, name: str) -> list[Instance]:
         """Return the instances of a process."""
@@ -175,7 +194,7 @@ def problems(facts: Facts) -> tuple[Problem, ...]:
         found += [*_of_processes(facts), *_of_hosts(facts.instances)]
     if facts.queues is not None:
         found += _of_queues(facts)
-    found += _of_letters(facts.letters)
+    found += [*_of_letters(facts.letters), *_of_rules(facts.unusable)]
     return tuple(sorted(found, key=lambda problem: SEVERITIES.index(problem.severity)))
 
 
@@ -201,7 +220,7 @@ def is_unread(queue: Queue) -> bool:
 
 def worst(found: Sequence[Problem]) -> str:
     """Return the state of a site in one word: well, starting, degraded, down."""
-    return next((severity for severity in SEVERITIES if any(each.severity == severity for each in found)), "well")
+    return min((each.severity for each in found if each.is_fault), key=SEVERITIES.index, default="well")
 
 
 def _of_servers(servers: Sequence[Server]) -> Iterator[Problem]:
@@ -326,3 +345,12 @@ def _of_letters(letters: Letters) -> Iterator[Problem]:
     if letters.count >= LETTERS:
         what = f"{letters.count} in {LETTERS_WITHIN / 60:.0f} minutes, the newest: {letters.reason}"
         yield Problem("degraded", "dead letters", what, "see: canopsis dead-letters list")
+
+
+def _of_rules(unusable: Sequence[UnusableRule]) -> Iterator[Problem]:
+    for kind in dict.fromkeys(each.kind for each in unusable):
+        ids = [each.id for each in unusable if each.kind == kind]
+        more = f" and {len(ids) - NAMED_RULES} more" if len(ids) > NAMED_RULES else ""
+        what = f"this release cannot use {', '.join(ids[:NAMED_RULES])}{more}"
+        todo = f"see why, then correct or delete each: canopsis rules list --kind {kind}"
+        yield Problem("warning", f"rules ({kind})", what, todo)

@@ -28,8 +28,8 @@ class Report:
 
     @property
     def healthy(self) -> bool:
-        """Whether nothing is wrong."""
-        return not self.problems
+        """Whether the site is well; it may have warnings."""
+        return not any(each.is_fault for each in self.problems)
 
     @property
     def state(self) -> str:
@@ -125,7 +125,7 @@ def _service(program: State) -> str:
 
 def _severity(problem: Facts) -> Severity:
     found = problem.get("severity")
-    return found if found in ("starting", "down") else "degraded"
+    return found if found in ("warning", "starting", "down") else "degraded"
 
 
 def _number(queue: Facts, name: str) -> int:

@@ -94,7 +94,7 @@ def ensure(db: Store, retention: Retention | None = None, wait: float = 300.0) -
         _check_version(db)
         changes = _ensure_collections(db, retention or Retention())
         changes += _run_steps(db)
-        return changes
+        return changes + rules.mark_unusable(db)
 
 
 def version(db: Store) -> int:

@@ -1,6 +1,7 @@
 """Rules of all kinds, the tables that they look into, and what they did.
 
-``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates.
+``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates;
+``unusable`` says why this release cannot use a rule that an earlier one stored.
 ``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change: a worker asks for it once
 a second, and reads the rules when it is another. ``rule_counts``: what rules did, under the same ids as ``rules``.
 """
@@ -17,8 +18,11 @@ from typing import Annotated, Generic, TypeVar
 from pymongo import ASCENDING, IndexModel, ReplaceOne, UpdateOne
 from pymongo.client_session import ClientSession
 
+from canopsis.core.health import UnusableRule
 from canopsis.core.parameters import flag, text, words
-from canopsis.core.rules.rule import ADDED, MOST_PRIORITY, Declared, Rule, document_of
+from canopsis.core.rules.kinds import kinds as known_kinds
+from canopsis.core.rules.rule import ADDED, MOST_PRIORITY, Declared, Rule, document_of, parse
+from canopsis.errors import InvalidRule
 from canopsis.store.client import Store, store_errors
 from canopsis.store.operations import Document
 from canopsis.store.query import Listing, Page, Query, fetch, given, search
@@ -27,7 +31,10 @@ COLLECTION = "rules"
 VERSIONS = "rule_versions"
 COUNTS = "rule_counts"
 
-INDEXES = (IndexModel([("kind", ASCENDING), ("rule.priority", ASCENDING), ("id", ASCENDING)], name="by_kind"),)
+INDEXES = (
+    IndexModel([("kind", ASCENDING), ("rule.priority", ASCENDING), ("id", ASCENDING)], name="by_kind"),
+    IndexModel([("unusable", ASCENDING)], name="unusable", sparse=True),
+)
 
 _LIST = Listing(COLLECTION, {"priority": "rule.priority", "id": "id", "updated": "updated"}, "priority")
 _SEARCHED = ("id", "rule.description")
@@ -272,6 +279,38 @@ def _added(name: tuple[str, str], told: RuleCount) -> Document:
 
 def _key(kind: str, rule_id: str) -> str:
     return f"{kind}/{rule_id}"
+
+
+def mark_unusable(db: Store) -> list[str]:
+    """Note on each rule whether this release can use it; return what changed. Raises StoreError.
+
+    Only a release can make a stored rule unusable: a rule is checked when it is saved, which also ends its mark.
+    """
+    changes = []
+    with store_errors("checking rules"):
+        for stored in db[COLLECTION].find({"kind": {"$in": list(known_kinds())}}):
+            why = _why_unusable(stored)
+            if why != stored.get("unusable", ""):
+                mark = {"$set" if why else "$unset": {"unusable": why}}
+                db[COLLECTION].update_one({"_id": stored["_id"], "rev": stored["rev"]}, mark)
+                changes.append(f"{stored['_id']} cannot be used: {why}" if why else f"{stored['_id']} works again")
+    return changes
+
+
+def _why_unusable(stored: Document) -> str:
+    kind = known_kinds()[stored["kind"]]
+    try:
+        kind.demand_good(parse(kind.struct, stored["rule"]), proven=False)
+    except InvalidRule as error:
+        return str(error).removeprefix(f"rule {error.rule}: ")
+    return ""
+
+
+def unusable(db: Store) -> list[UnusableRule]:
+    """Return the rules that are enabled and cannot be used. Raises StoreError."""
+    marked = {"unusable": {"$gt": ""}, "rule.enabled": {"$ne": False}}
+    with store_errors("reading rules"):
+        return sorted(UnusableRule(each["kind"], each["id"]) for each in db[COLLECTION].find(marked, ["kind", "id"]))
 
 
 def adopt_first_form(db: Store) -> None:

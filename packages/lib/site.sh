@@ -198,6 +198,7 @@ wait_healthy() {
         exit 1
     }
     step_done "all is well" "$started"
+    sed -n '/^it works, with warnings:$/,$p' -- "$LOG" >&2
 }
 
 # The value of one key of an INI file.

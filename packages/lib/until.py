@@ -1,4 +1,4 @@
-"""Run a command until it succeeds: until.py SECONDS COMMAND… Exit code 1 and its last words when it never did."""
+"""Run a command until it succeeds: until.py SECONDS COMMAND… Prints its last words; exit code 1 if it never did."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ def main(seconds: float, command: list[str]) -> int:
     while True:
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         if done.returncode == 0:
+            sys.stdout.write(done.stdout)
             return 0
         if time.monotonic() > end:
             sys.stderr.write(done.stdout[-2000:] + done.stderr[-2000:])

@@ -84,7 +84,7 @@ def status(call: Call) -> Response:
     return one(
         Status(
             version=__version__,
-            healthy=not problems,
+            healthy=not any(each.is_fault for each in problems),
             state=health.worst(problems),
             waited=max((each.waited for each in facts.instances or () if each.alive), default=0.0),
             problems=[SiteProblem(**asdict(problem)) for problem in problems],

@@ -19,6 +19,7 @@ export const read = (thing, name) => name.split(".").reduce((found, each) => fou
 export function Table({ rows, columns, label, one, chosen, open }) {
   const names = columns.split(" ");
   const cell = (/** @type {Thing} */ row, /** @type {string} */ name, /** @type {number} */ place) => {
+    if (name === "enabled" && row.enabled && row.unusable) return html`<b class="error" title=${row.unusable}>${t("Unusable")}</b>`;
     const value = shown(name.split(".").pop() ?? "", read(row, name));
     return place || !open ? value : html`<button onClick=${(/** @type {Event} */ event) => (event.stopPropagation(), open(row))}>${value || t("(none)")}</button>`;
   };

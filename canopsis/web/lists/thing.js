@@ -33,6 +33,7 @@ export function Thing({ path, id, row, done }) {
   return html`<aside class="drawer" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     <header><h2>${id}</h2></header>
+    ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item && path === ENTITIES && html`<${Related} entity=${item} />`}
     ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} />
       <dl>${Object.entries(whole(operation("GET", one)?.answer, item)).filter(([, value]) => !isNothing(value)).map(([name, value]) => html`<dt>${title(name)}</dt><dd><${Value} name=${name} value=${value} /></dd>`)}</dl>`}

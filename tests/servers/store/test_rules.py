@@ -160,3 +160,21 @@ def test_rules_of_the_first_form_go_on_as_they_were(store, again):
         "keep-it",
         "rest",
     ]
+
+
+def test_e3_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(store):
+    ahead = {"component": {"$regex": "^web(?!test)"}}
+    put(store, "good")
+    put(store, "ahead", pattern=ahead)
+    put(store, "off", pattern=ahead, enabled=False)
+    rules.put(store, Change("role", {"id": "odd", "rights": ["alarms:fly"]}))
+    assert len(migrations.ensure(store)) == 3
+    assert migrations.ensure(store) == []
+    assert [(each.kind, each.id) for each in rules.unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]
+    found = rules.get(store, FILTER, "ahead")
+    assert found["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is refused")
+    assert rules.written(found) == rule("ahead", pattern=ahead)
+    assert "unusable" not in put(store, "ahead")
+    store[rules.COLLECTION].update_one({"id": "odd"}, {"$set": {"rule.rights": ["alarms:act"]}})
+    assert migrations.ensure(store) == ["role/odd works again"]
+    assert rules.unusable(store) == []

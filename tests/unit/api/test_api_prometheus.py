@@ -50,7 +50,7 @@ class TestFigures:
         assert found.keys() == LABELS.keys()
         assert found["canopsis_build_info"] == {(__version__,): 1}
         assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 1}
-        assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0}
+        assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 0}
         assert found["canopsis_instance_up"][("worker", LIVING["_id"])] == 1
         assert found["canopsis_partitions_unread"] == {("worker",): 0}
         assert found["canopsis_engine_events_in_total"] == {(LIVING["_id"], "alarm"): 9}
