@@ -314,19 +314,18 @@ def unusable(db: Store) -> list[UnusableRule]:
 
 
 def adopt_first_form(db: Store) -> None:
-    """Make rules of the event filter of what the collection ``filter_rules`` holds, and drop it. Raises StoreError."""
+    """Make rules of the event filter of what the collection ``filter_rules`` holds. Raises StoreError.
+
+    The collection stays: the engines of that release filter by it until they are restarted.
+    """
     with store_errors("reading the rules of an earlier release"):
-        found = list(db[_FIRST_FORM].find())
-    lowest = min((_priority(old) for old in found), default=0)
-    wanted: dict[str, Document] = {}
-    for old in sorted(found, key=lambda old: str(old["_id"])):
-        rule_id = _id_of(old, wanted)
-        wanted[rule_id] = _of_first_form(old, lowest) | {"id": rule_id}
-    for rule in wanted.values():
+        found = list(db[_FIRST_FORM].find().sort([("priority", ASCENDING), ("_id", ASCENDING)]))
+    by_id: dict[str, Document] = {}
+    for old in found:
+        by_id[_id_of(old, by_id)] = old
+    for priority, rule_id in _in_order(by_id):
+        rule = _of_first_form(by_id[rule_id]) | {"id": rule_id, "priority": priority}
         put(db, Change("event-filter", rule, "migration"))
-    if all(get(db, "event-filter", rule_id) for rule_id in wanted):
-        with store_errors("dropping the rules of an earlier release"):
-            db.drop_collection(_FIRST_FORM)
 
 
 def fill_in_order(db: Store) -> None:
@@ -346,20 +345,23 @@ def _id_of(old: Document, taken: Collection[str]) -> str:
     return f"{kept[: _LONGEST_ID - 9]}-{blake2b(given.encode(errors='replace'), digest_size=4).hexdigest()}"
 
 
+def _in_order(by_id: Mapping[str, Document]) -> list[tuple[int, str]]:
+    """Return priority and id of old rules, which keep their order; they are numbered anew only where they must be."""
+    lowest = min([0, *map(_priority, by_id.values())])
+    kept = [(min(_priority(old) - lowest, MOST_PRIORITY), rule_id) for rule_id, old in by_id.items()]
+    return kept if kept == sorted(kept) else list(enumerate(by_id))
+
+
 def _priority(old: Document) -> int:
     found = old.get("priority")
     return int(found) if isinstance(found, (int, float)) else 0
 
 
-def _of_first_form(old: Document, lowest: int) -> Document:
-    """Return the rule that an old one is: ``pass`` let an event through at once, and no pattern was any event.
-
-    No priority is below 0 now: all are raised by as much as the ``lowest`` is.
-    """
+def _of_first_form(old: Document) -> Document:
+    """Return the rule that an old one is: ``pass`` let an event through at once, and no pattern was any event."""
     return {
         "description": str(old.get("description") or "")[:1000],
         "type": "drop" if old.get("type") == "drop" else "break",
-        "priority": min(_priority(old) - min(lowest, 0), MOST_PRIORITY),
         "enabled": old.get("enabled") is True,
         "pattern": old.get("pattern") or {"connector": {"$exists": True}},
     }

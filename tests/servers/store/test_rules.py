@@ -137,6 +137,13 @@ def test_e3_no_two_rules_of_the_first_form_become_one_and_their_order_stays(stor
     assert [each["id"][:4] for each in found] == ["a-b", "a-b-", "a-b-"]
 
 
+@pytest.mark.parametrize("old", [{"b": 1.2, "a": 1.5}, {"b": 2e6, "a": 3e6}, {"z": 1, "é": 1}, {"b": None, "a": -1}])
+def test_e3_rules_keep_their_order_where_priority_or_id_cannot_stay(store, old):
+    store["filter_rules"].insert_many([{"_id": name, "description": name, "priority": old[name]} for name in old])
+    rules.adopt_first_form(store)
+    assert [each["description"] for each in rules.listing(store, FILTER, RuleQuery()).data] == list(old)
+
+
 @pytest.mark.parametrize("again", [False, True])
 def test_rules_of_the_first_form_go_on_as_they_were(store, again):
     store["filter_rules"].insert_many(
@@ -150,7 +157,7 @@ def test_rules_of_the_first_form_go_on_as_they_were(store, again):
     if again:
         rules.put(store, Change(FILTER, rule("rest")))
     assert any("filter_rules" in change for change in migrations.ensure(store))
-    assert "filter_rules" not in store.list_collection_names()
+    assert store["filter_rules"].count_documents({}) == 3, "engines of that release still read them"
     found = {each["id"]: rules.written(each) for each in rules.listing(store, FILTER, RuleQuery()).data}
     assert {name: each["type"] for name, each in found.items()} == {"off": "drop", "keep-it": "break", "rest": "drop"}
     made = make(KIND, list(found.values()), {})
