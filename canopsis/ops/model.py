@@ -156,10 +156,11 @@ STORAGE = File(
             (
                 Key(
                     "events",
-                    kinds.duration(10800, 3.2e8),
+                    kinds.duration(3600, 3.2e8),
                     "30d",
-                    "Events as they came; their values live on by the hour.",
+                    "Events as they came; their values live on by the hour. Less than 3h counts as 3h.",
                 ),
+                Key("metrics", kinds.duration(7200, 3.2e8), "2d", "Has no effect: `metrics_hourly` keeps every point."),
                 Key("metrics_hourly", kinds.duration(86400, 3.2e8), "400d", "The points of one hour in one document."),
                 Key("dead_letters", kinds.duration(3600, 3.2e8), "30d", "What could not be processed."),
                 Key("audit", kinds.duration(86400, 3.2e8), "400d", "Who did what: the audit trail."),

@@ -31,7 +31,9 @@ def storage(prefix: Prefix, service: str) -> StoreSettings:
 def retention(prefix: Prefix) -> Retention:
     """Return how long documents are kept. Raises ConfigError."""
     kept = load(prefix, STORAGE).sections["retention"]
-    return Retention(**{name: int(value) for name, value in kept.items()})
+    seconds = {name: int(value) for name, value in kept.items() if name != "metrics"}
+    # Events hold the values of metrics until their hour is compacted.
+    return Retention(**seconds | {"events": max(seconds["events"], 3 * 3600)})
 
 
 def chain(prefix: Prefix) -> ChainSettings:

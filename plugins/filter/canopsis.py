@@ -68,12 +68,12 @@ def engine_programs(chain: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
     ]
 
 
-def members(hosts: Iterable[str], hostvars: Mapping[str, Any], port: int) -> list[str]:
-    """Return ``address:port`` of each host; the address is canopsis_address, else ansible_host, else its name."""
+def members(hosts: Iterable[str], hostvars: Mapping[str, Any], port: int, first: str = "") -> list[str]:
+    """Return ``address:port`` of each host: its variable ``first``, else canopsis_address, ansible_host, its name."""
     found = []
     for host in hosts:
         known = hostvars[host]
-        found.append(f"{known.get('canopsis_address') or known.get('ansible_host') or host}:{port}")
+        found.append(f"{known.get(first) or known.get('canopsis_address') or known.get('ansible_host') or host}:{port}")
     return found
 
 

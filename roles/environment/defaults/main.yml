@@ -13,7 +13,7 @@ environment_bundle: "{{ canopsis_bundle | default('') }}"
 environment_from: "{{ canopsis_from | default(environment_prefix ~ '/var/cache/bundle.tar' if environment_bundle else '') }}"
 environment_own_packages: ""
 environment_packages: >-
-  {{ (['mongodb'] if 'mongodb' in group_names and mongodb_source | default('conda-forge') == 'conda-forge' else [])
+  {{ (['mongodb'] if 'mongodb' in group_names and mongodb_source | default('conda-forge') in ['conda-forge', 'wheel'] else [])
      + (['rabbitmq-server'] if 'rabbitmq' in group_names else [])
      + (['collectd'] if 'collectd' in group_names else []) + ['canopsis'] }}
 environment_secrets_generate: false
@@ -34,7 +34,7 @@ environment_tls_ca: "{{ environment_prefix ~ '/etc/ssl/ca.pem' if canopsis_tls |
 environment_web_urls: >-
   {{ (groups['webserver'] | default([]) | select('equalto', inventory_hostname) | list
       + groups['webserver'] | default([]) | reject('equalto', inventory_hostname) | list)
-     | canopsis_members(hostvars, canopsis_web_port | default(8082))
+     | canopsis_members(hostvars, canopsis_web_port | default(8082), 'webserver_address')
      | map('regex_replace', '^', environment_tls_ca | ternary('https://', 'http://')) }}
 # The administrator's only where the site's user can read and write the users of the API anyway, by the password of the database.
 environment_web_authkey: >-

@@ -18,7 +18,7 @@ mongodb_expelled: []
 mongodb_source: conda-forge
 mongodb_archive: ""
 mongodb_binary: >-
-  {{ mongodb_prefix ~ '/opt/mongodb/current/bin/mongod' if mongodb_source == 'conda-forge'
+  {{ mongodb_prefix ~ '/opt/mongodb/current/bin/mongod' if mongodb_source in ['conda-forge', 'wheel']
      else mongodb_prefix ~ '/opt/' ~ (mongodb_archive | basename | splitext | first) ~ '/bin/mongod' if mongodb_source == 'archive'
      else 'mongod' }}
 mongodb_manage_kernel: "{{ ansible_connection | default('ssh') != 'local' }}"

@@ -20,7 +20,10 @@ argument_specs:
       mongodb_local: {type: str, description: "Loopback address of mongod, where the first administrator can be made."}
       mongodb_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
       mongodb_expelled: {type: list, elements: str, description: "For the verb expel: members as host:port that leave the set."}
-      mongodb_source: {type: str, choices: [conda-forge, archive, system], description: "Where mongod is from."}
+      mongodb_source:
+        type: str
+        choices: [conda-forge, archive, system, wheel]
+        description: Where mongod is from; wheel is another name for conda-forge.
       mongodb_archive: {type: str, description: "For archive: MongoDB's mongodb-linux-….tgz, a URL or a file of the controller."}
       mongodb_binary: {type: str, description: The mongod that runs.}
       mongodb_manage_kernel: {type: bool, description: "Set huge pages, swapping and memory maps for this MongoDB; needs root."}

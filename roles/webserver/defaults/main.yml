@@ -1,6 +1,7 @@
 ---
 webserver_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
 webserver_listen: "{{ canopsis_listen | default('0.0.0.0') }}"
+webserver_address: ""
 webserver_port: "{{ canopsis_web_port | default(8082) }}"
 webserver_workers: 2
 webserver_threads: 16

@@ -6,6 +6,7 @@ argument_specs:
     options:
       webserver_prefix: {type: path, description: The prefix of the site.}
       webserver_listen: {type: str, description: Address that gunicorn listens on.}
+      webserver_address: {type: str, description: "Address by which the commands reach this web server; empty: that of the host."}
       webserver_port: {type: int, description: "Port, in the gunicorn command of etc/supervisord.d/webserver.conf."}
       webserver_workers: {type: int, description: Processes of gunicorn.}
       webserver_threads: {type: int, description: Requests that each process works on at once.}
