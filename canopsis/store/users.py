@@ -46,10 +46,10 @@ INDEXES = (
 ADMINISTRATOR: Shipped = "admin"
 
 MOST_NAME = 64
-NAME = rf"^[^/ {UNSEEN}]([^/{UNSEEN}]*[^/ {UNSEEN}])?$(?!\n)"
-"""What the name of a user is: it stands in addresses of the API."""
+NAME = rf"^[^ {UNSEEN}]([^{UNSEEN}]*[^ {UNSEEN}])?$(?!\n)"
+"""What the name of a user is."""
 
-NAMES = f"1 to {MOST_NAME} characters that can be seen, no /, no blank at the ends"
+NAMES = f"1 to {MOST_NAME} characters that can be seen, no blank at the ends"
 
 
 class AuthKey(msgspec.Struct, frozen=True):

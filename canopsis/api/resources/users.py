@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from canopsis.api import keys, passwords
+from canopsis.api import keys, passwords, slashes
 from canopsis.api.auth import Identity
 from canopsis.api.auth.passwords import hash_password
 from canopsis.api.body import read_struct, text
@@ -25,6 +25,7 @@ from canopsis.store.operations import Document
 from canopsis.store.users import MOST_NAME, NAME, NAMES, User
 
 resource = Resource("users", service="users")
+slashes.allow(resource.blueprint, "/users", "/keys", "/me/keys")
 
 MOST_ROLES = 50
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 from servers import eventually
@@ -97,13 +98,25 @@ def test_a_user_is_made_changed_and_deleted_and_no_secret_is_shown(web):
         ({"password": 12345678}, "password"),
         ({"roles": ["reader", "no such role"]}, "roles[1]"),
         ({"role": "reader"}, "role"),
-        ({"id": "a/b"}, "id"),
+        ({"id": "a "}, "id"),
     ],
 )
 def test_what_is_wrong_is_named_and_a_password_never_repeated(web, facts, field):
     answer = call(web, "POST", "users", {"id": "new"} | facts)
     assert (answer.status, answer.json["field"]) == (400, field)
     assert str(facts.get("password", "no password")) not in answer.data.decode()
+
+
+@pytest.mark.parametrize("name", ["ops/zoé", "zoe/", "/zoe", "zoe/50%2F"])
+def test_e4_a_name_may_have_a_slash(web, name):
+    make(web, "zoe")
+    written = quote(name, safe="")
+    assert call(web, "PUT", f"users/{written}", {}).headers["Location"] == f"/api/v1/users/{written}"
+    key_for(web, name)
+    assert one(call(web, "GET", f"users/{written}"))["keys"] == ["main"]
+    assert call(web, "DELETE", f"keys/{written}/main").status == 200
+    assert one(call(web, "DELETE", f"users/{written}"))["id"] == name
+    assert call(web, "DELETE", "users/zoe").status == 200
 
 
 def test_the_last_administrator_cannot_be_taken_away(web):
