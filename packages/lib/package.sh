@@ -214,6 +214,18 @@ install_package() {
     unlock_folder
 }
 
+# Build what `install` would put in use, and say so whichever run built it.
+prepare_package() {
+    load_recipe "$1"
+    hold_package "$1"
+    if ! must_stay; then
+        fetch_package
+        build_package
+        is_current || say "  ready     $NAME $RELEASE, in use: $(or_dash "$(installed_of "$NAME")")"
+    fi
+    unlock_folder
+}
+
 update_package() {
     load_recipe "$1"
     hold_package "$1"

@@ -86,7 +86,7 @@ clear_step() { [[ ! -t 1 ]] || printf '\r\033[K'; }
 look_first() {
     build_environment build
     AGAIN=yes
-    if grep '^  built ' -- "$LOG" >/dev/null; then play playbooks/preflight.yml; fi
+    if grep '^  ready ' -- "$LOG"; then play playbooks/preflight.yml; fi
 }
 
 # The packages come in three lines at once: their sources, not the processor, set the pace. $1 is install, or build.
@@ -118,7 +118,7 @@ await_jobs() {
         wait -n -p pid "${!JOB_NAME[@]}" || status=$?
         cat -- "${JOB_LOG[$pid]}" >>"$LOG"
         clear_step
-        grep -h ' stays at ' -- "${JOB_LOG[$pid]}" >&2 || true
+        [[ ${AGAIN:-} ]] || grep -h ' stays at ' -- "${JOB_LOG[$pid]}" >&2 || true
         if ((status)); then
             clear_step
             warn "${JOB_NAME[$pid]} could not be built:"

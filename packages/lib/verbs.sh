@@ -92,10 +92,9 @@ each_package() {
 }
 
 verb_fetch()   { open_prefix; in_order "${NAMES[@]:-${ALL_PACKAGES[@]}}"; each_package fetch_one; }
-verb_build()   { open_prefix; in_order "${NAMES[@]:-${PACKAGES[@]}}"; check_packages; each_package build_one; }
+verb_build()   { open_prefix; in_order "${NAMES[@]:-${PACKAGES[@]}}"; check_packages; each_package prepare_package; }
 verb_install() { open_prefix; in_order "${NAMES[@]:-${PACKAGES[@]}}"; check_packages; each_package install_package; }
 fetch_one()    { load_recipe "$1"; fetch_package; }
-build_one()    { load_recipe "$1"; hold_package "$1"; fetch_package; build_package; unlock_folder; }
 
 verb_update() {
     open_prefix
