@@ -94,7 +94,11 @@ def _row(user: User) -> tuple[str, ...]:
 def _shown(user: User) -> dict[str, object]:
     shown = [{"name": key.id, "role": key.role, "until": key.until} for key in user.authkeys]
     facts = facts_of(user)
-    return {"name": facts.pop("id"), "role": next(iter(user.roles), "")} | facts | {"keys": shown, "password": bool(user.password)}
+    return (
+        {"name": facts.pop("id"), "role": next(iter(user.roles), "")}
+        | facts
+        | {"keys": shown, "password": bool(user.password)}
+    )
 
 
 def _key(site: Accounts, args: argparse.Namespace) -> None:

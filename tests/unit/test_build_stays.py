@@ -3,6 +3,7 @@
 import subprocess
 from pathlib import Path
 
+import bson
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -14,6 +15,14 @@ mkdir -p "$(cache_folder)"
 printf 'version %s\\nrecipe %s\\n' "$2" "$RECIPE" >"$(sources_file "$1")"
 must_stay && echo stays || echo goes
 """
+
+
+def demand(tmp_path, package, after, outcome):
+    env = {"PATH": "/usr/bin:/bin", "HERE": str(ROOT), "PREFIX": str(tmp_path), "HOST_KIND": "debian-13-x86_64"}
+    argv = ["bash", "-c", SCRIPT, "-", package, after]
+    done = subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout.split()[-1]) == (0, outcome), done.stderr
+    assert ("docs/sizing.md" in done.stderr) is (outcome == "stays")
 
 
 @pytest.mark.parametrize(
@@ -37,8 +46,25 @@ def test_b12_a_broker_stays_that_the_next_release_could_not_follow(  # noqa: PLR
         (records / f"{name}.info").write_text(f"version {version}\n")
     if data:
         (tmp_path / "var/lib/rabbitmq/mnesia").mkdir(parents=True)
-    env = {"PATH": "/usr/bin:/bin", "HERE": str(ROOT), "PREFIX": str(tmp_path), "HOST_KIND": "debian-13-x86_64"}
-    argv = ["bash", "-c", SCRIPT, "-", package, after]
-    done = subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
-    assert (done.returncode, done.stdout.split()[-1]) == (0, outcome), done.stderr
-    assert ("docs/sizing.md" in done.stderr) is (outcome == "stays")
+    demand(tmp_path, package, after, outcome)
+
+
+@pytest.mark.parametrize(
+    ("series", "engine", "outcome"),
+    [
+        (["6.0"], 10, "stays"),
+        (["8.0"], 10, "goes"),
+        (["6.0"], 11, "stays"),
+        (["7.0", "6.0"], 11, "goes"),
+        ([], 10, "stays"),
+    ],
+)
+def test_e6_mongodb_goes_by_its_data_not_by_who_opened_them_last(tmp_path, series, engine, outcome):
+    for folder in ("var/lib/packages", "etc", "disk"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "var/lib/packages/mongodb.info").write_text("version 6.0.5-abc\n")
+    (tmp_path / "etc/mongodb.conf").write_text(f"storage:\n  dbPath: {tmp_path}/disk\n")
+    (tmp_path / "disk/WiredTiger.turtle").write_text(f"major={engine},minor=0\n")
+    blocks = (bson.encode({"_id": "featureCompatibilityVersion", "version": each}) for each in series)
+    (tmp_path / "disk/collection-0-1.wt").write_bytes(b"\xff".join(blocks))
+    demand(tmp_path, "mongodb", "8.0.23", outcome)
