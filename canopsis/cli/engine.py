@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from canopsis.cli.common import DONE, command, own_prefix, parser, say
+from canopsis.cli.migrate import catching_up
 from canopsis.engines import registry
 from canopsis.errors import ConfigError, InputError
 from canopsis.ops import settings
@@ -36,7 +37,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         hint = nearest(args.name, known, what="processes")
         raise ConfigError(f"etc/amqp2engines.conf: no engine has process={args.name}; {hint}")
     found = registry.found()
-    return process.main(told, found.things, found.broken)
+    with catching_up(own_prefix()):
+        return process.main(told, found.things, found.broken)
 
 
 def _forget(prefix: Prefix, host: str) -> int:

@@ -167,7 +167,9 @@ def change(db: Store, name: str, wanted: Callable[[User | None], User | None], r
 
 
 def read(document: Document) -> User:
-    """Return the user that is stored so."""
+    """Return the user that is stored so, also before ``adopt_roles`` has run."""
+    if "role" in document:
+        document = {"roles": [document["role"]]} | document
     return msgspec.convert(document, User)
 
 
