@@ -49,18 +49,17 @@ INDEXES = (
 
 prepare(Alarm)
 
-_EVERY = ("created", "component")
-_FEW = ("last_event", "updated", "status", "connector", "resource", "entity_id")
-_SORTABLE = {"open": (*_EVERY, "state", *_FEW), "resolved": (*_EVERY, "resolved"), "all": _EVERY}
-"""What each list can be sorted by: what has an index, and of open alarms, which are few, some more."""
+_INDEXED = ("created", "component", "state", "resolved")
+_UNINDEXED = ("last_event", "updated", "status", "connector", "resource", "entity_id")
+"""These orders read every alarm that matches, within the time limit of a query."""
 
 _LIST = Listing(
     COLLECTION,
-    {name: name for names in _SORTABLE.values() for name in names},
+    {name: name for name in (*_INDEXED, *_UNINDEXED)},
     "-created",
     without=("steps", "written_by"),
-    note="By default the newest first, resolved ones by latest end. By state only open ones, by resolved only resolved "
-    "ones.",
+    note="By default the newest first, resolved ones by latest end. Fast at any size: created, component, "
+    "state for open ones, resolved for resolved ones.",
     by_key=True,
     then={"state": "created", "component": "resource"},
     entity="entity_id",
@@ -132,11 +131,10 @@ def listing(db: Store, query: AlarmQuery) -> Page:
 
     Raises InputError, StoreError.
     """
-    sortable = {name: name for name in _SORTABLE[query.show]}
     default = "-resolved" if query.show == "resolved" else _LIST.default_sort
     # An index begins with ``open``: all are those that are and those that are not.
     always: Condition = {"open": {"$in": [True, False]}} if query.show == "all" else {}
-    listed = replace(_LIST, sortable=sortable, default_sort=default, always=always)
+    listed = replace(_LIST, default_sort=default, always=always)
     return fetch(db, listed, condition(query), query.paging)
 
 

@@ -155,10 +155,11 @@ def test_what_comes_and_goes_between_two_pages_neither_repeats_nor_hides_the_oth
     assert ids(second) == [f"a{number:03d}" for number in range(78, 58, -2)]
 
 
-@pytest.mark.parametrize("sort", ["updated", "state", "last_event"])
-def test_an_order_that_a_list_does_not_have_is_refused(store, sort):
-    with pytest.raises(InputError, match=f"sort: '{sort}' is refused; allowed: component, created, resolved"):
-        alarms.listing(store, AlarmQuery(show="resolved", paging=Paging(sort=sort)))
+@pytest.mark.parametrize(("show", "sort"), [("resolved", "state"), ("all", "resolved"), ("open", "resolved")])
+def test_e4_every_list_of_alarms_takes_every_order(filled, show, sort):
+    found = alarms.listing(filled, AlarmQuery(show=show, paging=Paging(sort=sort, limit=1000))).data
+    values = [each.get(sort) or 0 for each in found]
+    assert values == sorted(values) != []
 
 
 def test_a_place_in_another_order_is_refused(filled):
