@@ -6,6 +6,8 @@ from console_site import check
 from playwright.sync_api import expect
 from servers import eventually
 
+from canopsis.store import rules
+
 FILTERS, NOTIFICATIONS = "/api/v1/event-filters", "/api/v1/notification-rules"
 
 PATTERNS = [
@@ -179,3 +181,21 @@ def test_d5_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
     expect(dialog.get_by_role("alert")).to_be_visible()
     page.clock.run_for(2000)
     assert dialog.get_by_role("alert").count() == 1
+
+
+def test_e3_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
+    old = {"id": "ahead", "type": "drop", "pattern": {"component": {"$regex": "^web(?!test)"}}}
+    rules.put(site.db, rules.Change("event-filter", old))
+    rules.mark_unusable(site.db)
+    page = admin.page
+    admin.open("screen=status")
+    expect(page.get_by_text("cannot use ahead")).to_be_visible()
+    admin.open("screen=event-filters")
+    expect(page.get_by_role("row", name="ahead")).to_contain_text("Unusable")
+    page.get_by_role("button", name="ahead").click()
+    expect(page.get_by_label("Details")).to_contain_text("RE2")
+    page.get_by_role("button", name="Change").click()
+    page.get_by_role("dialog").get_by_label("Value").fill("^nowhere")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("row", name="ahead")).not_to_contain_text("Unusable")
+    site.web.call("DELETE", f"{FILTERS}/ahead")

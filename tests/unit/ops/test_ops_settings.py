@@ -64,6 +64,11 @@ def test_how_long_documents_are_kept(prefix):
     assert settings.retention(prefix) == Retention()
 
 
+def test_e4_the_retention_of_the_first_release_is_taken(prefix):
+    change(prefix, "storage.conf", "events = 7d", "events = 1h\nmetrics = 3d")
+    assert settings.retention(prefix) == Retention(events=3 * 3600)
+
+
 def test_the_web_application(prefix):
     web = settings.webserver(prefix)
     assert (web.secret, web.debug, web.providers, web.lifetime) == ("session-secret", True, ("authkey",), 3600)
