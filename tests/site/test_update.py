@@ -1,44 +1,279 @@
-"""The first command of another release: what is refused changes nothing, what was given once is kept."""
+"""Filled sites of earlier releases, built by an ordinary user, are updated to this checkout.
+
+The tests of one release are one story, in the order of this file: a build takes a minute.
+"""
 
 import json
+import os
 import shutil
+import signal
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
 
 import pytest
-from building import change
-from local_site import BUILD_SECONDS, CHECKOUT, run
+from local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
+from old_program import PASSWORD, Program, check, lost
+
+from canopsis.ops.prefix import Prefix
 
 pytestmark = pytest.mark.long
 
+FIRST, SECOND = "82a1854", "7970308"
+USER = "nobody"
+AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
-@pytest.fixture
-def release(scratch):
-    """A checkout of a release to come."""
-    folder = scratch / "release"
-    shutil.copytree(CHECKOUT, folder, ignore=shutil.ignore_patterns(".git", ".venv", "log", "__pycache__"))
-    module = folder / "canopsis/errors.py"
-    module.write_text(module.read_text() + "\nCHANGED = True\n")
-    change(folder, "collectd")
-    return folder
+QUICK = {"beat_interval": "2s", "options": {"resolve_delay": "1s"}}
+CHAIN = [
+    {"name": "collectdgw", "process": "cleaner", "next": ["cleaner_events"]},
+    {"name": "cleaner_events", "process": "cleaner", "next": ["event_filter"]},
+    {"name": "dead_letters", "process": "cleaner"},
+    {"name": "event_filter", "next": ["context"]},
+    {"name": "context", "next": ["alarm"]},
+    {"name": "alarm", "next": ["perfdata"], **QUICK},
+    {"name": "perfdata", "next": ["eventstore"]},
+    {"name": "eventstore", "beat_interval": "2s"},
+]
+VARIABLES = {
+    FIRST: {
+        "engines_chain": CHAIN,
+        "webserver_address": "localhost",
+        "mongodb_source": "wheel",
+        "environment_retention": {"events": "2h", "metrics": "3d"},
+    },
+    SECOND: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+}
+FILTERS = [
+    {"_id": "règle", "priority": -5, "type": "pass", "pattern": {"resource": "noise-kept"}},
+    {"_id": "régle", "priority": -3, "type": "drop", "pattern": {"resource": {"$regex": "^noise"}}},
+    {"_id": "ahead", "priority": 1, "type": "drop", "pattern": {"component": {"$regex": "^web(?!test)"}}},
+]
+MOVING = (" last_used:", " last_login:", " counts ", " rev:", " written_by:", " wake_at:")
+"""What changes when the site is used, or an alarm gets a timer."""
+
+HOURS_LATER = """
+import pathlib, sys, time
+from canopsis.engines.perfdata import Perfdata
+from canopsis.ops import prefix, settings
+from canopsis.runtime.context import StoreContext
+from canopsis.store import client, write
+with client.opened(settings.storage(prefix.Prefix(pathlib.Path(sys.argv[1])), "engines")) as db:
+    write.apply(db, Perfdata(8).beat(time.time() + 7200, StoreContext(db)).write)
+"""
+"""Has the earlier release compact its metrics now."""
 
 
-def test_e2_a_refused_update_leaves_the_site_as_it_was_also_after_a_restart(site, release):
-    opt = site.prefix.path / "opt"
-    before = {link: link.readlink() for link in opt.glob("*/current")}
-    wanted = [str(release / "build-install.sh"), "--prefix", str(site.prefix.path)]
-    refused = run([*wanted, "--", "-e", "preflight_disk_gb=1000000"], site.environment(), BUILD_SECONDS)
-    assert refused.code == 1, refused.text[-3000:]
-    assert "preflight_disk" in refused.text
-    assert {link: link.readlink() for link in opt.glob("*/current")} == before
-    site.good("hypcontrol", "restart")
-    site.ready()
+class OldSite(LocalSite):
+    """A site of the release ``release``; the checkouts lie beside it."""
+
+    release = ""
+
+    def line(self, checkout, *arguments):
+        folder = self.prefix.path.parent
+        script = folder.parent / checkout / "build-install.sh"
+        return [
+            *AS_USER,
+            "env",
+            "-C",
+            str(folder),
+            "--unset=USER",
+            "--unset=LOGNAME",
+            f"HOME={folder}",
+            str(script),
+            *arguments,
+        ]
+
+    def given(self, **more):
+        return "--", "-e", json.dumps(VARIABLES[self.release] | more)
+
+    def install(self, checkout, *arguments, code=0):
+        done = run(self.line(checkout, *arguments), self.environment(), BUILD_SECONDS)
+        assert done.code == code, done.text[-5000:]
+        return done.text
+
+    def interrupt(self, at):
+        """Kill an update as soon as it prints ``at``."""
+        how = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True, "start_new_session": True}
+        with subprocess.Popen(self.line("new", *self.given()), env=self.environment(), **how) as update:
+            assert any(at in line for line in update.stdout), f"the update never printed {at!r}"
+            os.killpg(update.pid, signal.SIGKILL)
+
+    def in_use(self):
+        """Return the packages and the configuration that a restart would use."""
+        root = self.prefix.path
+        links = {link: link.readlink() for link in root.glob("opt/*/current") if link.parent.name != "controller"}
+        return links | {path: path.read_bytes() for path in root.glob("etc/**/*") if path.is_file()}
+
+    @contextmanager
+    def stopped(self):
+        self.good("hypcontrol", "stop")
+        yield
+        self.good("hypcontrol", "start")
+        self.ready()
+
+    def fill(self):
+        self.program = Program(self)
+        if self.release == FIRST:
+            with self.database() as db:
+                db.filter_rules.insert_many([rule | {"enabled": True} for rule in FILTERS])
+            self.good("canopsis", "user", "ensure", "ops/ann", "--password-file", "-", given=PASSWORD)
+        self.answers = self.program.use("before")
+        python = self.prefix.path / "opt/canopsis/current/bin/python"
+        subprocess.run([python, "-IBc", HOURS_LATER, self.prefix.path], check=True)
+        self.program.alarm("before", "recent", perf_data="not_compacted=1")
+        self.program.first("metrics/resource:before%2Frecent/not_compacted")
+        self.key, self.session = self.program.users_key, self.program.log_in("before")
+        self.queries = self.program.queries()
+        self.documents = self.program.documents()
+
+    def demand_whole(self, moment):
+        """Fail unless every document is there, and an old user's event becomes an alarm by the old rules."""
+        events = [check(moment, resource) for resource in ("noise", "noise-kept")]
+        self.program.call("POST", "events", events, self.key)
+        self.program.first(f"alarms?component={moment}&resource=noise-kept")
+
+        def missing():
+            found = lost(self.documents, self.program.documents())
+            return [each for each in found if not any(name in each for name in MOVING)]
+
+        # Events of the first release move into the log in the background.
+        with suppress(AssertionError):
+            eventually(lambda: not missing(), 60, "all documents are there")
+        assert not missing(), "\n".join(missing()[:20])
+        assert len(self.program.call("GET", f"alarms?component={moment}")) == (1 if self.release == FIRST else 2)
 
 
-def test_b5_what_was_given_once_is_kept(site):
-    chain = site.prefix.etc("amqp2engines.conf").read_text()
-    assert "resolve_delay=3s" in chain
-    done = run([str(CHECKOUT / "build-install.sh")], site.environment(), BUILD_SECONDS)
-    assert done.code == 0, done.text[-3000:]
-    assert site.prefix.etc("amqp2engines.conf").read_text() == chain
-    kept = site.prefix.etc("variables.json")
-    assert kept.stat().st_mode & 0o077 == 0
-    assert "engines_chain" in json.loads(kept.read_text())
+@pytest.fixture(scope="module")
+def checkouts(scratch):
+    """A folder with the earlier releases and this checkout, which an ordinary user can read."""
+    shutil.copytree(CHECKOUT, scratch / "new", ignore=shutil.ignore_patterns(".*", "log", "tests", "__pycache__"))
+    for release in VARIABLES:
+        packed = subprocess.run(["git", "archive", release], cwd=CHECKOUT, capture_output=True, check=False)
+        assert packed.returncode == 0, f"this clone lacks the commit {release}: git fetch --unshallow"
+        (scratch / release).mkdir()
+        subprocess.run(["tar", "-x", "-C", scratch / release], input=packed.stdout, check=True)
+    return scratch
+
+
+@pytest.fixture(scope="module", params=VARIABLES)
+def old(request, checkouts):
+    """A filled site of an earlier release."""
+    home = checkouts / f"of-{request.param}"
+    home.mkdir()
+    if AS_USER:
+        shutil.chown(home, USER)
+    site = OldSite(Prefix(home / "site"), free_ports())
+    site.release = request.param
+    try:
+        site.install(site.release, *site.given())
+        site.fill()
+        yield site
+    finally:
+        if request.session.testsfailed:
+            site.keep_logs()
+        site.install("new", "remove", "--yes")
+        shutil.rmtree(home)
+
+
+@contextmanager
+def sending(site):
+    """Send events as an old user meanwhile; give the status that each id was answered with."""
+    answered, stop = {}, threading.Event()
+
+    def send():
+        while not stop.wait(0.5):
+            event = check("meanwhile", "sender", event_id=f"sent-{len(answered)}", connector="sender")
+            with suppress(OSError, HTTPException):
+                answered[event["event_id"]] = site.program.ask("POST", "events", event, site.key)[0]
+
+    with ThreadPoolExecutor() as pool:
+        sender = pool.submit(send)
+        try:
+            yield answered
+        finally:
+            stop.set()
+        sender.result()
+
+
+def test_the_site_has_documents_of_every_kind(old):
+    with old.database() as db:
+        empty = {name for name in db.list_collection_names() if db[name].find_one() is None}
+    # These hold only what is under way: a message that ends its process, a login at another server.
+    assert empty <= {"trials", "departures"}
+
+
+def test_e2_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old):
+    before = old.in_use()
+    old.interrupt(at="  ready     canopsis")
+    # All is built by now, and must be looked at all the same.
+    assert "preflight_disk" in old.install("new", *old.given(preflight_disk_gb=1_000_000), code=1)
+    with old.stopped():
+        assert old.in_use() == before
+        subprocess.run(["cp", "-a", old.prefix.path, old.prefix.path.with_name("copy")], check=True)
+    old.demand_whole("refused")
+
+
+def test_e2_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old):
+    copy = old.prefix.path.with_name("copy")
+    assert copy.is_dir(), "the test before this one makes it"
+    try:
+        old.interrupt(at="role tls")
+        with old.stopped():
+            link = "opt/canopsis/current"
+            assert (old.prefix.path / link).readlink() != (copy / link).readlink()
+        old.demand_whole("killed")
+    finally:
+        with old.stopped():
+            shutil.rmtree(old.prefix.path)
+            copy.rename(old.prefix.path)
+
+
+def test_e1_an_update_refuses_no_sender_and_keeps_every_document(old):
+    with sending(old) as answered:
+        old.screen = old.install("new", *old.given())
+    old.demand_whole("updated")
+    assert {202} <= set(answered.values()) <= {202, 503}
+    stored = {each["_id"] for each in old.listed("events", connector="sender", limit=1000)}
+    assert {name for name, status in answered.items() if status == 202} <= stored
+    old.program.log_in("before")
+    old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
+
+
+def test_e4_every_documented_call_answers_with_every_field(old):
+    assert old.queries - old.program.queries() == set()
+    now = old.program.use("after")
+    assert {call: gone for call, had in old.answers.items() if (gone := had - now[call])} == {}
+
+
+def test_what_only_this_release_had(old):
+    (_of_the_first if old.release == FIRST else _of_the_second)(old)
+
+
+def _of_the_first(old):
+    """E3, E4, E6: its rules, names and variables, and its MongoDB."""
+    assert "mongodb stays at 6.0" in old.screen
+    assert "cannot use ahead" in old.screen
+    assert "cannot use ahead" in old.good("canopsis", "status")
+    assert "ahead cannot be used: pattern.component" in old.good("canopsis", "rules", "list")
+    assert [each["type"] for each in old.listed("event-filters")] == ["break", "drop", "drop"]
+    old.program.call("DELETE", "event-filters/ahead")
+    assert old.one("status")["problems"] == []
+    old.good("canopsis", "user", "ensure", "ops/ann", "--role", "operator")
+    assert old.program.call("GET", "me", headers=old.program.log_in("ops/ann"))[0]["role"] == "operator"
+    assert f"url=http://localhost:{old.port}\n" in old.prefix.etc("client.conf").read_text()
+
+
+def _of_the_second(old):
+    """E6: a run repairs what the first release did to data of MongoDB 8. B5: it has the variables of the run before."""
+    old.program.call("GET", "me", headers=old.session)
+    old.documents = old.program.documents()
+    old.install(FIRST, "install", "mongodb")
+    old.good("service", "mongodb", "stop")
+    mongod = [*AS_USER, str(old.prefix.path / "opt/mongodb/current/bin/mongod")]
+    assert "Wrong mongod version" in run([*mongod, "--config", str(old.prefix.etc("mongodb.conf"))], {}, 120).text
+    assert "ready     mongodb 8.0" in old.install("new")
+    old.demand_whole("repaired")
+    assert "events=60d" in old.prefix.etc("storage.conf").read_text()
+    assert old.prefix.etc("variables.json").stat().st_mode & 0o077 == 0
