@@ -10,7 +10,7 @@ FIRST = (
     *("tests/servers/chain", "tests/lint", "tests/types", "tests/servers"),
 )
 """What takes longest begins first, so that no process is alone at the end."""
-
+BESIDE = ("test_packages.py", "test_update.py")
 # Without a clock, for the machine may be busy, and always the same examples: what fails fails again.
 _COMMON = {"deadline": None, "database": None, "suppress_health_check": [HealthCheck.too_slow]}
 settings.register_profile("short", max_examples=25, stateful_step_count=30, derandomize=True, **_COMMON)
@@ -39,11 +39,11 @@ def pytest_collection_modifyitems(config, items):
 
 
 class ByFile(LoadScopeScheduling):
-    """Tests of one file share a process and its servers; so do all that share a site. Packages are laid beside it."""
+    """Tests of one file share a process and its servers; so do all that share a site. Some build beside it."""
 
     def _split_scope(self, nodeid):
         stage, file = stage_of(nodeid), nodeid.partition("::")[0]
-        return stage if stage in ("site", "console", "molecule") and "packages" not in file else file
+        return stage if stage in ("site", "console", "molecule") and not file.endswith(BESIDE) else file
 
 
 def pytest_xdist_make_scheduler(config, log):

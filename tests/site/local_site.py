@@ -248,7 +248,9 @@ def status_of(port: int, path: str) -> int:
 
 def free_ports() -> int:
     """Return the first of ``PORTS`` ports of loopback in a row that nobody listens on."""
-    begin = int(os.environ.get("CANOPSIS_TEST_PORTS", "21600"))
+    # Each process of the run has its own: a site that is being built listens nowhere yet.
+    process = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    begin = int(os.environ.get("CANOPSIS_TEST_PORTS", "21600")) + 200 * process
     for base in range(begin, 32000, PORTS):
         if all(_free(port) for port in range(base, base + PORTS)):
             return base
