@@ -245,7 +245,7 @@ def test_guest_stays_out_and_ports_are_those_given(brokers):
     first.ctl("add_user", "guest", "guest")
     first.ctl("set_permissions", "-p", "canopsis", "guest", ".*", ".*", ".*")
     connect(guest).close()
-    assert brokers.manage() == ["delete user guest"]
+    assert brokers.manage() == ["delete user guest", "set policy deliveries"]
     assert brokers.manage() == []
     with pytest.raises(TransportError):
         connect(guest)
