@@ -97,7 +97,7 @@ main() {
     local stages=() arguments=() processes=(--numprocesses 3)
     while (($#)) && [[ $1 != -* ]]; do
         case $1 in
-            all) arguments+=(--all) processes=(--numprocesses 6) ;; # most of what takes long waits
+            all) arguments+=(--all) processes=(--numprocesses 4) ;; # most of what takes long waits
             tests/*) stages+=("$(cut -d/ -f2 <<<"$1")") arguments+=("$1") processes=() ;;
             *) stages+=("$1") arguments+=("tests/$1") ;;
         esac

@@ -5,12 +5,9 @@ from hypothesis import HealthCheck, settings
 from stages import Stages, stage_of
 from xdist.scheduler import LoadScopeScheduling
 
-FIRST = (
-    *("tests/molecule", "tests/site", "tests/servers/deploy", "tests/console"),
-    *("tests/servers/chain", "tests/lint", "tests/types", "tests/servers"),
-)
+FIRST = ("molecule", "site", "servers/deploy", "console", "servers/chain", "lint", "types", "servers", "")
 """What takes longest begins first, so that no process is alone at the end."""
-BESIDE = ("test_packages.py", "test_update.py")
+
 # Without a clock, for the machine may be busy, and always the same examples: what fails fails again.
 _COMMON = {"deadline": None, "database": None, "suppress_health_check": [HealthCheck.too_slow]}
 settings.register_profile("short", max_examples=25, stateful_step_count=30, derandomize=True, **_COMMON)
@@ -35,15 +32,16 @@ def pytest_collection_modifyitems(config, items):
         left = [item for item in items if item.get_closest_marker("long")]
         items[:] = [item for item in items if not item.get_closest_marker("long")]
         config.hook.pytest_deselected(items=left)
-    items.sort(key=lambda item: next((at for at, name in enumerate(FIRST) if item.nodeid.startswith(name)), len(FIRST)))
+    items.sort(key=lambda item: [item.nodeid.removeprefix("tests/").startswith(name) for name in FIRST].index(True))
 
 
 class ByFile(LoadScopeScheduling):
     """Tests of one file share a process and its servers; so do all that share a site. Some build beside it."""
 
     def _split_scope(self, nodeid):
-        stage, file = stage_of(nodeid), nodeid.partition("::")[0]
-        return stage if stage in ("site", "console", "molecule") and not file.endswith(BESIDE) else file
+        # Containers change the host's network, which breaks off what a browser loads: never side by side.
+        stage, file = stage_of(nodeid).replace("molecule", "console"), nodeid.partition("::")[0]
+        return stage if stage in ("site", "console") and not file.endswith(("_packages.py", "_update.py")) else file
 
 
 def pytest_xdist_make_scheduler(config, log):

@@ -14,7 +14,7 @@ from canopsis.ops.wait import until
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 PARTS = ("build-install.sh", "packages", "requirements", "canopsis", "setup.cfg", "pyproject.toml")
-TIMEOUT = 300.0
+TIMEOUT = 600.0
 CACHE = "var/cache"
 
 

@@ -106,7 +106,8 @@ class LocalSite:
 
     def environment(self) -> dict[str, str]:
         """Return the environment of a command: ours, and where the site is."""
-        kept = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "VIRTUAL_ENV")}
+        ours = ("PYTHONPATH", "VIRTUAL_ENV", "ANSIBLE_")
+        kept = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
         return kept | {"CANOPSIS_PREFIX": str(self.prefix.path), "CANOPSIS_PORT_BASE": str(self.port)}
 
     # --- commands
