@@ -160,6 +160,8 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         return self._respond(req, conn)
 
     def _respond(self, req: Any, conn: Connection) -> bool:  # noqa: ANN401 - gunicorn's
+        if self.nr_conns >= self.max_keepalived:
+            req.force_close()  # connections that are never idle would keep all others out
         return bool(super().handle_request(req, conn))
 
     def handle_error(self, req: Any, client: Any, addr: Any, exc: BaseException) -> None:  # noqa: ANN401 - gunicorn's

@@ -10,6 +10,7 @@ from http import HTTPStatus
 from typing import Any
 
 from gunicorn import SERVER, util
+from gunicorn.http.errors import ParseException
 
 from canopsis.api import limits
 from canopsis.api.access_log import Entry
@@ -92,8 +93,14 @@ class PostWorker(Worker):
         done.add_done_callback(partial(self.method_queue.defer, self.finish_request, conn))
 
     def _by_application(self, post: Post) -> bool:
-        post.request.body = post.unread()
-        return super()._respond(post.request, post.connection)
+        request, conn = post.request, post.connection
+        request.body = post.unread()
+        try:
+            # Read to its end now: later that would lift the deadline of the next head.
+            return bool(self._keepalive_after(conn, super()._respond(request, conn)))
+        except ParseException as error:
+            self.handle_error(request, conn.sock, conn.client, error)
+            return False
 
     def _serve(self, application: Application, environ: dict[str, Any], start: Start) -> Iterable[bytes]:
         post, asked = self._served.get(environ["wsgi.input"].connection), time.monotonic()

@@ -69,13 +69,17 @@ def test_d1_slow_clients_keep_nobody_waiting(web, kind):
 
 
 def test_d1_what_does_not_come_is_given_up(web):
-    with connections(web, *SLOW.values()) as opened:
+    post = b"POST /api/v4/event HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2\r\n"
+    post += b"X-Canopsis-Authkey: " + key_of("operator").encode() + b"\r\n\r\n{}"
+    slow = SLOW | {"after a post": post + LOGIN}
+    with connections(web, *slow.values()) as opened:
         begin = time.monotonic()
-        answers = dict(zip(SLOW, map(until_end, opened), strict=True))
+        answers = dict(zip(slow, map(until_end, opened), strict=True))
         assert time.monotonic() - begin < 20.0
     for kind in ("body", "chunk"):
         assert answers[kind].startswith(b"HTTP/1.1 408")
         assert b"application/problem+json" in answers[kind]
+    assert answers["after a post"].startswith(b"HTTP/1.1 200")
     assert answers["head"] == answers["nothing"] == b""
 
 
