@@ -9,7 +9,7 @@ from checkout import ROOT
 pytestmark = pytest.mark.long
 
 TESTS = (
-    *("-m", "not long", "tests/unit/core", "tests/unit/engines", "tests/unit/sources"),
+    *("-m", "not long", "tests/unit/core", "tests/unit/engines", "tests/unit/sources", "tests/unit/notifiers"),
     *(f"tests/unit/api/test_api_{name}.py" for name in ("parameters", "reading", "roles")),
 )
 

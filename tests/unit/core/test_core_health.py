@@ -224,3 +224,11 @@ class TestReady:
         assert self.refusals(blocked="secret") == ["rabbitmq-server takes no messages"]
         assert self.refusals(Queue("in", None)) == ["the queue of new events is missing"]
         assert self.refusals(idle_for=31.0) == ["new events are not read by any process"]
+
+
+def test_e3_unusable_rules_are_a_warning_on_a_site_that_is_well():
+    rules = [health.UnusableRule("event-filter", f"r{number}") for number in range(health.NAMED_RULES + 2)]
+    severity, where, what = one(unusable=rules)
+    assert (severity, where) == ("warning", "rules (event-filter)")
+    assert what.endswith("r19 and 2 more")
+    assert health.worst(health.problems(replace(GOOD, unusable=rules))) == "well"
