@@ -15,7 +15,8 @@ STEPS = re.compile(r"\.([^.\[\]]+)|\[(\d+)\]")
 HIDDEN = "(a secret)"
 """What an error says in place of what nobody may read."""
 
-_OWN = re.compile(r"Object (contains unknown|missing required) field `(.*)`")
+_OWN = re.compile(r"Object (contains unknown|missing required) field `(.*)`", re.DOTALL)
+_AT = re.compile(r"(.*?)(?: - at `\$([^`]*)`)?\Z", re.DOTALL)
 
 
 def prepare(*types: type[msgspec.Struct]) -> None:
@@ -33,24 +34,28 @@ def refusal(error: msgspec.ValidationError, document: object, struct: type[msgsp
 
     msgspec says it in its text alone: ``what - at `$.path```, where *what* may name a field that is missing or unknown.
     """
-    what, _, path = str(error).partition(" - at `$")
+    what, path = _AT.findall(str(error))[0]
     # Of a key of an object msgspec tells nothing but ``[...]``.
-    path = path.partition("[...]")[0].rstrip("`")
+    path = path.partition("[...]")[0]
     own = _OWN.fullmatch(what)
     whole, path = path, f"{path}.{own[2]}" if own else path
     if own and own[1] == "contains unknown":
-        allowed = "the fields " + ", ".join(_names(struct, whole))
-    else:
-        said = str(_extra(struct, path).get("allowed", ""))
-        allowed = said or ", ".join(choices(struct, path)) or what[:1].lower() + what[1:]
-    value = HIDDEN if _extra(struct, path).get("secret") else _value_at(document, path)
+        # The name is the user's: a dot or a bracket in it is no step.
+        value = _value_at(document, [*STEPS.findall(whole), (own[2], "")])
+        return path.removeprefix("."), value, "the fields " + ", ".join(_names(struct, whole))
+    said = str(_extra(struct, path).get("allowed", ""))
+    allowed = said or ", ".join(choices(struct, path)) or what[:1].lower() + what[1:]
+    value = HIDDEN if _extra(struct, path).get("secret") else _value_at(document, STEPS.findall(path))
     return path.lstrip("."), value, allowed
 
 
-def _value_at(document: object, path: str) -> object:
+def _value_at(document: object, steps: Sequence[tuple[str, str]]) -> object:
     value: Any = document
-    for name, index in STEPS.findall(path):
-        value = value[int(index)] if index else value.get(name)
+    try:
+        for name, index in steps:
+            value = value[int(index) if index else name]
+    except (LookupError, TypeError):
+        return None
     return value
 
 

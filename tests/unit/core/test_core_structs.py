@@ -120,3 +120,13 @@ def test_threads_that_meet_a_struct_at_once_do_no_harm(module, name, value):
     for _ in range(5):
         done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("name", ["infos.site", "tags[3]", ".hidden", "two\nlines", "`"])
+def test_an_unknown_field_is_named_as_it_was_written(name):
+    sent = {"id": "r", name: "paris"}
+    with pytest.raises(msgspec.ValidationError) as caught:
+        msgspec.convert(sent, FilterRule)
+    field, value, allowed = refusal(caught.value, sent, FilterRule)
+    assert (field, value) == (name, "paris")
+    assert "pattern" in allowed
