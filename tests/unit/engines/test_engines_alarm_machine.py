@@ -197,6 +197,8 @@ class Model:
             alarm.state, alarm.output = event.state, event.output
             self._moved("state", before, alarm.state, name, alarm)
             self._moved("status", status, alarm.status, name, alarm)
+            if alarm.state and not before:
+                self._ackremove(event, name, alarm)
 
     @staticmethod
     def _moved(what: str, before: int, after: int, name: str, alarm: Expected):
