@@ -9,7 +9,7 @@ from web import DATABASE, Tap, Web, add_server_user, add_users
 
 from canopsis.api.database import MongoDatabase
 from canopsis.core.rules.kinds import kinds
-from canopsis.store import rules
+from canopsis.store import migrations, rules
 from canopsis.store.client import opened
 
 
@@ -29,11 +29,18 @@ def site_db(mongodb):
 def shared_web(tmp_path_factory, rabbitmq, mongodb):
     """A running web server. Without its database it would not begin."""
     with opened(patient(mongodb.settings())) as own:
-        add_server_user(emptied(own.client[DATABASE]))
-    server = Web(tmp_path_factory.mktemp("web"))
-    server.start(rabbitmq, mongodb)
-    yield server
-    server.stop()
+        migrations.ensure(own.client[DATABASE])
+        add_server_user(own.client[DATABASE])
+    with Web(tmp_path_factory.mktemp("web")).running(rabbitmq, mongodb) as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def own_web(tmp_path_factory, rabbitmq, mongodb, site_db):
+    """A web server for a module that has its own broker."""
+    assert site_db.name == DATABASE
+    with Web(tmp_path_factory.mktemp("web")).running(rabbitmq, mongodb) as server:
+        yield server
 
 
 @pytest.fixture(scope="module")

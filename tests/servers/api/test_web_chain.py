@@ -22,13 +22,8 @@ def rabbitmq(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def web(tmp_path_factory, rabbitmq, mongodb, site_db):
-    """A web server over that broker."""
-    assert site_db.name
-    server = Web(tmp_path_factory.mktemp("web"))
-    server.start(rabbitmq, mongodb)
-    yield server
-    server.stop()
+def web(own_web):
+    return own_web
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -70,6 +70,11 @@ def rabbitmq(tmp_path_factory):
         yield server
 
 
+@pytest.fixture(scope="module")
+def web(own_web):
+    return own_web
+
+
 def permit(broker: RabbitMQ, what: str):
     """Let the engines do ``what``."""
     broker.ctl("set_permissions", "-p", "canopsis", "engines", what, what, what)

@@ -11,11 +11,22 @@ import threading
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
 from servers import HOST, eventually
 from web import WORKERS, Web, key_of
 
 EVENTS = "/api/v1/events"
 _ESTABLISHED = "01"
+
+
+@pytest.fixture(scope="module")
+def web(tmp_path_factory, rabbitmq, mongodb, site_db):
+    """Its processes give way for longer: on a busy machine the other one needs more than a millisecond to wake."""
+    assert site_db.name
+    conf = tmp_path_factory.mktemp("web") / "conf.py"
+    conf.write_text("from canopsis.api.gunicorn_conf import *\nimport canopsis.api.worker as w\nw.AFTER_YOU = 0.2\n")
+    with Web(conf.parent, options=("--workers", str(WORKERS), "-c", str(conf))).running(rabbitmq, mongodb) as server:
+        yield server
 
 
 def event(event_id: str) -> dict[str, object]:

@@ -260,7 +260,8 @@ class TestDeadLetters:
 
     def test_filters(self, web):
         assert ids(web, "/api/v1/dead-letters?search=2") == ["d2"]
-        assert ids(web, "/api/v1/dead-letters?from=-30m") == ["d0"]
+        minutes = 30 + (datetime.now(UTC) - NOW) // timedelta(minutes=1)
+        assert ids(web, f"/api/v1/dead-letters?from=-{minutes}m") == ["d0"]
         assert ids(web, "/api/v1/dead-letters?engine=alarm") == []
 
     def test_one_with_its_body(self, web):
@@ -297,10 +298,10 @@ class TestStatus:
         }
         assert all(each["version"] for each in found["servers"])
         assert found["queues"] == []
-        leases.note_chain(site_db, {"worker": {"queues": ["Engine_alarm.00"], "partitions": 0}})
+        leases.note_chain(site_db, {"worker": {"queues": ["Engine_missing.00"], "partitions": 0}})
         [found] = web.get("/api/v1/status").json["data"]
-        assert {each["name"]: each["exists"] for each in found["queues"]} == {"Engine_alarm.00": False}
-        assert [each["where"] for each in found["problems"]] == ["queue Engine_alarm.00"]
+        assert {each["name"]: each["exists"] for each in found["queues"]} == {"Engine_missing.00": False}
+        assert [each["where"] for each in found["problems"]] == ["queue Engine_missing.00"]
         site_db.leases.delete_one({"_id": "chain"})
 
     def test_ready(self, web, tap):

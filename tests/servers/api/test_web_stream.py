@@ -193,6 +193,24 @@ def test_what_is_beyond_the_perimeter_is_never_told(server, site_db):
         assert "theirs" not in str(found)
 
 
+def test_b13_one_stream_tells_of_several_lists(server, site_db):
+    views = "?view=component%3Dtabs%26state%3D2&view=component%3Dnone&view=component%3Dtabs%26state%3D1"
+    with closing(Stream(server, views, "operator")) as stream:
+        assert stream.read().event == "reset"
+        add(site_db, "tabs", component="tabs")
+        told = stream.until(lambda each: each.event == "views" and each.data["views"][0]["changed"])[-1].data["views"]
+    assert [[each["_id"] for each in (view or {}).get("changed", ())] for view in told] == [["tabs"], [], []]
+    assert "tabs" in told[2]["gone"]
+
+
+@pytest.mark.parametrize(
+    ("query", "field"), [("view=state%3D9", "state"), ("view=&acked=1", "acked"), ("view=&" * 31, "view")]
+)
+def test_b13_a_wrong_view_is_refused(server, query, field):
+    with closing(Stream(server, f"?{query}")) as stream:
+        assert (stream.status, json.loads(stream.answer.read())["field"]) == (400, field)
+
+
 def test_nobody_takes_the_streams_of_others(server, site_db):
     add_user(site_db, "greedy", "reader")
     with ExitStack() as stack:
@@ -222,21 +240,3 @@ def test_a_stream_ends_with_the_rights_that_it_began_with(server, site_db):
             assert stream.until(lambda each: each.data.get("reason") == "access")
             assert stream.read() is None
     assert Stream(server, role="leaver").status == 401
-
-
-def test_b13_one_stream_tells_of_several_lists(server, site_db):
-    views = "?view=component%3Dtabs%26state%3D2&view=component%3Dnone&view=component%3Dtabs%26state%3D1"
-    with closing(Stream(server, views, "operator")) as stream:
-        assert stream.read().event == "reset"
-        add(site_db, "tabs", component="tabs")
-        told = stream.until(lambda each: each.event == "views" and each.data["views"][0]["changed"])[-1].data["views"]
-    assert [[each["_id"] for each in (view or {}).get("changed", ())] for view in told] == [["tabs"], [], []]
-    assert "tabs" in told[2]["gone"]
-
-
-@pytest.mark.parametrize(
-    ("query", "field"), [("view=state%3D9", "state"), ("view=&acked=1", "acked"), ("view=&" * 31, "view")]
-)
-def test_b13_a_wrong_view_is_refused(server, query, field):
-    with closing(Stream(server, f"?{query}")) as stream:
-        assert (stream.status, json.loads(stream.answer.read())["field"]) == (400, field)

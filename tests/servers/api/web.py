@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -120,6 +121,12 @@ class Web:
         process = self.process
         eventually(lambda: process.poll() is not None or self.is_alive())
         assert process.poll() is None, (self.prefix / "web.log").read_text()[-2000:]
+
+    @contextmanager
+    def running(self, broker: RabbitMQ, database: MongoDB):
+        self.start(broker, database)
+        yield self
+        self.stop()
 
     def stop(self):
         """End gunicorn; it must do so in order."""
