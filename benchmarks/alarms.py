@@ -18,8 +18,8 @@ from typing import Any
 
 from figures import cpu_seconds, listeners, table
 
-from canopsis.core.event import Event
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext

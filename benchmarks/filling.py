@@ -12,9 +12,9 @@ import msgspec
 from load import ENTITIES, OUTPUT, RESOURCES, Body, bodies
 from msgspec import structs
 
-from canopsis.core.alarm import Alarm, Step
-from canopsis.core.event import Event
-from canopsis.core.normalise import normalise
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import normalise
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
 from canopsis.ids import new_id

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from canopsis.core.event import Event
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import normalise
 from canopsis.store import event_log, metrics, segments
 from canopsis.store.client import Store
 from canopsis.store.operations import Document

@@ -12,10 +12,10 @@ from canopsis.api import intake
 from canopsis.api.body import body_of, text
 from canopsis.api.endpoints import Call, Resource, Thing
 from canopsis.api.responses import one
-from canopsis.core.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
-from canopsis.core.fields import EVENT_ID, EVENT_IDS
+from canopsis.core.events.fields import EVENT_ID, EVENT_IDS
 from canopsis.core.structs import prepare
 from canopsis.errors import RequestError
 

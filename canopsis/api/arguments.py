@@ -11,9 +11,9 @@ from urllib.parse import unquote_to_bytes
 import msgspec
 from werkzeug.datastructures import MultiDict
 
-from canopsis.core import search
+from canopsis.core.entities.scope import Perimeter
+from canopsis.core.matching import search
 from canopsis.core.parameters import Parameter, choice, integer, text, words
-from canopsis.core.perimeter import Perimeter
 from canopsis.errors import InputError
 from canopsis.store.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
 

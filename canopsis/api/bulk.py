@@ -16,8 +16,8 @@ from canopsis.api.actions import PARAMETERS, event_of, objection
 from canopsis.api.body import body_of, read_struct, text
 from canopsis.api.endpoints import Call, Resource, Thing
 from canopsis.api.responses import one
+from canopsis.core.alarms.lifecycle import APPLIED
 from canopsis.core.event_types import ACTIONS
-from canopsis.core.lifecycle import APPLIED
 from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms, event_log, tasks
 from canopsis.store.alarms import AlarmQuery

@@ -30,8 +30,8 @@ from canopsis.api.readiness import Readiness
 from canopsis.api.responses import page_of
 from canopsis.api.settings import WebSettings
 from canopsis.api.stream.streams import SPARE, Streams
+from canopsis.core.entities.scope import Perimeter
 from canopsis.core.parameters import Parameter
-from canopsis.core.perimeter import Perimeter
 from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.core.rules.role import Shipped, Verb
 from canopsis.core.rules.rule import Rule

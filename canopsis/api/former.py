@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from urllib.parse import unquote
 
-from canopsis.core.entity import id_of, quoted
+from canopsis.core.entities.entity import id_of, quoted
 from canopsis.errors import InputError
 from canopsis.store.operations import Document
 

@@ -11,12 +11,12 @@ import msgspec
 
 from canopsis.api.ports import Backend, Message
 from canopsis.api.problems import members_of, unconfirmed
-from canopsis.core import body
-from canopsis.core.event import Event, event_type, routing_key
+from canopsis.core.entities.scope import Perimeter
 from canopsis.core.event_types import SENT_BY_SOURCES
-from canopsis.core.normalise import elements_of, normalise
+from canopsis.core.events import json_body
+from canopsis.core.events.event import Event, event_type, routing_key
+from canopsis.core.events.normalise import elements_of, normalise
 from canopsis.core.parameters import flag, scale
-from canopsis.core.perimeter import Perimeter
 from canopsis.errors import InputError, InvalidEvent, RequestError, TransportError
 from canopsis.transport.codec import pack
 from canopsis.transport.topology import EVENTS
@@ -150,10 +150,10 @@ def _refused(index: int, error: InputError, whole: bool) -> dict[str, object]:
 def messages(taken: Sequence[Taken]) -> Iterator[Message]:
     """Yield the messages for the broker: one event by its routing key, several as arrays of about 1 MiB."""
     if len(taken) == 1:
-        yield Message(EVENTS, routing_key(taken[0].event), body.encode(taken[0].raw))
+        yield Message(EVENTS, routing_key(taken[0].event), json_body.encode(taken[0].raw))
         return
     key = common_key([each.event for each in taken])
-    for packed in pack(body.encode(each.raw) for each in taken):
+    for packed in pack(json_body.encode(each.raw) for each in taken):
         yield Message(EVENTS, key, packed)
 
 

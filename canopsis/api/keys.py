@@ -15,7 +15,7 @@ from canopsis.api.body import body_of, text, word
 from canopsis.api.crud import Deleted
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import one, page_of
-from canopsis.core.fields import SCALES
+from canopsis.core.events.fields import SCALES
 from canopsis.core.rules.rule import Time
 from canopsis.errors import InputError, RequestError
 from canopsis.store import accounts, users

@@ -9,9 +9,9 @@ from datetime import UTC, datetime
 from msgspec import convert
 
 from canopsis.api.endpoints import Call
-from canopsis.core import regex
-from canopsis.core.alarm import Alarm
-from canopsis.core.status import STATES
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.status import STATES
+from canopsis.core.matching import regex
 from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery

@@ -10,9 +10,9 @@ import msgspec
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.declaration import EventType
-from canopsis.core.fields import EVENT_ID, MAX_TAGS, SCALES
+from canopsis.core.events.fields import EVENT_ID, MAX_TAGS, SCALES
+from canopsis.core.events.perfdata import MAX_ITEMS, MAX_UNIT
 from canopsis.core.parameters import SCALE
-from canopsis.core.perfdata import MAX_ITEMS, MAX_UNIT
 from canopsis.core.text import MAX_NAME
 
 if TYPE_CHECKING:

@@ -17,9 +17,9 @@ from canopsis.api.endpoints import Call, Resource
 from canopsis.api.matchers import burning, matcher, time_text
 from canopsis.api.matchers import read as matcher_of
 from canopsis.api.responses import bare
-from canopsis.core.alarm import Alarm, Snoozed
+from canopsis.core.alarms.alarm import Alarm, Snoozed
 from canopsis.core.event_types import ACTIONS
-from canopsis.core.moments import moment_of
+from canopsis.core.events.timestamps import moment_of
 from canopsis.core.parameters import repeated
 from canopsis.errors import InputError, RequestError
 

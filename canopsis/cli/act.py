@@ -11,10 +11,10 @@ from typing import Any
 
 from canopsis.cli.alarms import FILTERS, add_filters, filters, states
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
-from canopsis.core.change import DISPLAY_NAME
+from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
-from canopsis.core.fields import MAX_DURATION
+from canopsis.core.events.fields import MAX_DURATION
 from canopsis.errors import InputError, SiteError
 from canopsis.ops import config, kinds, wait
 from canopsis.ops.apiclient import PREFIX, Api

@@ -15,9 +15,9 @@ from itertools import islice
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, say, show_json, table
-from canopsis.core import search
-from canopsis.core.status import NAMES as STATUSES
-from canopsis.core.status import OFF, STATES
+from canopsis.core.alarms.status import NAMES as STATUSES
+from canopsis.core.alarms.status import OFF, STATES
+from canopsis.core.matching import search
 from canopsis.errors import InputError, SiteError
 from canopsis.ops import config
 from canopsis.ops.apiclient import PREFIX, Api

@@ -11,9 +11,9 @@ from typing import Any
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
 from canopsis.cli.sending import add_options, sender_of
-from canopsis.core import plugin
-from canopsis.core.normalise import normalise
-from canopsis.core.status import STATES
+from canopsis.core.alarms.status import STATES
+from canopsis.core.events import plugin_output
+from canopsis.core.events.normalise import normalise
 from canopsis.errors import InvalidEvent
 from canopsis.ops import pluginrun
 from canopsis.ops.pluginrun import Ran
@@ -62,7 +62,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 def event_of(ran: Ran, args: argparse.Namespace) -> dict[str, Any]:
     """Return the check event of a plugin run. Performance data that cannot be read never cost the state."""
-    printed = plugin.parse_output(ran.output)
+    printed = plugin_output.parse_output(ran.output)
     notes = [printed.long_output, ran.note if printed.output else ""]
     event = {
         "connector": args.connector,

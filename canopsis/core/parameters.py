@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from itertools import zip_longest
 from typing import Any
 
-from canopsis.core.fields import NAMED_SCALES, SCALES, is_scale
+from canopsis.core.events.fields import NAMED_SCALES, SCALES, is_scale
 
 Reader = Callable[[str, float], Any]
 """From the text of a parameter and the time now to its value; raises ValueError."""

@@ -10,14 +10,14 @@ from typing import Annotated
 import msgspec
 from msgspec import structs
 
-from canopsis.core.alarm import Alarm
-from canopsis.core.alert import alert_body, alert_routing_key
-from canopsis.core.change import Change, LifecycleRules
-from canopsis.core.entity import partition_of
-from canopsis.core.event import Action, Event, routing_key
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import alert_body, alert_routing_key
+from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.alarms.lifecycle import ACTING, UNTOLD, apply, is_late, is_quiet, outcome_of
+from canopsis.core.alarms.timers import next_wake, woken
+from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
-from canopsis.core.lifecycle import ACTING, UNTOLD, apply, is_late, is_quiet, outcome_of
-from canopsis.core.timers import next_wake, woken
+from canopsis.core.events.event import Action, Event, routing_key
 from canopsis.engines.alarm_past import Past
 from canopsis.engines.alarm_writes import Writing
 from canopsis.runtime.bysource import source_of

@@ -10,13 +10,13 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import structs
 
-from canopsis.core.alarm import Alarm, Step
-from canopsis.core.change import Change, alarm_id
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.change import Change, alarm_id
+from canopsis.core.alarms.lifecycle import made_by
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.identity import REUSED, Content, content_of, derived_id
-from canopsis.core.lifecycle import made_by
+from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
+from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarm_steps, event_log
 from canopsis.store import alarms as stored_alarms

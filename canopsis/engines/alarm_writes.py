@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from canopsis.core.alarm import Alarm, Step, builtins_of
-from canopsis.core.change import Change
-from canopsis.core.event import Event
-from canopsis.core.steps import Segment, folded
+from canopsis.core.alarms.alarm import Alarm, Step, builtins_of
+from canopsis.core.alarms.change import Change
+from canopsis.core.alarms.steps import Segment, folded
+from canopsis.core.events.event import Event
 from canopsis.store import alarm_steps, alarms
 from canopsis.store.operations import Guarded, Insert, Operation, Writes
 

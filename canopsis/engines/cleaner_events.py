@@ -5,8 +5,8 @@ from __future__ import annotations
 from hashlib import blake2b
 from typing import Any
 
-from canopsis.core import body
-from canopsis.core.normalise import decode, normalise
+from canopsis.core.events import json_body
+from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InvalidEvent
 from canopsis.runtime.bysource import UNKNOWN, source_of, source_of_raw
 from canopsis.runtime.contract import Batch, Context, Dead, Effects, Engine, Raw
@@ -77,7 +77,7 @@ class _Ids:
 def _dead_element(raw: Raw, element: dict[str, Any], index: int, count: int, error: InvalidEvent) -> Dead:
     if count == 1:
         return Dead.of(raw, str(error), error.field)
-    return Dead.of(raw, str(error), error.field, body=body.encode(element), index=index)
+    return Dead.of(raw, str(error), error.field, body=json_body.encode(element), index=index)
 
 
 MANIFEST = Manifest(

@@ -8,9 +8,9 @@ from typing import Any
 import msgspec
 from msgspec import structs
 
-from canopsis.core.entity import EntityFacts, entities_of, partition_of
-from canopsis.core.envelope import KnownEntity
-from canopsis.core.event import Event
+from canopsis.core.entities.entity import EntityFacts, entities_of, partition_of
+from canopsis.core.events.envelope import KnownEntity
+from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store import entities

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from canopsis.core.entity import partition_of
-from canopsis.core.envelope import Decision, Envelope, KnownEntity
-from canopsis.core.event import Event
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.envelope import Decision, Envelope, KnownEntity
+from canopsis.core.events.event import Event
 from canopsis.core.rules.draft import INFOS
 from canopsis.core.rules.event_filter import KIND, Verdict, judge
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine

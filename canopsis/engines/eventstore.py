@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import structs
 
-from canopsis.core.event import Event
 from canopsis.core.event_types import KEPT
-from canopsis.core.identity import REUSED, Content, content_of, derived_id
+from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
+from canopsis.core.events.event import Event
 from canopsis.engines import event_log_upkeep
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from canopsis.core.alarm import TEST
-from canopsis.core.envelope import Decision
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import TEST
+from canopsis.core.events.envelope import Decision
+from canopsis.core.events.event import Event
 from canopsis.core.rules.kernel import Ready, RuleSet
 from canopsis.core.rules.notification import KIND, RESOLVED, NotificationRule, Telling, happened
 from canopsis.runtime.contract import Batch, Context, Effects, Engine

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from canopsis.core.entity import partition_of
-from canopsis.core.event import Event
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store import event_log, metrics, segments

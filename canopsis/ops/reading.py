@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import Any
 
-from canopsis.core.event import Event as Declared
 from canopsis.core.event_types import FIELDS
-from canopsis.core.nsca import check_of, is_check
+from canopsis.core.events.event import Event as Declared
+from canopsis.core.events.nsca import check_of, is_check
 from canopsis.errors import InputError
 from canopsis.ops import sheets
 

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable
 from math import exp, inf
 from time import monotonic
 
-from canopsis.core.event import Event
+from canopsis.core.alarms.lifecycle import ACTING
 from canopsis.core.event_types.check import Check
-from canopsis.core.lifecycle import ACTING
+from canopsis.core.events.event import Event
 
 LONGEST = 0.25
 """Seconds from one whole batch to the next, from ``BUSY`` messages a second on; fewer wait in proportion."""

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
-from canopsis.core.event import Event, routing_key
+from canopsis.core.events.event import Event, routing_key
 from canopsis.errors import CanopsisError, InputError, StoreError, TransportError, bounded, reason_of
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Effects, Engine, Outgoing, encode

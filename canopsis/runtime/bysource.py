@@ -9,7 +9,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any, Literal
 
-from canopsis.core.event import Event
+from canopsis.core.events.event import Event
 from canopsis.core.text import name_of
 from canopsis.store.operations import Document
 

@@ -13,8 +13,8 @@ from typing import Concatenate, ParamSpec, Protocol, TypeVar
 
 import msgspec
 
-from canopsis.core.envelope import Envelope
-from canopsis.core.event import Event
+from canopsis.core.events.envelope import Envelope
+from canopsis.core.events.event import Event
 from canopsis.runtime.bysource import Counts, Kind
 from canopsis.store import rules
 from canopsis.store.client import Store

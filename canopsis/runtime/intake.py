@@ -6,8 +6,8 @@ import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from canopsis.core.envelope import Envelope, decode_batch
-from canopsis.core.event import Event
+from canopsis.core.events.envelope import Envelope, decode_batch
+from canopsis.core.events.event import Event
 from canopsis.errors import InvalidEvent
 from canopsis.runtime.contract import Batch, Dead
 from canopsis.runtime.counters import Tally

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from canopsis.core.entity import partition_of
-from canopsis.core.envelope import Envelope
-from canopsis.core.event import Event
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.envelope import Envelope
+from canopsis.core.events.event import Event
 from canopsis.errors import InputError
 from canopsis.runtime.contract import Dead, Message, Outgoing
 from canopsis.runtime.manifest import Input, Registry

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Literal, get_args
 
 from canopsis.core.event_types.perf import Perf
-from canopsis.core.perfdata import PerfData
+from canopsis.core.events.perfdata import PerfData
 from canopsis.runtime.bysource import Kind
 from canopsis.runtime.counters import Tally
 

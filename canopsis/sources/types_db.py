@@ -11,7 +11,7 @@ from functools import cache
 from importlib.resources import files
 from pathlib import Path
 
-from canopsis.core.perfdata import MetricType
+from canopsis.core.events.perfdata import MetricType
 from canopsis.errors import ConfigError
 
 KINDS: dict[str, MetricType] = {"GAUGE": "GAUGE", "COUNTER": "COUNTER", "DERIVE": "DERIVE", "ABSOLUTE": "ABSOLUTE"}

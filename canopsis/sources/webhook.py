@@ -8,7 +8,7 @@ from functools import cache
 from typing import Any
 
 from canopsis import extensions
-from canopsis.core.body import loads
+from canopsis.core.events.json_body import loads
 from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.errors import InputError, InvalidEvent
 

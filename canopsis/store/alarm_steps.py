@@ -12,8 +12,8 @@ from collections.abc import Collection, Iterator, Sequence
 
 import msgspec
 
-from canopsis.core.alarm import Step
-from canopsis.core.steps import Segment
+from canopsis.core.alarms.alarm import Step
+from canopsis.core.alarms.steps import Segment
 from canopsis.core.structs import prepare
 from canopsis.store.client import Store, store_errors
 from canopsis.store.operations import Document, Insert

@@ -12,12 +12,13 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 from pymongo.client_session import ClientSession
 
-from canopsis.core import pattern, status
-from canopsis.core.alarm import Alarm, Step
-from canopsis.core.change import DISPLAY_NAME
+from canopsis.core.alarms import status
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.change import DISPLAY_NAME
+from canopsis.core.alarms.steps import unfolded
+from canopsis.core.matching import pattern
+from canopsis.core.matching.pattern import Matcher
 from canopsis.core.parameters import choice, flag, moment, repeated, several, terms, text, words
-from canopsis.core.pattern import Matcher
-from canopsis.core.steps import unfolded
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
 from canopsis.store.client import Store, store_errors

@@ -8,7 +8,7 @@ from typing import Annotated, get_args
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.core.entity import EntityType
+from canopsis.core.entities.entity import EntityType
 from canopsis.core.parameters import choice, text, words
 from canopsis.store.client import Store, store_errors
 from canopsis.store.operations import Document

@@ -11,9 +11,9 @@ from typing import NamedTuple
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from canopsis.core.envelope import Decision
-from canopsis.core.event import Event, to_document
-from canopsis.core.identity import Content, content_of
+from canopsis.core.events.duplicates import Content, content_of
+from canopsis.core.events.envelope import Decision
+from canopsis.core.events.event import Event, to_document
 from canopsis.store import segments
 from canopsis.store.client import Store, store_errors
 from canopsis.store.operations import Document, Insert, Operation, Upsert

@@ -18,14 +18,14 @@ import bson
 import msgspec
 from pymongo import ASCENDING, DESCENDING
 
-from canopsis.core import regex, search
-from canopsis.core.entity import id_of
-from canopsis.core.envelope import Decision
-from canopsis.core.event import Event, event_type
+from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
+from canopsis.core.events.envelope import Decision
+from canopsis.core.events.event import Event, event_type
+from canopsis.core.events.perfdata import PerfData
+from canopsis.core.matching import regex, search
 from canopsis.core.parameters import moment, several, terms, text, words
-from canopsis.core.perfdata import PerfData
-from canopsis.core.status import STATES
 from canopsis.errors import InputError
 from canopsis.store import event_log, segments
 from canopsis.store.client import Store, store_errors

@@ -8,8 +8,8 @@ from itertools import groupby
 import msgspec
 from pymongo import DESCENDING
 
-from canopsis.core.event import Event
 from canopsis.core.event_types import AnyEvent
+from canopsis.core.events.event import Event
 from canopsis.store import segments
 from canopsis.store.client import Store, store_errors
 from canopsis.store.keys import unescaped

@@ -13,8 +13,8 @@ import pymongo
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
-from canopsis.core.perimeter import Perimeter
-from canopsis.core.search import expression, within
+from canopsis.core.entities.scope import Perimeter
+from canopsis.core.matching.search import expression, within
 from canopsis.errors import InputError
 from canopsis.store import pages
 from canopsis.store.client import Store, store_errors

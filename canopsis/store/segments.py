@@ -15,9 +15,9 @@ from typing import Any
 import msgspec
 import zstandard
 
-from canopsis.core.envelope import Decision
-from canopsis.core.event import Event, event_type
 from canopsis.core.event_types import AnyEvent
+from canopsis.core.events.envelope import Decision
+from canopsis.core.events.event import Event, event_type
 from canopsis.store.operations import Document
 
 MOST_EVENTS = 1000

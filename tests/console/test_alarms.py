@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 from servers import eventually
 
 from canopsis.api.arguments import named_in_text, parameters_of
-from canopsis.core import search
+from canopsis.core.matching import search
 from canopsis.store.alarms import AlarmQuery
 
 SHIFT = 20

@@ -15,14 +15,14 @@ from pathlib import Path
 
 import pytest
 
-from canopsis.core import perfdata
-from canopsis.core.alert import alert_body
-from canopsis.core.change import LifecycleRules
-from canopsis.core.event import routing_key
+from canopsis.core.alarms.alert import alert_body
+from canopsis.core.alarms.change import LifecycleRules
+from canopsis.core.alarms.lifecycle import apply
 from canopsis.core.event_types.check import Check
-from canopsis.core.lifecycle import apply
-from canopsis.core.normalise import normalise
-from canopsis.core.notes import Notes
+from canopsis.core.events import perfdata
+from canopsis.core.events.event import routing_key
+from canopsis.core.events.normalise import normalise
+from canopsis.core.events.warnings import Notes
 from canopsis.engines.chain import default_chain
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -15,7 +15,7 @@ from canopsis.api.auth.logins import Logins
 from canopsis.api.auth.lookups import Lookups
 from canopsis.api.auth.uses import KeyUses
 from canopsis.api.ports import Database
-from canopsis.core.fields import SCALES, is_scale
+from canopsis.core.events.fields import SCALES, is_scale
 from canopsis.errors import InputError
 from canopsis.store import users
 from canopsis.store.users import AuthKey, User

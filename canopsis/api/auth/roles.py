@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from canopsis.api.auth import Identity
 from canopsis.api.auth.lookups import Lookups
 from canopsis.api.ports import Database
-from canopsis.core.perimeter import Perimeter, covers, within
+from canopsis.core.entities.scope import Perimeter, covers, within
 from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError

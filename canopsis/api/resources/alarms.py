@@ -11,7 +11,7 @@ from canopsis.api import actions, bulk
 from canopsis.api.endpoints import Call, Resource, Thing
 from canopsis.api.responses import part_of
 from canopsis.core import parameters
-from canopsis.core.alarm import Alarm, Step
+from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.errors import RequestError
 from canopsis.store import alarm_steps, alarms
 from canopsis.store.alarms import MOST_STEPS, AlarmQuery

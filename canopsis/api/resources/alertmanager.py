@@ -13,7 +13,7 @@ from canopsis.api import silences
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.matchers import burning, labels_of, matcher, read, time_text
 from canopsis.api.responses import bare
-from canopsis.core.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.parameters import flag, text
 
 resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", plain_errors=True)

@@ -11,8 +11,8 @@ from canopsis.api.body import body_of
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import many
 from canopsis.api.rules import MOST_TRIED, Few, checked, crud_of, once_stored
-from canopsis.core.event import COMPUTED, Event
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import COMPUTED, Event
+from canopsis.core.events.normalise import normalise
 from canopsis.core.rules import table
 from canopsis.core.rules.event_filter import KIND, explain
 from canopsis.core.rules.kernel import make

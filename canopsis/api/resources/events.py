@@ -14,8 +14,8 @@ from canopsis.api.body import FORM, JSON, MAX_BODY, Body
 from canopsis.api.endpoints import Call, Resource, Thing
 from canopsis.api.intake import Examined, Wish
 from canopsis.api.responses import many, partly
-from canopsis.core.body import loads
-from canopsis.core.normalise import elements_of
+from canopsis.core.events.json_body import loads
+from canopsis.core.events.normalise import elements_of
 from canopsis.store import event_log, events
 from canopsis.store.events import EventQuery, StoredEvent
 

@@ -21,7 +21,7 @@ from canopsis.api.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_s
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.resources.events import EVENT
 from canopsis.api.responses import many, one, page_of
-from canopsis.core.entity import EntityType, id_of
+from canopsis.core.entities.entity import EntityType, id_of
 from canopsis.core.parameters import integer, text, words
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities, events, metrics

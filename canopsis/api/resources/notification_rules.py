@@ -15,8 +15,8 @@ from canopsis.api.body import body_of
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import many, one
 from canopsis.api.rules import MOST_TRIED, Few, Masked, checked, crud_of, once_stored, parsed
-from canopsis.core.alarm import Alarm
-from canopsis.core.alert import facts_of
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import facts_of
 from canopsis.core.rules.kernel import make
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse

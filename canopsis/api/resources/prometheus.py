@@ -19,8 +19,8 @@ from canopsis.api.endpoints import Call, Resource
 from canopsis.api.readiness import Counts
 from canopsis.api.traffic import SHARED
 from canopsis.core import health
+from canopsis.core.alarms.status import STATES
 from canopsis.core.health import Facts
-from canopsis.core.status import STATES
 from canopsis.errors import StoreError
 from canopsis.store.operations import Document
 

@@ -18,8 +18,8 @@ from canopsis.api.endpoints import Call, Resource
 from canopsis.api.intake import Wish
 from canopsis.api.resources.events import EVENTS, wish_of
 from canopsis.api.responses import bare
-from canopsis.core.body import encode, loads
-from canopsis.core.normalise import elements_of
+from canopsis.core.events.json_body import encode, loads
+from canopsis.core.events.normalise import elements_of
 from canopsis.errors import InputError
 
 resource = Resource("v4", service="v4", prefix="/api/v4")

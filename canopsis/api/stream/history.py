@@ -10,7 +10,7 @@ from typing import NamedTuple
 import msgspec
 
 from canopsis.api.responses import encode
-from canopsis.core.perimeter import Perimeter
+from canopsis.core.entities.scope import Perimeter
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.changes import News

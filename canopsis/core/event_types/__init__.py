@@ -6,7 +6,6 @@ from functools import reduce
 from operator import or_
 from typing import TYPE_CHECKING
 
-from canopsis.core.event import Event
 from canopsis.core.event_types import (
     ack,
     alerts,
@@ -24,6 +23,7 @@ from canopsis.core.event_types import (
     wake,
 )
 from canopsis.core.event_types.declaration import EventType, Field, fields_of
+from canopsis.core.events.event import Event
 
 _MODULES = (check, log, perf, trap, user, ack, cancel, changestate, comment, snooze, ticket, resolve, alerts, wake)
 

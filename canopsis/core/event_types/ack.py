@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarm import Alarm, Mark
-from canopsis.core.change import Change, Draft, LifecycleRules, speaker
-from canopsis.core.event import Action
+from canopsis.core.alarms.alarm import Alarm, Mark
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
 from canopsis.core.event_types.declaration import EventType
+from canopsis.core.events.event import Action
 
 
 class Ack(Action, tag="ack"):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from canopsis.core.alarm import Alarm, Alert
-from canopsis.core.change import Change, Draft, LifecycleRules, shortened
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm, Alert
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, shortened
 from canopsis.core.event_types.declaration import EventType
+from canopsis.core.events.event import Event
 
 MOST = 100
 """Alerts of an entity that are told apart; of more the ones heard of last."""

@@ -4,13 +4,22 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from canopsis.core import fields
-from canopsis.core.alarm import Alarm, Alert, Step
-from canopsis.core.change import Change, Draft, LifecycleRules, alarm_id, display_name, is_ahead, shortened, speaker
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm, Alert, Step
+from canopsis.core.alarms.change import (
+    Change,
+    Draft,
+    LifecycleRules,
+    alarm_id,
+    display_name,
+    is_ahead,
+    shortened,
+    speaker,
+)
+from canopsis.core.alarms.status import status_of
 from canopsis.core.event_types.alerts import burning, worst
 from canopsis.core.event_types.declaration import EventType, Field
-from canopsis.core.status import status_of
+from canopsis.core.events import fields
+from canopsis.core.events.event import Event
 
 
 class Check(Event, tag="check"):

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from canopsis.core.alarm import Alarm
-from canopsis.core.change import Change, LifecycleRules
-from canopsis.core.event import Event
-from canopsis.core.fields import FieldCheck
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.events.event import Event
+from canopsis.core.events.fields import FieldCheck
 
 Act = Callable[[Any, Alarm, LifecycleRules, float], Change | None]
 """What an event does to the open alarm of its entity, at ``now``; None for nothing. It changes no alarm in place."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from canopsis.core import fields
-from canopsis.core.event import Event
 from canopsis.core.event_types.declaration import EventType, Field
+from canopsis.core.events import fields
+from canopsis.core.events.event import Event
 from canopsis.core.text import MAX_NAME
 
 

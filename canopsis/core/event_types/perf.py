@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from canopsis.core.event import Event
 from canopsis.core.event_types.declaration import EventType
+from canopsis.core.events.event import Event
 
 
 class Perf(Event, tag="perf"):

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarm import SYSTEM, TEST, Alarm
-from canopsis.core.change import Change, Draft, LifecycleRules
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import SYSTEM, TEST, Alarm
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules
 from canopsis.core.event_types.declaration import EventType
+from canopsis.core.events.event import Event
 
 
 class Resolve(Event, tag="resolve"):

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from canopsis.core import fields
-from canopsis.core.alarm import SYSTEM, Alarm, Snoozed
-from canopsis.core.change import Change, Draft, LifecycleRules, speaker
-from canopsis.core.event import Action
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Snoozed
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
 from canopsis.core.event_types.declaration import EventType, Field
+from canopsis.core.events import fields
+from canopsis.core.events.event import Action
 
 DURATION = 300.0
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from canopsis.core import fields
-from canopsis.core.alarm import Alarm, Ticket
-from canopsis.core.change import Change, Draft, LifecycleRules, speaker
-from canopsis.core.event import Action, event_type
+from canopsis.core.alarms.alarm import Alarm, Ticket
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
 from canopsis.core.event_types.declaration import EventType, Field, never
+from canopsis.core.events import fields
+from canopsis.core.events.event import Action, event_type
 
 KEPT = 20
 """Tickets of an alarm; of more the oldest are in its steps alone."""

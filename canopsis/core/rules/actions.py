@@ -7,10 +7,10 @@ from typing import Annotated, Any
 
 import msgspec
 
-from canopsis.core import regex
+from canopsis.core.matching import regex
 from canopsis.core.rules.draft import EventDraft, Target
 from canopsis.core.rules.table import Tables
-from canopsis.core.template import Template
+from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, RuleFailure, shorten
 
 Do = Callable[[EventDraft], None]

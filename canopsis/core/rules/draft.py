@@ -7,8 +7,8 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.event import Event, event_type
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import Event, event_type
+from canopsis.core.events.normalise import normalise
 from canopsis.errors import InputError, InvalidEvent, RuleFailure
 
 INFOS = "infos"

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
-from canopsis.core import pattern as patterns
-from canopsis.core.pattern import Matcher
-from canopsis.core.rules.index import Index
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.matching.index import Index
+from canopsis.core.matching.pattern import Matcher
 from canopsis.core.rules.rule import DeclaredKind, Rule, parse
 from canopsis.core.rules.table import Tables
 from canopsis.errors import InputError, InvalidRule

@@ -8,11 +8,11 @@ from typing import Annotated, Any
 
 import msgspec
 
-from canopsis.core import pattern as patterns
-from canopsis.core.body import loads
-from canopsis.core.event import Event, to_document
-from canopsis.core.jsonpath import ABSENT, Path
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import Event, to_document
+from canopsis.core.events.json_body import loads
+from canopsis.core.events.normalise import normalise
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.rules.jsonpath import ABSENT, Path
 from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.core.rules.mapping import Subject, Write, writes_of
 from canopsis.core.rules.rule import Rule

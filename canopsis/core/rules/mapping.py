@@ -8,11 +8,11 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from canopsis.core.event import COMPUTED
-from canopsis.core.jsonpath import ABSENT, Path, is_path
-from canopsis.core.moments import moment_of
+from canopsis.core.events.event import COMPUTED
+from canopsis.core.events.timestamps import moment_of
+from canopsis.core.rules.jsonpath import ABSENT, Path, is_path
+from canopsis.core.rules.template import Template
 from canopsis.core.structs import prepare, refusal
-from canopsis.core.template import Template
 from canopsis.errors import InputError, RuleFailure, shorten
 
 MAX_DEPTH = 10

@@ -8,14 +8,14 @@ from typing import Annotated, Any
 
 import msgspec
 
-from canopsis.core.change import MOVES
+from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.status import STATES
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
 from canopsis.core.rules.kernel import Kind
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.table import Tables
-from canopsis.core.status import STATES
-from canopsis.core.template import Template
+from canopsis.core.rules.template import Template
 from canopsis.errors import InputError
 
 OPENED, RESOLVED = "opened", "resolve"

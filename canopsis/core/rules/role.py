@@ -7,7 +7,7 @@ from typing import Annotated, Literal, get_args
 
 import msgspec
 
-from canopsis.core import perimeter
+from canopsis.core.entities import scope as perimeter
 from canopsis.core.rules.rule import Declared, DeclaredKind
 from canopsis.errors import InputError
 

@@ -10,7 +10,7 @@ from typing import Annotated, Any, Generic, TypeVar
 
 import msgspec
 
-from canopsis.core import pattern as patterns
+from canopsis.core.matching import pattern as patterns
 from canopsis.core.structs import prepare, refusal
 from canopsis.errors import InputError, InvalidRule
 

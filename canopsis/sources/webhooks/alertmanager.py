@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from canopsis.core.fields import MAX_TAGS
-from canopsis.core.moments import moment_of
+from canopsis.core.events.fields import MAX_TAGS
+from canopsis.core.events.timestamps import moment_of
 from canopsis.sources.alert_labels import component_of, fingerprint_of, resource_of
 from canopsis.sources.webhook import Arrival, Raw, Source, list_of, object_of
 

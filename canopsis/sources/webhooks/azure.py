@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from canopsis.core.moments import moment_of
+from canopsis.core.events.timestamps import moment_of
 from canopsis.errors import InputError
 from canopsis.sources.webhook import Arrival, Raw, Source, object_of
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from canopsis.core.nsca import check_of
+from canopsis.core.events.nsca import check_of
 from canopsis.errors import InvalidEvent
 from canopsis.sources.webhook import Arrival, Raw, Source, list_of
 

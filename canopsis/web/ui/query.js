@@ -1,7 +1,7 @@
 /**
  * The search language: `state:critical component:web1 disk` in place of `?state=2&component=web1&search=disk`.
  *
- * Its names are the parameters that a list has in the API, which reads the same as `q` (core/search.py). What has no name is
+ * Its names are the parameters that a list has in the API, which reads the same as `q` (core/matching/search.py). What has no name is
  * searched as text.
  */
 import { t } from "../base/text.js";

@@ -17,7 +17,7 @@ from web import stored_alarm
 from canopsis.api.app import create_app
 from canopsis.api.auth.authkey import digest
 from canopsis.api.settings import WebSettings
-from canopsis.core.entity import id_of
+from canopsis.core.entities.entity import id_of
 from canopsis.core.rules.role import KIND, Role
 from canopsis.store import alarms, entities, users
 from canopsis.store.rules import Stored

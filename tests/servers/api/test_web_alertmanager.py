@@ -17,7 +17,7 @@ import pytest
 from servers import HOST, Server, eventually, locate
 from web import Web, key_of
 
-from canopsis.core.alarm import Alarm, Snoozed
+from canopsis.core.alarms.alarm import Alarm, Snoozed
 from canopsis.store import alarms
 
 _CONFIGURATION = """

@@ -13,7 +13,7 @@ from logged import log, made
 from servers import eventually
 from web import Web, stored_alarm
 
-from canopsis.core.event import Event
+from canopsis.core.events.event import Event
 from canopsis.store import alarms, dead_letters, entities, leases, write
 from canopsis.store.operations import Insert
 

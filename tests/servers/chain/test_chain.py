@@ -16,7 +16,7 @@ from logged import logged
 from servers import eventually
 from whole_alarm import steps_of
 
-from canopsis.core.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.engines.chain import default_chain
 from canopsis.runtime.selfmetrics import METRICS
 from canopsis.runtime.settings import ChainSettings

@@ -14,7 +14,7 @@ from test_chain import FILTER, GROUPINGS
 from test_failures import check_everything, load_on
 from whole_alarm import steps_of
 
-from canopsis.core.entity import partition_of
+from canopsis.core.entities.entity import partition_of
 from canopsis.engines.chain import default_chain
 from canopsis.store import rules
 from canopsis.store.rules import Change

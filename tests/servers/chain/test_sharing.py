@@ -11,7 +11,7 @@ from feeding import check
 from servers import eventually
 from whole_alarm import steps_of
 
-from canopsis.core.normalise import normalise
+from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.runtime import sharing
 from canopsis.runtime.beat import Beating, Beats, Publishing

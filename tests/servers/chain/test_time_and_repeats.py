@@ -14,8 +14,8 @@ from logged import log, logged, made
 from servers import eventually
 from whole_alarm import steps_of
 
-from canopsis.core.normalise import normalise
-from canopsis.core.steps import KEPT
+from canopsis.core.alarms.steps import KEPT
+from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext

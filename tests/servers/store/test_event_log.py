@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from conftest import explained, plans, values
 
-from canopsis.core.event import Event, to_document
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import Event, to_document
+from canopsis.core.events.normalise import normalise
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
 from canopsis.errors import InputError

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from typing import Any
 
-from canopsis.core.perimeter import Perimeter
+from canopsis.core.entities.scope import Perimeter
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.operations import Document

@@ -9,7 +9,7 @@ import pytest
 from api_fakes import NOW, alarm
 
 from canopsis.api.silences import silence_of
-from canopsis.core.alarm import Snoozed
+from canopsis.core.alarms.alarm import Snoozed
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.query import Page

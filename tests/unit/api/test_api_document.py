@@ -13,7 +13,7 @@ from jsonschema import Draft202012Validator
 
 from canopsis.api.app import RESOURCES
 from canopsis.api.openapi import document
-from canopsis.core.normalise import normalise
+from canopsis.core.events.normalise import normalise
 
 ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]
 

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from werkzeug.test import TestResponse
 
 from canopsis.api import intake
-from canopsis.core.normalise import decode, normalise
+from canopsis.core.events.normalise import decode, normalise
 from canopsis.store.users import AuthKey, User
 
 EVENTS = "/api/v1/events"

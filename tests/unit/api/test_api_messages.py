@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from canopsis.api import intake
 from canopsis.api.ports import Backend
-from canopsis.core.event import routing_key
-from canopsis.core.normalise import normalise
+from canopsis.core.events.event import routing_key
+from canopsis.core.events.normalise import normalise
 from canopsis.core.text import name_of
 from canopsis.errors import RequestError
 

@@ -11,7 +11,7 @@ from api_fakes import NOW
 from api_fakes import alarm as alarm_document
 
 from canopsis.api.resources import notification_rules
-from canopsis.core.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.notifiers.notifier import MASK, notifiers
 from canopsis.store import alarms, notifications, rules
 from canopsis.store.operations import Document, Insert

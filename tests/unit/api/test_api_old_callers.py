@@ -10,8 +10,8 @@ from api_fakes import NOW, Api, event, sha256
 
 from canopsis.api import former
 from canopsis.api.auth.passwords import hash_password
-from canopsis.core.entity import connector_id, id_of
-from canopsis.core.normalise import normalise
+from canopsis.core.entities.entity import connector_id, id_of
+from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.role import Role
 from canopsis.store import entities, metrics
 from canopsis.store.metrics import Series

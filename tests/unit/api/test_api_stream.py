@@ -16,7 +16,7 @@ from canopsis.api.settings import WebSettings
 from canopsis.api.stream import history
 from canopsis.api.stream.history import History, View
 from canopsis.api.stream.streams import Streams
-from canopsis.core.perimeter import Perimeter
+from canopsis.core.entities.scope import Perimeter
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.changes import News
 

@@ -9,8 +9,9 @@ import msgspec
 import pytest
 from core_samples import LATER, NOW, RULES, act, alarm_after, apply, check, good, run, steps_of
 
-from canopsis.core.alarm import Mark
-from canopsis.core.change import LifecycleRules
+from canopsis.core.alarms.alarm import Mark
+from canopsis.core.alarms.change import LifecycleRules
+from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel, Uncancel
 from canopsis.core.event_types.changestate import ChangeState
@@ -18,7 +19,6 @@ from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.event_types.ticket import AssocTicket
-from canopsis.core.timers import due_events
 from canopsis.errors import InvalidEvent
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import msgspec
 from core_samples import NOW, RULES, act, alarm_after, apply, check, run
 
-from canopsis.core.alert import alert_body, alert_routing_key, facts_of
-from canopsis.core.change import Change
-from canopsis.core.event import Event
+from canopsis.core.alarms.alert import alert_body, alert_routing_key, facts_of
+from canopsis.core.alarms.change import Change
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.resolve import Resolve
+from canopsis.core.events.event import Event
 
 
 def last_change(*events: Event) -> Change:

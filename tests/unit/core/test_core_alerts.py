@@ -2,10 +2,10 @@
 
 from core_samples import LATER, NOW, RULES, alarm_after, apply, check, steps_of
 
-from canopsis.core.alarm import Alert
+from canopsis.core.alarms.alarm import Alert
+from canopsis.core.alarms.lifecycle import UNTOLD, is_quiet
+from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.alerts import MOST
-from canopsis.core.lifecycle import UNTOLD, is_quiet
-from canopsis.core.timers import due_events
 
 
 def alert(fingerprint, state, at, event_id, output="", **facts):

@@ -3,9 +3,9 @@
 import pytest
 from core_samples import NOW, RULES, act, alarm_after, apply, check, steps_of
 
-from canopsis.core.alarm import Mark
+from canopsis.core.alarms.alarm import Mark
+from canopsis.core.alarms.lifecycle import is_quiet, outcome_of
 from canopsis.core.event_types.changestate import ChangeState
-from canopsis.core.lifecycle import is_quiet, outcome_of
 
 ALARM = alarm_after(check(1, 0, "e1"))
 LOCKED = alarm_after(act(ChangeState, 5, "s1", output="it is worse", state=2), alarm=ALARM)

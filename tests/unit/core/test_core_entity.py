@@ -5,7 +5,7 @@ from core_samples import NOW, good, names
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.entity import EntityFacts, connector_id, entities_of, entity_id, id_of, partition_of
+from canopsis.core.entities.entity import EntityFacts, connector_id, entities_of, entity_id, id_of, partition_of
 from canopsis.core.event_types.perf import Perf
 
 

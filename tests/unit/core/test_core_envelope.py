@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from canopsis.core.envelope import MOST_DECISIONS, Decision, Envelope, KnownEntity, Suppression, decode_batch
-from canopsis.core.event import Event
-from canopsis.core.normalise import normalise
+from canopsis.core.events.envelope import MOST_DECISIONS, Decision, Envelope, KnownEntity, Suppression, decode_batch
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import normalise
 from canopsis.errors import InvalidEvent
 
 KNOWN = KnownEntity({"site": "Lyon"}, enabled=False, category="network", impact=3)

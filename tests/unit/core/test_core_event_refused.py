@@ -10,12 +10,12 @@ from core_samples import NOW, any_texts, anything, good, raw_check
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.body import encode
-from canopsis.core.envelope import decode_batch
-from canopsis.core.event import Action, Event, routing_key, to_document
-from canopsis.core.extra import MAX_EXTRA
-from canopsis.core.normalise import decode, normalise
-from canopsis.core.notes import LONGEST, MOST
+from canopsis.core.events.envelope import decode_batch
+from canopsis.core.events.event import Action, Event, routing_key, to_document
+from canopsis.core.events.extra_fields import MAX_EXTRA
+from canopsis.core.events.json_body import encode
+from canopsis.core.events.normalise import decode, normalise
+from canopsis.core.events.warnings import LONGEST, MOST
 from canopsis.errors import InvalidEvent
 
 

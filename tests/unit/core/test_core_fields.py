@@ -9,8 +9,8 @@ from core_samples import NOW, any_texts, anything
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core import extra, fields
-from canopsis.core.notes import LONGEST, MOST, Notes
+from canopsis.core.events import extra_fields, fields
+from canopsis.core.events.warnings import LONGEST, MOST, Notes
 from canopsis.core.text import is_name, name_of, whole
 from canopsis.errors import InvalidEvent
 
@@ -33,7 +33,7 @@ def kept(check: Any, value: object) -> tuple[Any, list[str]]:
 
 
 def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    return kept(extra.storable, value)
+    return kept(extra_fields.storable, value)
 
 
 @pytest.mark.parametrize(

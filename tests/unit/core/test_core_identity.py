@@ -4,11 +4,11 @@ import msgspec
 import pytest
 from core_samples import TYPES, act, check
 
-from canopsis.core.event import to_document
 from canopsis.core.event_types.check import Check
-from canopsis.core.fields import event_id
-from canopsis.core.identity import CONTENT_FIELDS, content_of, derived_id, stored_content
-from canopsis.core.notes import Notes
+from canopsis.core.events.duplicates import CONTENT_FIELDS, content_of, derived_id, stored_content
+from canopsis.core.events.event import to_document
+from canopsis.core.events.fields import event_id
+from canopsis.core.events.warnings import Notes
 
 EVENTS = [check(2, 0, "e1", "x", long_output="y"), check(0, 0, "e1"), *(act(kind, 0, "e1") for kind in TYPES[1:])]
 

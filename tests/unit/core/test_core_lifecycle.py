@@ -9,9 +9,11 @@ import msgspec
 import pytest
 from core_samples import LATER, NOW, RULES, act, alarm_after, apply, check, steps_of
 
-from canopsis.core.alarm import Alarm, Mark, Step
-from canopsis.core.change import MAX_MESSAGE, Change, LifecycleRules, alarm_id
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm, Mark, Step
+from canopsis.core.alarms.change import MAX_MESSAGE, Change, LifecycleRules, alarm_id
+from canopsis.core.alarms.lifecycle import is_quiet, kind_of, outcome_of
+from canopsis.core.alarms.status import CANCELLED, OFF, ONGOING, status_of
+from canopsis.core.alarms.timers import due_events, next_wake, woken
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel, Uncancel
@@ -20,9 +22,7 @@ from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.log import Log
 from canopsis.core.event_types.perf import Perf
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.lifecycle import is_quiet, kind_of, outcome_of
-from canopsis.core.status import CANCELLED, OFF, ONGOING, status_of
-from canopsis.core.timers import due_events, next_wake, woken
+from canopsis.core.events.event import Event
 
 SOFT = LifecycleRules(resolve_delay=60, cancel_resolve_delay=3600, soft_states=True)
 

@@ -9,13 +9,13 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
-from canopsis.core.alarm import Alarm
-from canopsis.core.change import Change, LifecycleRules
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.alarms.status import status_of
 from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.resolve import resolve_due
-from canopsis.core.status import status_of
+from canopsis.core.events.event import Event
 
 ACTIONS = [kind for kind in TYPES if kind is not Check]
 DELAYS = st.sampled_from([0.0, 5.0, 60.0])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core import nsca
+from canopsis.core.events import nsca
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from core_samples import anything, good
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.event import Event, to_document
-from canopsis.core.pattern import compile as compile_pattern
+from canopsis.core.events.event import Event, to_document
+from canopsis.core.matching.pattern import compile as compile_pattern
 from canopsis.errors import InvalidPattern
 
 EVENT = good(

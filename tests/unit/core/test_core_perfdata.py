@@ -9,9 +9,9 @@ from core_samples import any_texts, anything, finite, names
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core import perfdata
-from canopsis.core.notes import LONGEST, Notes
-from canopsis.core.perfdata import MAX_ITEMS, MAX_TEXT, PerfData, Range, number_text
+from canopsis.core.events import perfdata
+from canopsis.core.events.perfdata import MAX_ITEMS, MAX_TEXT, PerfData, Range, number_text
+from canopsis.core.events.warnings import LONGEST, Notes
 from canopsis.errors import InvalidEvent
 
 

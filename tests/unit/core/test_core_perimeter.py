@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
-from canopsis.core import perimeter
-from canopsis.core.entity import connector_id, id_of
-from canopsis.core.perimeter import Perimeter, covers, within
+from canopsis.core.entities import scope
+from canopsis.core.entities.entity import connector_id, id_of
+from canopsis.core.entities.scope import Perimeter, covers, within
 from canopsis.core.rules.role import Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule
@@ -67,15 +67,15 @@ def test_which_patterns_cover_which(one, other, does):
 
 
 def test_what_is_a_perimeter_is_taken():
-    perimeter.check(["web*", "db1/disk", "*"], "perimeter")
+    scope.check(["web*", "db1/disk", "*"], "perimeter")
 
 
 @pytest.mark.parametrize("pattern", ["", "a/b/c", "/a", "a/", "a\nb", "a" * 257])
 def test_what_is_no_pattern_is_refused(pattern):
     with pytest.raises(InputError, match=r"perimeter\[1\]"):
-        perimeter.check(["web1", pattern], "perimeter")
+        scope.check(["web1", pattern], "perimeter")
     with pytest.raises(InputError, match="101 patterns"):
-        perimeter.check(["a"] * 101, "perimeter")
+        scope.check(["a"] * 101, "perimeter")
 
 
 @pytest.mark.parametrize(

@@ -4,9 +4,9 @@ import pytest
 from core_samples import texts
 from hypothesis import given
 
-from canopsis.core.notes import Notes
-from canopsis.core.perfdata import parse
-from canopsis.core.plugin import PluginOutput, parse_output
+from canopsis.core.events.perfdata import parse
+from canopsis.core.events.plugin_output import PluginOutput, parse_output
+from canopsis.core.events.warnings import Notes
 
 
 @pytest.mark.parametrize(

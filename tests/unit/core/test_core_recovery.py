@@ -2,7 +2,7 @@
 
 from core_samples import NOW, act, alarm_after, check, steps_of
 
-from canopsis.core.alarm import TEST
+from canopsis.core.alarms.alarm import TEST
 from canopsis.core.event_types.ack import Ack
 
 

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from canopsis.core import regex
+from canopsis.core.matching import regex
 from canopsis.core.rules.event_filter import KIND, FilterRule
 from canopsis.core.rules.kernel import Kind, make
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import MAX_DEPTH, demand_storable, document_of, parse
 from canopsis.core.rules.table import Table, tables_of
-from canopsis.core.template import Template
+from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, InvalidPattern, InvalidRule, RuleFailure
 
 NOW = 1_700_000_000.0

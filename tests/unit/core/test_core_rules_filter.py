@@ -13,10 +13,10 @@ from core_samples import TYPES, good, needed
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.envelope import decode_batch
-from canopsis.core.event import Event, to_document
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.normalise import normalise
+from canopsis.core.events.envelope import decode_batch
+from canopsis.core.events.event import Event, to_document
+from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.draft import EventDraft
 from canopsis.core.rules.event_filter import KIND, Filters, Verdict, explain, judge
 from canopsis.core.rules.kernel import make

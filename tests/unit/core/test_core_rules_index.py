@@ -8,11 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core import pattern as patterns
-from canopsis.core import regex
-from canopsis.core.normalise import normalise
-from canopsis.core.rules import index
-from canopsis.core.rules.index import Index
+from canopsis.core.events.normalise import normalise
+from canopsis.core.matching import index, regex
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.matching.index import Index
 
 NOW = 1_700_000_000.0
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core import search
+from canopsis.core.matching import search
 from canopsis.errors import InputError
 
 NAMES = ("state", "status", "component", "resource", "acked", "acked_by", "from", "not")

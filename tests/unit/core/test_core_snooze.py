@@ -6,12 +6,12 @@ import pytest
 from core_samples import NOW, RULES, act, alarm_after, apply, check, good, steps_of
 from msgspec.structs import replace
 
-from canopsis.core.alarm import Snoozed
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Snoozed
+from canopsis.core.alarms.lifecycle import outcome_of
+from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.snooze import Snooze, Unsnooze
-from canopsis.core.lifecycle import outcome_of
-from canopsis.core.timers import due_events
+from canopsis.core.events.event import Event
 from canopsis.errors import InvalidEvent
 
 ALARM = alarm_after(check(2, 0, "e1"))

@@ -8,9 +8,9 @@ from itertools import count
 import msgspec
 from core_samples import NOW, act, alarm_after, check
 
-from canopsis.core.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.steps import KEPT, MOST, Name, Segment, folded, parts, unfolded
 from canopsis.core.event_types.cancel import Cancel
-from canopsis.core.steps import KEPT, MOST, Name, Segment, folded, parts, unfolded
 
 
 def flapping(steps: int) -> Alarm:

@@ -11,14 +11,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from canopsis.core.alarm import Alarm
-from canopsis.core.alert import alert_body
-from canopsis.core.change import LifecycleRules
-from canopsis.core.envelope import decode_batch
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import alert_body
+from canopsis.core.alarms.change import LifecycleRules
 from canopsis.core.event_types.comment import Comment
-from canopsis.core.normalise import decode, normalise
-from canopsis.core.plugin import parse_output
+from canopsis.core.events.envelope import decode_batch
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import decode, normalise
+from canopsis.core.events.plugin_output import parse_output
 
 START = int(NOW) - 10_000
 

@@ -3,7 +3,7 @@
 import pytest
 from core_samples import NOW, act, alarm_after, check, good, steps_of
 
-from canopsis.core.alarm import Ticket
+from canopsis.core.alarms.alarm import Ticket
 from canopsis.core.event_types.ticket import KEPT, AssocTicket, DeclareTicket
 from canopsis.errors import InvalidEvent
 

@@ -6,12 +6,12 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from canopsis.core.alarm import Alarm, Step
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.steps import Segment
 from canopsis.core.event_types.check import Check
-from canopsis.core.identity import Content, content_of
-from canopsis.core.normalise import normalise
-from canopsis.core.steps import Segment
+from canopsis.core.events.duplicates import Content, content_of
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import normalise
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Message
 from canopsis.store import alarm_steps, alarms, entities, event_log, former_log, notifications, rules

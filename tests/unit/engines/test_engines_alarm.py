@@ -12,13 +12,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec import structs
 
-from canopsis.core.alarm import Alarm, Step
-from canopsis.core.change import alarm_id
-from canopsis.core.entity import partition_of
-from canopsis.core.event import Event
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.change import alarm_id
+from canopsis.core.alarms.steps import KEPT, Segment, parts
+from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.normalise import decode, normalise
-from canopsis.core.steps import KEPT, Segment, parts
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import decode, normalise
 from canopsis.engines import alarm as alarm_module
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.errors import StoreError

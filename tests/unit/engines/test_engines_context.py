@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from engines_fakes import NOW, FakeContext, event
 
-from canopsis.core.entity import partition_of
-from canopsis.core.envelope import Envelope, KnownEntity
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.envelope import Envelope, KnownEntity
 from canopsis.engines import context
 from canopsis.engines.context import ContextEngine
 from canopsis.errors import StoreError

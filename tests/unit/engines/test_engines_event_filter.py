@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from engines_fakes import NOW, FakeContext, event
 
-from canopsis.core.entity import partition_of
+from canopsis.core.entities.entity import partition_of
 from canopsis.engines.event_filter import EventFilter
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Drop, Effects

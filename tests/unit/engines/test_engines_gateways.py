@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.core.event_types.perf import Perf
-from canopsis.core.normalise import decode, normalise
+from canopsis.core.events.normalise import decode, normalise
 from canopsis.engines.chain import default_chain
 from canopsis.engines.collectdgw import EXPIRY_SECONDS, NO_VALUE, CollectdGateway
 from canopsis.engines.dead_letters import DeadLetters, reason_of

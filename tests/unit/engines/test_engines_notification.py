@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from engines_fakes import NOW, FakeContext, event
 
-from canopsis.core.envelope import Envelope, KnownEntity
+from canopsis.core.events.envelope import Envelope, KnownEntity
 from canopsis.core.rules.notification import Message
 from canopsis.engines import notification_sender
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions

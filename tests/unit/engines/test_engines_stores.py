@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 from engines_fakes import NOW, FakeContext, event
 
-from canopsis.core.entity import partition_of
-from canopsis.core.envelope import Decision, Envelope
-from canopsis.core.event import Event, to_document
-from canopsis.core.identity import REUSED
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.duplicates import REUSED
+from canopsis.core.events.envelope import Decision, Envelope
+from canopsis.core.events.event import Event, to_document
 from canopsis.engines import perfdata
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore

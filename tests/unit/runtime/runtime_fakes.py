@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from canopsis.core.event import Event
 from canopsis.core.event_types.check import Check
+from canopsis.core.events.event import Event
 from canopsis.errors import StoreError
 from canopsis.runtime import fence, safe
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Message, Outgoing

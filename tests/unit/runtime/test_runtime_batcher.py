@@ -5,8 +5,8 @@ import json
 import pytest
 from runtime_fakes import NOW, FakePublisher
 
-from canopsis.core.entity import partition_of
-from canopsis.core.normalise import normalise
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.normalise import normalise
 from canopsis.engines.registry import registry
 from canopsis.runtime.batcher import BUSY, LONGEST, Batcher
 from canopsis.runtime.outbox import Outbox

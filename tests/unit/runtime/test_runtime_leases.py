@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from runtime_fakes import FakeEngine, FakePublishing
 
-from canopsis.core.normalise import decode, normalise
+from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import StoreError, TransportError
 from canopsis.runtime import sharing
 from canopsis.runtime.beat import RETRY_SECONDS, RULES_SECONDS, Beating, Beats

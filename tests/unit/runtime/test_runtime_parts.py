@@ -14,9 +14,9 @@ from hypothesis import strategies as st
 from runtime_fakes import NOW, FakePublisher, as_stored, check, delivery, message, registry_of
 
 from canopsis import lines
-from canopsis.core.entity import partition_of
-from canopsis.core.envelope import Decision, Envelope, decode_batch
-from canopsis.core.normalise import decode, normalise
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.envelope import Decision, Envelope, decode_batch
+from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InputError
 from canopsis.runtime import bysource, intake, letters
 from canopsis.runtime.contract import Batch, Dead, Outgoing, encode

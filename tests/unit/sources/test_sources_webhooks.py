@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 import yaml
 
-from canopsis.core.moments import moment_of
-from canopsis.core.normalise import normalise
+from canopsis.core.events.normalise import normalise
+from canopsis.core.events.timestamps import moment_of
 from canopsis.core.rules.kernel import make
 from canopsis.core.rules.mapper import KIND
 from canopsis.errors import InputError, InvalidEvent

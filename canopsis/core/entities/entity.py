@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal
 from zlib import crc32
 
 if TYPE_CHECKING:
-    from canopsis.core.event import Event
+    from canopsis.core.events.event import Event
 
 EntityType = Literal["connector", "component", "resource"]
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator, Mapping
 
-from canopsis.core.status import NAMES, STATES
+from canopsis.core.alarms.status import NAMES, STATES
 from canopsis.errors import InputError
 
 REST = "search"

@@ -6,10 +6,10 @@ from typing import Any
 
 from msgspec import to_builtins
 
-from canopsis.core.alarm import Alarm, builtins_of
-from canopsis.core.change import Change
-from canopsis.core.event import Event, event_type, routing_key
-from canopsis.core.lifecycle import kind_of
+from canopsis.core.alarms.alarm import Alarm, builtins_of
+from canopsis.core.alarms.change import Change
+from canopsis.core.alarms.lifecycle import kind_of
+from canopsis.core.events.event import Event, event_type, routing_key
 
 _KEPT_BACK = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
 _OF_ALARM = tuple(name for name in Alarm.__struct_fields__ if name not in _KEPT_BACK)

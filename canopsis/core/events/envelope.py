@@ -13,10 +13,10 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.event import Event
 from canopsis.core.event_types import AnyEvent
-from canopsis.core.identity import Content
-from canopsis.core.normalise import decode_typed
+from canopsis.core.events.duplicates import Content
+from canopsis.core.events.event import Event
+from canopsis.core.events.normalise import decode_typed
 
 MOST_DECISIONS = 100
 """Decisions in the trail of one event; later ones are left out."""

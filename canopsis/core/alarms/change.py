@@ -14,9 +14,9 @@ from typing import Any, Literal
 
 from msgspec import structs
 
-from canopsis.core.alarm import SYSTEM, Alarm, Mark, Step
-from canopsis.core.event import Event
-from canopsis.core.status import status_of
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Mark, Step
+from canopsis.core.alarms.status import status_of
+from canopsis.core.events.event import Event
 
 MAX_MESSAGE = 1024
 """Bytes of UTF-8 in the message of a step that a source made; the event itself has the whole text."""

@@ -13,9 +13,9 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.extra import MAX_FLOAT, whole_noted
-from canopsis.core.notes import Notes
-from canopsis.core.status import STATES
+from canopsis.core.alarms.status import STATES
+from canopsis.core.events.extra_fields import MAX_FLOAT, whole_noted
+from canopsis.core.events.warnings import Notes
 from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
 from canopsis.errors import InvalidEvent, shorten
 

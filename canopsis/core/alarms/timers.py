@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from canopsis.core.alarm import SYSTEM, Alarm
-from canopsis.core.change import LifecycleRules
-from canopsis.core.event import Action, Event
+from canopsis.core.alarms.alarm import SYSTEM, Alarm
+from canopsis.core.alarms.change import LifecycleRules
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.wake import Wake
+from canopsis.core.events.event import Action, Event
 
 _TIMED = [(each.struct, each.due) for each in EVENT_TYPES.values() if each.due is not None]
 

@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core import regex
+from canopsis.core.matching import regex
 from canopsis.errors import InvalidPattern
 
 Matcher = Callable[[Any], bool]

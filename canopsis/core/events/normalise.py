@@ -11,16 +11,16 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from canopsis.core import extra, fields, perfdata
-from canopsis.core.body import loads
-from canopsis.core.entity import id_of
-from canopsis.core.event import Action, Event, routing_key
+from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.declaration import EventType
-from canopsis.core.fields import FieldCheck
-from canopsis.core.notes import Notes
-from canopsis.core.perfdata import PerfData
-from canopsis.core.plain import plain_check
+from canopsis.core.events import extra_fields, fields, perfdata
+from canopsis.core.events.event import Action, Event, routing_key
+from canopsis.core.events.fast_path import plain_check
+from canopsis.core.events.fields import FieldCheck
+from canopsis.core.events.json_body import loads
+from canopsis.core.events.perfdata import PerfData
+from canopsis.core.events.warnings import Notes
 from canopsis.errors import InvalidEvent
 
 _T = TypeVar("_T")
@@ -139,7 +139,7 @@ def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any
     if "perf_data" in known:
         known["perf_data_array"] = _merge(known.pop("perf_data"), known.get("perf_data_array"))
     if unknown or raw.get("extra") is not None:
-        known["extra"] = extra.storable(_with_given(raw.get("extra"), unknown, notes), notes)
+        known["extra"] = extra_fields.storable(_with_given(raw.get("extra"), unknown, notes), notes)
     scale = raw.get("state_scale")
     if scale is not None and "state" in known:
         known["state"] = fields.rescaled(known["state"], scale)
@@ -202,7 +202,7 @@ def decode_typed(decoder: msgspec.json.Decoder[_T], body: bytes) -> _T:
     except UnicodeDecodeError as error:
         raise InvalidEvent("body", body, f"JSON in UTF-8 ({error.reason})") from None
     except RecursionError:
-        raise InvalidEvent("body", body, f"values nested at most {extra.MAX_DEPTH} deep") from None
+        raise InvalidEvent("body", body, f"values nested at most {extra_fields.MAX_DEPTH} deep") from None
 
 
 def _translated(error: msgspec.ValidationError, body: bytes) -> InvalidEvent:

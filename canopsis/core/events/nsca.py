@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from canopsis.core.plugin import parse_output
+from canopsis.core.events.plugin_output import parse_output
 from canopsis.errors import InvalidEvent
 
 LINES = "host, service, state and output with a tab between them; of a host without the service"

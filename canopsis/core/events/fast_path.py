@@ -6,10 +6,10 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core import perfdata
 from canopsis.core.event_types.check import Check
-from canopsis.core.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT
-from canopsis.core.notes import Notes
+from canopsis.core.events import perfdata
+from canopsis.core.events.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT
+from canopsis.core.events.warnings import Notes
 from canopsis.core.structs import prepare
 from canopsis.core.text import is_name
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from canopsis.core.notes import Notes
+from canopsis.core.events.warnings import Notes
 from canopsis.core.text import has_control, whole
 from canopsis.errors import InvalidEvent, shorten
 

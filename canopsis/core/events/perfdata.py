@@ -10,9 +10,9 @@ from typing import Any, Literal
 
 import msgspec
 
-from canopsis.core.extra import MAX_FLOAT, whole_noted
-from canopsis.core.fields import MISSING
-from canopsis.core.notes import Notes
+from canopsis.core.events.extra_fields import MAX_FLOAT, whole_noted
+from canopsis.core.events.fields import MISSING
+from canopsis.core.events.warnings import Notes
 from canopsis.core.text import MAX_NAME, is_name, name_of
 from canopsis.errors import InvalidEvent
 

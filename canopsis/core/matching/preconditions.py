@@ -12,8 +12,8 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.regex import Regex, can_be_united
-from canopsis.core.regex import compile as compile_regex
+from canopsis.core.matching.regex import Regex, can_be_united
+from canopsis.core.matching.regex import compile as compile_regex
 
 Key = tuple[str, bool, object]
 Pattern = Mapping[str, Any]

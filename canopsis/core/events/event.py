@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 import msgspec
 
-from canopsis.core.perfdata import PerfData
+from canopsis.core.events.perfdata import PerfData
 
 COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
 """Fields of every event that we alone say."""

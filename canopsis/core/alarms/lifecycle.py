@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from canopsis.core.alarm import SYSTEM, Alarm, Step
-from canopsis.core.change import Change, Kind, LifecycleRules, alarm_id, is_ahead
-from canopsis.core.event import Action, Event, event_type
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.change import Change, Kind, LifecycleRules, alarm_id, is_ahead
+from canopsis.core.alarms.timers import next_wake
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check, is_same, opened
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.timers import next_wake
+from canopsis.core.events.event import Action, Event, event_type
 
 APPLIED = "applied"
 """Outcome of an action that changed its alarm."""

@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.event import Event, event_type
+from canopsis.core.events.event import Event, event_type
 
 Content = tuple[object, ...]
 """What counts of an event: not its time, for a source that sends again may stamp anew."""

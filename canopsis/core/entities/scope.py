@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
-from canopsis.core import regex
+from canopsis.core.matching import regex
 from canopsis.errors import InputError
 
 MOST = 100

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 import msgspec
 from msgspec import structs
 
-from canopsis.core.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 
 KEPT = 10
 """Steps that stay in an alarm at most: those of its last write."""

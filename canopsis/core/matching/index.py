@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 
-from canopsis.core import pattern as patterns
-from canopsis.core.pattern import Matcher, Reader
-from canopsis.core.regex import Regex, united
-from canopsis.core.rules import gates
-from canopsis.core.rules.gates import Clause, Key, Pattern
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.matching import preconditions
+from canopsis.core.matching.pattern import Matcher, Reader
+from canopsis.core.matching.preconditions import Clause, Key, Pattern
+from canopsis.core.matching.regex import Regex, united
 
 Places = tuple[int, ...]
 Values = dict[tuple[bool, object], Places]
@@ -25,13 +25,13 @@ class Index:
 
     def __init__(self, given: Sequence[Pattern]) -> None:
         known = list(given)
-        crowd = gates.crowds(known)
+        crowd = preconditions.crowds(known)
         keyed: dict[Key, list[int]] = defaultdict(list)
         searched: dict[str, list[tuple[Regex, int]]] = defaultdict(list)
         rest: list[int] = []
         for place, pattern in enumerate(known):
-            keys = gates.keys_of(pattern, crowd)
-            regex = gates.regex_of(pattern) if keys is None else None
+            keys = preconditions.keys_of(pattern, crowd)
+            regex = preconditions.regex_of(pattern) if keys is None else None
             for key in keys or ():
                 keyed[key].append(place)
             if regex is not None:
@@ -111,7 +111,7 @@ class _Search:
 
 def _shared(known: Sequence[Pattern], rest: Sequence[int]) -> tuple[list[tuple[Matcher, Places]], Places]:
     """Return, for the patterns at ``rest``, the conditions to test, each once, and the places of those without."""
-    parts = {place: gates.clauses(known[place]) for place in rest}
+    parts = {place: preconditions.clauses(known[place]) for place in rest}
     count = Counter(clause.text for clauses in parts.values() for clause in clauses)
     groups: dict[bytes, tuple[Clause, list[int]]] = {}
     for place, clauses in parts.items():

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.extra import MAX_DEPTH
+from canopsis.core.events.extra_fields import MAX_DEPTH
 from canopsis.errors import InvalidEvent
 
 _DECODER = msgspec.json.Decoder(object)

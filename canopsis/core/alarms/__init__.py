@@ -1,0 +1,1 @@
+"""The alarm document and its life cycle."""

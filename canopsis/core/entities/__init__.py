@@ -1,0 +1,1 @@
+"""The hosts, services and connectors that events are about."""

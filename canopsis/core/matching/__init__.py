@@ -1,0 +1,1 @@
+"""Patterns and searches, and how to match them fast."""
