@@ -26,8 +26,8 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.health import Health
 from canopsis.runtime.safe import SafeStore
-from canopsis.store import client, migrations
-from canopsis.store.client import Store
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.client import Store
 
 _SERVERS = Path(__file__).parents[1] / "tests" / "servers"
 sys.path[:0] = [str(_SERVERS)]

@@ -19,7 +19,7 @@ from load import OUTPUT
 from site_of_benchmark import free_port
 
 from canopsis.ops import wait
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 VERSION = "9.1.0"
 _SEVERITIES = ("warning", "critical", "minor")

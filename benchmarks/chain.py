@@ -25,8 +25,9 @@ from load import MIXES, Mix, Sender, bodies, endless, warm_up
 from site_of_benchmark import Site, filled, grouped_alone, own_engines, own_servers, running_site
 
 from canopsis.ops import wait
-from canopsis.store import client, event_log, segments
-from canopsis.store.client import Store
+from canopsis.store.history import event_log, segments
+from canopsis.store.mongo import client
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
 

@@ -20,9 +20,11 @@ from canopsis.engines.perfdata import Perfdata
 from canopsis.ids import new_id
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Engine
-from canopsis.store import alarms, event_log, metrics, write
-from canopsis.store.client import Store
-from canopsis.store.operations import Document, Operation
+from canopsis.store import alarms, metrics
+from canopsis.store.history import event_log
+from canopsis.store.mongo import write
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document, Operation
 
 HOURS = 24
 """The events are spread over so many hours before now."""

@@ -26,8 +26,10 @@ from servers import MongoDB, RabbitMQ
 
 from canopsis.engines.chain import default_chain
 from canopsis.ops import wait
-from canopsis.store import client, event_log, metrics, migrations, segments
-from canopsis.store.client import Store
+from canopsis.store import metrics
+from canopsis.store.history import event_log, segments
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.client import Store
 
 ENTITIES = 40
 AT_ONCE = 10

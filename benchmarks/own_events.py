@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 
-from canopsis.store import event_log, segments
-from canopsis.store.client import Store
+from canopsis.store.history import event_log, segments
+from canopsis.store.mongo.client import Store
 
 
 class OwnEvents:

@@ -28,8 +28,8 @@ from own_events import OwnEvents
 from site_of_benchmark import Site, for_web, free_port, headers_of, own_engines, own_servers, own_web
 
 from canopsis.ops import wait
-from canopsis.store import client
-from canopsis.store.client import Store
+from canopsis.store.mongo import client
+from canopsis.store.mongo.client import Store
 
 BURST = 100_000
 SENDERS = 1000

@@ -22,8 +22,8 @@ from figures import table
 from http_load import Result, ask, flood, request
 from site_of_benchmark import Site, for_web, headers_of, own_servers, own_web
 
-from canopsis.store import client, migrations
-from canopsis.store.client import Store
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.client import Store
 
 COMPONENT, RESOURCE = "host00042.example.org", "service7"
 SERIES = "resource:host0000.example.org/service0"

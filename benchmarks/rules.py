@@ -19,9 +19,10 @@ from load import ENTITIES, RESOURCES
 from site_of_benchmark import Site, own_engines, own_servers
 
 from canopsis.core.rules.event_filter import KIND
-from canopsis.store import client, rules
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
+from canopsis.store import rules
+from canopsis.store.mongo import client
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
 
 NAME = KIND.name
 

@@ -18,9 +18,12 @@ from canopsis.ops import config, settings, wait
 from canopsis.ops.apiclient import Api
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
-from canopsis.store import alarms, client, event_log, leases, metrics, migrations
-from canopsis.store.client import Store
-from canopsis.store.settings import StoreSettings
+from canopsis.store import alarms, metrics
+from canopsis.store.coordination import leases
+from canopsis.store.history import event_log
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 if TYPE_CHECKING:

@@ -31,10 +31,11 @@ from web import DATABASE, Web, add_server_user, key_of
 
 from canopsis.ops import wait
 from canopsis.ops.prove.strikes import tree_of
-from canopsis.store import client, migrations, users
-from canopsis.store.client import Store
-from canopsis.store.settings import StoreSettings
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.settings import StoreSettings
 
 STREAMS_OF_A_USER = 10
 THREADS = 600

@@ -7,10 +7,11 @@ from typing import Any
 
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
-from canopsis.store import event_log, metrics, segments
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
-from canopsis.store.write import apply
+from canopsis.store import metrics
+from canopsis.store.history import event_log, segments
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.write import apply
 
 
 def logged(db: Store, **fields: object) -> list[Document]:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from canopsis.store import alarm_steps
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
 
 
 def steps_of(db: Store, alarm: Document) -> list[Document]:

@@ -17,7 +17,7 @@ from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import one
 from canopsis.core.parameters import flag
 from canopsis.errors import RequestError
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 resource = Resource("account")
 

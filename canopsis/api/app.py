@@ -24,7 +24,7 @@ from canopsis.api.settings import WebSettings
 from canopsis.api.stream import endpoint as stream
 from canopsis.api.stream.streams import Streams
 from canopsis.ids import new_id
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 

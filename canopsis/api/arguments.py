@@ -15,7 +15,7 @@ from canopsis.core.entities.scope import Perimeter
 from canopsis.core.matching import search
 from canopsis.core.parameters import Parameter, choice, integer, text, words
 from canopsis.errors import InputError
-from canopsis.store.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
+from canopsis.store.mongo.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
 
 EVERYWHERE = ("authkey",)
 """Parameters that any request may have."""

@@ -16,8 +16,8 @@ from canopsis.api.auth.proxies import client_address
 from canopsis.api.masking import hide_keys
 from canopsis.api.settings import Network
 from canopsis.errors import InputError, RequestError, StoreError, bounded
-from canopsis.store import audit, users
-from canopsis.store.audit import Entry
+from canopsis.store.access import audit, users
+from canopsis.store.access.audit import Entry
 
 if TYPE_CHECKING:
     from canopsis.api.endpoints import Call

@@ -13,7 +13,7 @@ from canopsis.api.body import SMALL_POST
 from canopsis.api.ports import Database
 from canopsis.core.health import BEHIND
 from canopsis.errors import StoreError
-from canopsis.store import leases
+from canopsis.store.coordination import leases
 
 BYTES_A_SECOND = 64 << 10
 """What a connection may send while the engines are behind."""

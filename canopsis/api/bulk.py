@@ -19,10 +19,12 @@ from canopsis.api.responses import one
 from canopsis.core.alarms.lifecycle import APPLIED
 from canopsis.core.event_types import ACTIONS
 from canopsis.errors import InputError, RequestError
-from canopsis.store import alarms, event_log, tasks
+from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.operations import Document
-from canopsis.store.tasks import Refused
+from canopsis.store.coordination import tasks
+from canopsis.store.coordination.tasks import Refused
+from canopsis.store.history import event_log
+from canopsis.store.mongo.operations import Document
 
 MOST = 10_000
 """Alarms of one task."""

@@ -16,9 +16,9 @@ from canopsis.api.etags import demand, is_conditional, refusal, tagged
 from canopsis.api.responses import many, one, partly
 from canopsis.core.rules.role import Shipped
 from canopsis.errors import InputError, RequestError
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
-from canopsis.store.query import Page, Query
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page, Query
 
 MERGE_PATCH = "application/merge-patch+json"
 KEY = "id"

@@ -12,8 +12,8 @@ from pymongo.errors import ServerSelectionTimeoutError
 from canopsis.api.breaker import Breaker
 from canopsis.core.health import Server
 from canopsis.errors import StoreError
-from canopsis.store.client import Store, connect, store_errors
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.client import Store, connect, store_errors
+from canopsis.store.mongo.settings import StoreSettings
 
 P = ParamSpec("P")
 T = TypeVar("T")

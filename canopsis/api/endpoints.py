@@ -36,10 +36,10 @@ from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.core.rules.role import Shipped, Verb
 from canopsis.core.rules.rule import Rule
 from canopsis.errors import RequestError
-from canopsis.store.client import Store
 from canopsis.store.live_rules import LiveKinds
-from canopsis.store.operations import Document
-from canopsis.store.query import Page, Query, Weigh, free
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page, Query, Weigh, free
 from canopsis.store.rules import Counts
 
 P = ParamSpec("P")

@@ -7,7 +7,7 @@ from urllib.parse import unquote
 
 from canopsis.core.entities.entity import id_of, quoted
 from canopsis.errors import InputError
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 METRIC = "/metric/CONNECTOR/CONNECTOR_NAME/COMPONENT[/RESOURCE]/METRIC"
 KEY = "CONNECTOR.CONNECTOR_NAME.EVENT_TYPE.SOURCE_TYPE.COMPONENT[.RESOURCE]"

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 from flask import Response, request
 
 from canopsis.errors import InputError, RequestError, StoreError
-from canopsis.store import answers
-from canopsis.store.answers import Answer
+from canopsis.store.coordination import idempotency_keys
+from canopsis.store.coordination.idempotency_keys import Answer
 
 if TYPE_CHECKING:
     from canopsis.api.endpoints import Call
@@ -39,7 +39,7 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
     if not KEY.fullmatch(given):
         raise InputError(HEADER, given, ALLOWED)
     key, digest = _hash(call.user, given), _hash(request.method, request.full_path, call.content.data)
-    known = call.ask(answers.begin, key, digest, datetime.fromtimestamp(call.now, UTC))
+    known = call.ask(idempotency_keys.begin, key, digest, datetime.fromtimestamp(call.now, UTC))
     if known is not None:
         return _again(known, digest, given)
     with _forgotten_if_failed(call, key):
@@ -47,7 +47,7 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
     headers = {name: response.headers[name] for name in _KEPT if name in response.headers}
     # It is done: a database that is away now makes no failure of it.
     with suppress(StoreError):
-        call.ask(answers.keep, key, Answer(digest, response.status_code, headers, response.data))
+        call.ask(idempotency_keys.keep, key, Answer(digest, response.status_code, headers, response.data))
     return response
 
 
@@ -71,7 +71,7 @@ def _forgotten_if_failed(call: Call, key: str) -> Iterator[None]:
     finally:
         if not is_done:
             with suppress(StoreError):
-                call.ask(answers.forget, key)
+                call.ask(idempotency_keys.forget, key)
 
 
 def _hash(*parts: str | bytes) -> str:

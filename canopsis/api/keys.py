@@ -18,9 +18,9 @@ from canopsis.api.responses import one, page_of
 from canopsis.core.events.fields import SCALES
 from canopsis.core.rules.rule import Time
 from canopsis.errors import InputError, RequestError
-from canopsis.store import accounts, users
-from canopsis.store.accounts import KeyQuery, OwnKeyQuery
-from canopsis.store.users import MOST_NAME, AuthKey, User
+from canopsis.store.access import accounts, users
+from canopsis.store.access.accounts import KeyQuery, OwnKeyQuery
+from canopsis.store.access.users import MOST_NAME, AuthKey, User
 
 MOST_KEYS = 100
 """Of one user."""

@@ -15,7 +15,7 @@ from canopsis.core.matching import regex
 from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.query import Paging
+from canopsis.store.mongo.query import Paging
 
 MOST = 10_000
 """Alarms of one answer: its readers know no pages."""

@@ -15,8 +15,8 @@ from canopsis.api.body import body_of, text
 from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import one
 from canopsis.errors import RequestError
-from canopsis.store import users
-from canopsis.store.users import User
+from canopsis.store.access import users
+from canopsis.store.access.users import User
 
 
 def new_password(description: str) -> msgspec.Meta:

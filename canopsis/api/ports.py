@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Concatenate, ParamSpec, Protocol, TypeVar
 
 from canopsis.core.health import Server
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 P = ParamSpec("P")
 T = TypeVar("T")

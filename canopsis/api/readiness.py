@@ -11,9 +11,11 @@ from canopsis.api.ports import Backend, Depth, Look
 from canopsis.core import health
 from canopsis.core.health import Facts, Instance, Letters, Process, Queue, Server
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarms, dead_letters, leases, migrations, notifications, rules
+from canopsis.store import alarms, dead_letters, notifications, rules
 from canopsis.store.alarms import Standing
-from canopsis.store.operations import Document
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.operations import Document
 
 KEPT = 1.0
 """Seconds for which an answer is kept: nobody makes the servers busy by asking."""

@@ -25,7 +25,7 @@ from canopsis.api.endpoints import PREFIX, Call, Resource
 from canopsis.api.responses import many, one
 from canopsis.core.parameters import Parameter, text
 from canopsis.errors import RequestError
-from canopsis.store import departures
+from canopsis.store.access import login_states
 
 resource = Resource("redirects")
 
@@ -90,11 +90,17 @@ def leave(call: Call) -> Response:
     provider = _provider(call)
     state = secrets.token_urlsafe(32)
     url, kept = provider.leave(_callback(call, provider), state)
-    call.ask(departures.add, digest(state), provider.source, {"next": call.query.next, "kept": dict(kept)})
+    call.ask(login_states.add, digest(state), provider.source, {"next": call.query.next, "kept": dict(kept)})
     response = Response(status=303, headers={"Location": url})
     secure = scheme_of(request, call.site.settings.trusted_proxies) == "https"
     response.set_cookie(
-        _cookie(state), state, int(departures.LASTS), path=_path(provider), httponly=True, samesite="Lax", secure=secure
+        _cookie(state),
+        state,
+        int(login_states.LASTS),
+        path=_path(provider),
+        httponly=True,
+        samesite="Lax",
+        secure=secure,
     )
     return response
 
@@ -125,7 +131,7 @@ def arrive(call: Call) -> Response:
     state = call.query.state
     # Somebody could lead a browser here with a proof of their own, and it would be logged in as them.
     is_same = hmac.compare_digest(request.cookies.get(_cookie(state), "").encode(), state.encode())
-    facts = call.ask(departures.take, digest(state), provider.source) if state and is_same else None
+    facts = call.ask(login_states.take, digest(state), provider.source) if state and is_same else None
     if facts is None:
         again = f"{call.site.settings.url}{_path(provider)}"
         raise unauthorized(f"this login began in another browser, too long ago, or is over: begin again at {again}")

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 from flask import Response, request
 
-from canopsis.store.query import Page
+from canopsis.store.mongo.query import Page
 
 ENDLESS = "canopsis.endless"
 """What the environment of a request has whose answer comes in pieces, without an end."""

@@ -14,9 +14,9 @@ from canopsis.api.crud import Crud
 from canopsis.api.endpoints import Call, Thing
 from canopsis.core.rules.rule import Declared, DeclaredKind, demand_storable, parse
 from canopsis.store import rules
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
-from canopsis.store.query import Page
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page
 from canopsis.store.rules import Replaced, RuleQuery, Stored, written
 
 LARGEST = 8 << 20

@@ -14,10 +14,11 @@ from canopsis.cli.trail import entry, operator
 from canopsis.core.rules.role import SHIPPED
 from canopsis.errors import InputError
 from canopsis.ops import settings
-from canopsis.store import audit, client, sessions, users
-from canopsis.store.accounts import facts_of
-from canopsis.store.client import Store
-from canopsis.store.users import User
+from canopsis.store.access import audit, sessions, users
+from canopsis.store.access.accounts import facts_of
+from canopsis.store.access.users import User
+from canopsis.store.mongo import client
+from canopsis.store.mongo.client import Store
 
 
 @dataclass(frozen=True, slots=True)

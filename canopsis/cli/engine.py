@@ -12,7 +12,8 @@ from canopsis.ops import settings
 from canopsis.ops.ini import nearest
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime import process
-from canopsis.store import client, leases
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import client
 
 EXAMPLES = """
 canopsis engine run worker

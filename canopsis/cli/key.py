@@ -12,9 +12,9 @@ from canopsis.cli.accounts import Accounts, perform, tell
 from canopsis.cli.common import command, parser, say, show_json, table
 from canopsis.errors import InputError
 from canopsis.ops import kinds
-from canopsis.store import accounts
-from canopsis.store.accounts import KeyQuery
-from canopsis.store.query import MAX_LIMIT, Paging
+from canopsis.store.access import accounts
+from canopsis.store.access.accounts import KeyQuery
+from canopsis.store.mongo.query import MAX_LIMIT, Paging
 
 EXAMPLES = """
 canopsis key list                             every key: whose, what it may, until when, when it was used last

@@ -14,7 +14,8 @@ from canopsis.cli.trail import entry, operator
 from canopsis.errors import StoreError
 from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix
-from canopsis.store import audit, client, migrations
+from canopsis.store.access import audit
+from canopsis.store.mongo import client, migrations
 
 EXAMPLES = """
 canopsis migrate           collections, indexes, times to live, changes of documents; a second run changes nothing

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from canopsis.ids import new_id
 from canopsis.ops.prefix import user_name
-from canopsis.store.audit import Entry
+from canopsis.store.access.audit import Entry
 
 
 def operator() -> str:

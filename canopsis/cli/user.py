@@ -19,9 +19,9 @@ from canopsis.cli.accounts import Accounts, perform, tell
 from canopsis.cli.common import command, parser, say, show_json, table
 from canopsis.cli.key import MAIN
 from canopsis.errors import InputError
-from canopsis.store import users
-from canopsis.store.accounts import facts_of
-from canopsis.store.users import MOST_NAME, NAME, NAMES, AuthKey, User
+from canopsis.store.access import users
+from canopsis.store.access.accounts import facts_of
+from canopsis.store.access.users import MOST_NAME, NAME, NAMES, AuthKey, User
 
 EXAMPLES = """
 canopsis user list

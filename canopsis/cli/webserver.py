@@ -20,7 +20,7 @@ from canopsis.engines import registry
 from canopsis.errors import CanopsisError, ConfigError
 from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 SERVICE = "webserver"

@@ -23,7 +23,8 @@ from canopsis.engines.alarm_writes import Writing
 from canopsis.runtime.bysource import source_of
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, encode
 from canopsis.runtime.manifest import Manifest, Options, Place, about, seconds
-from canopsis.store import alarms, event_log
+from canopsis.store import alarms
+from canopsis.store.history import event_log
 from canopsis.transport.topology import ALERTS, EVENTS
 
 _LONGEST_DELAY = 3.2e7

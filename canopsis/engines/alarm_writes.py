@@ -12,7 +12,7 @@ from canopsis.core.alarms.change import Change
 from canopsis.core.alarms.steps import Segment, folded
 from canopsis.core.events.event import Event
 from canopsis.store import alarm_steps, alarms
-from canopsis.store.operations import Guarded, Insert, Operation, Writes
+from canopsis.store.mongo.operations import Guarded, Insert, Operation, Writes
 
 _ALWAYS = {"last_event", "events_count", "written_by"}
 """Fields that repeats move in memory alone: whenever anything is written they go along."""

@@ -14,8 +14,8 @@ from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store import entities
-from canopsis.store.keys import escaped, unescaped
-from canopsis.store.operations import Document, Upsert
+from canopsis.store.mongo.field_names import escaped, unescaped
+from canopsis.store.mongo.operations import Document, Upsert
 
 MOST_REMEMBERED = 500_000
 """Entities in memory; beyond that all are forgotten and read again."""

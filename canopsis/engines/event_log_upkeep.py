@@ -6,9 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from canopsis.runtime.contract import Context, Dead, Effects
-from canopsis.store import event_log, former_log, metrics, segments
-from canopsis.store.event_log import HOURLY, MERGED, PROGRESS, Progress
-from canopsis.store.operations import Delete, Document, Merge, Operation
+from canopsis.store import metrics
+from canopsis.store.history import event_log, legacy_log, segments
+from canopsis.store.history.event_log import HOURLY, MERGED, PROGRESS, Progress
+from canopsis.store.mongo.operations import Delete, Document, Merge, Operation
 
 QUIET_SECONDS = 600
 """Segments of an hour are merged when it is over for so long."""
@@ -61,13 +62,13 @@ def _fits(run: Sequence[Document], more: Document) -> bool:
 def move(ctx: Context) -> Effects:
     """Return the writes that move a part of what an earlier release stored into the log. Raises StoreError."""
     effects = Effects()
-    raw = ctx.ask(former_log.raw_metrics, MOVED_AT_ONCE)
+    raw = ctx.ask(legacy_log.raw_metrics, MOVED_AT_ONCE)
     if raw:
-        readable = [each for each in raw if former_log.is_readable(each)]
+        readable = [each for each in raw if legacy_log.is_readable(each)]
         effects.dead += [_dead(each, "no hour can be made of it") for each in raw if each not in readable]
         hourly = [write for each in readable for write in _hours_of(each)]
-        effects.write |= {metrics.HOURLY: hourly, former_log.METRICS: [Delete(each["_id"]) for each in raw]}
-    documents = ctx.ask(former_log.newest_events, MOVED_AT_ONCE)
+        effects.write |= {metrics.HOURLY: hourly, legacy_log.METRICS: [Delete(each["_id"]) for each in raw]}
+    documents = ctx.ask(legacy_log.newest_events, MOVED_AT_ONCE)
     if documents:
         _move_events(documents, effects, ctx)
     effects.more = bool(raw or documents)
@@ -87,7 +88,7 @@ def _dead(document: Mapping[str, Any], why: str) -> Dead:
 def _move_events(documents: Sequence[Document], effects: Effects, ctx: Context) -> None:
     known = ctx.ask(event_log.contents, [(each["_id"], each.get("timestamp", 0.0)) for each in documents])
     new = [each for each in documents if each["_id"] not in known]
-    read, unreadable = former_log.read(new)
-    effects.write[event_log.COLLECTION] = [*former_log.inserts(read)]
-    effects.write[former_log.EVENTS] = [Delete(each["_id"]) for each in documents]
+    read, unreadable = legacy_log.read(new)
+    effects.write[event_log.COLLECTION] = [*legacy_log.inserts(read)]
+    effects.write[legacy_log.EVENTS] = [Delete(each["_id"]) for each in documents]
     effects.dead += [_dead(each, why) for each, why in unreadable]

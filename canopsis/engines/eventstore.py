@@ -12,7 +12,7 @@ from canopsis.core.events.event import Event
 from canopsis.engines import event_log_upkeep
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
-from canopsis.store import event_log
+from canopsis.store.history import event_log
 
 
 class EventStore(Engine):

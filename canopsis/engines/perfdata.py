@@ -8,9 +8,10 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
-from canopsis.store import event_log, metrics, segments
-from canopsis.store.event_log import Progress
-from canopsis.store.operations import Operation
+from canopsis.store import metrics
+from canopsis.store.history import event_log, segments
+from canopsis.store.history.event_log import Progress
+from canopsis.store.mongo.operations import Operation
 
 HOUR = 3600
 QUIET_SECONDS = 600

@@ -12,7 +12,7 @@ from canopsis.ops.ini import Problem, SectionValues, Values
 from canopsis.ops.model import AMQP, AUTH, CHAIN, ENGINE, STORAGE, WEBSERVER, engine_options
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
-from canopsis.store.settings import Retention, StoreSettings
+from canopsis.store.mongo.settings import Retention, StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 

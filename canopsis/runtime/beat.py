@@ -24,8 +24,9 @@ from canopsis.runtime.letters import letters
 from canopsis.runtime.safe import apply_each
 from canopsis.runtime.selfmetrics import Reading, measured, perf_event, source_event
 from canopsis.runtime.sharing import Instance
-from canopsis.store import leases, rules
-from canopsis.store.client import Store
+from canopsis.store import rules
+from canopsis.store.coordination import leases
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings

@@ -11,7 +11,7 @@ from typing import Any, Literal
 
 from canopsis.core.events.event import Event
 from canopsis.core.text import name_of
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 Kind = Literal["warnings", "refused", "late", "repeated"]
 """What is counted, in events. ``warnings``: something of it was left out or mended."""

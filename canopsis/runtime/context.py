@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Concatenate, ParamSpec, TypeVar
 
 from canopsis.ids import new_id
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 P = ParamSpec("P")
 R = TypeVar("R")

@@ -17,8 +17,8 @@ from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
 from canopsis.runtime.bysource import Counts, Kind
 from canopsis.store import rules
-from canopsis.store.client import Store
-from canopsis.store.operations import Writes, no_writes
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Writes, no_writes
 
 P = ParamSpec("P")
 R = TypeVar("R")

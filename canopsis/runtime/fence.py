@@ -6,9 +6,9 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import cached_property
 
-from canopsis.store import fences
-from canopsis.store.client import Store
-from canopsis.store.fences import Claim
+from canopsis.store.coordination import fences
+from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo.client import Store
 
 
 class Fence:

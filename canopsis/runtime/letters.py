@@ -18,7 +18,7 @@ from bson.errors import BSONError
 from canopsis.errors import shorten
 from canopsis.runtime.contract import Dead
 from canopsis.store.dead_letters import COLLECTION
-from canopsis.store.operations import Delete, Document, Insert, Merge, Operation, Upsert, Writes
+from canopsis.store.mongo.operations import Delete, Document, Insert, Merge, Operation, Upsert, Writes
 
 KEPT_BYTES = 12 << 20
 """Bytes of a body that are kept; a document of MongoDB holds 16 MiB."""

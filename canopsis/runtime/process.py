@@ -22,9 +22,10 @@ from canopsis.runtime.pipeline import Pipeline, stages_of
 from canopsis.runtime.runner import Runner
 from canopsis.runtime.settings import ProcessSettings
 from canopsis.runtime.sharing import Instance, Lease
-from canopsis.store import client, leases, migrations
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
 
 _LOG = logging.getLogger(__name__)
 

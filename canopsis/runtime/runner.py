@@ -26,8 +26,9 @@ from canopsis.runtime.safe import SafeStore
 from canopsis.runtime.settings import ProcessSettings
 from canopsis.runtime.sharing import Lease
 from canopsis.runtime.trials import MOST_DEATHS, end_all, groups, is_suspect, key_of
-from canopsis.store import dead_letters, trials
-from canopsis.store.client import Store
+from canopsis.store import dead_letters
+from canopsis.store.coordination import poison_messages
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect_for_ever
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import ConfirmingPublisher
@@ -167,7 +168,7 @@ class Runner:
         """Mark a message that is handled alone; return how many processes died of it, None when ``stop`` came first."""
         while True:
             try:
-                return trials.begin(self._db, key)
+                return poison_messages.begin(self._db, key)
             except StoreError as error:
                 if not self._store.wait(error, alive):
                     return None

@@ -15,10 +15,11 @@ from canopsis.errors import Fenced, InputError, StoreError
 from canopsis.runtime.contract import Dead
 from canopsis.runtime.health import Health
 from canopsis.runtime.letters import reduced
-from canopsis.store import client, dead_letters, write
-from canopsis.store.client import Store
-from canopsis.store.fences import UNFENCED, Claim
-from canopsis.store.operations import Delete, Document, Insert, Merge, Operation, Writes
+from canopsis.store import dead_letters
+from canopsis.store.coordination.fences import UNFENCED, Claim
+from canopsis.store.mongo import client, write
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Delete, Document, Insert, Merge, Operation, Writes
 
 _LOG = logging.getLogger(__name__)
 

@@ -9,7 +9,7 @@ from graphlib import TopologicalSorter
 from canopsis.core.chain import WORKER, Link, faults
 from canopsis.errors import ConfigError
 from canopsis.runtime.manifest import Registry
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import Queue, Topology, site_topology
 

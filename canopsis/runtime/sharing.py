@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from hashlib import blake2b
 
 from canopsis.errors import StoreError
-from canopsis.store import leases
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
+from canopsis.store.coordination import leases
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
 
 _LOG = logging.getLogger(__name__)
 

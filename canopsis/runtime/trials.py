@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from hashlib import blake2b
 
 from canopsis.errors import StoreError
-from canopsis.store import trials
-from canopsis.store.client import Store
+from canopsis.store.coordination import poison_messages
+from canopsis.store.mongo.client import Store
 from canopsis.transport.consumer import Delivery
 
 RETURNED = 2
@@ -60,6 +60,6 @@ def end_all(db: Store, keys: Iterable[str]) -> None:
     """Take the marks of ``keys`` away; never raises: one that stays is forgotten a day later."""
     try:
         for key in keys:
-            trials.end(db, key)
+            poison_messages.end(db, key)
     except StoreError as error:
         _LOG.warning("the mark of a trial stays: %s", error)

@@ -15,8 +15,8 @@ import msgspec
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.steps import Segment
 from canopsis.core.structs import prepare
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document, Insert
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document, Insert
 
 COLLECTION = "alarm_steps"
 

@@ -21,10 +21,10 @@ from canopsis.core.matching.pattern import Matcher
 from canopsis.core.parameters import choice, flag, moment, repeated, several, terms, text, words
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.pages import Condition
-from canopsis.store.query import Listing, Page, Query, fetch, given, named, reached, search, window
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.pages import Condition
+from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, named, reached, search, window
 
 COLLECTION = "alarms"
 

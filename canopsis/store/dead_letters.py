@@ -9,9 +9,9 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.parameters import flag, moment, text, words
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, Weigh, date_of, fetch, free, given, one, search, window
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, Weigh, date_of, fetch, free, given, one, search, window
 
 COLLECTION = "dead_letters"
 

@@ -10,9 +10,9 @@ from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.entities.entity import EntityType
 from canopsis.core.parameters import choice, text, words
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, fetch, given, named, search
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, named, search
 
 COLLECTION = "entities"
 

@@ -11,7 +11,7 @@ from canopsis.core.rules import table
 from canopsis.core.rules.kernel import Kind, RuleSet, make
 from canopsis.core.rules.rule import Rule
 from canopsis.store import rules
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 P = ParamSpec("P")
 T = TypeVar("T")

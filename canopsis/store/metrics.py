@@ -24,11 +24,11 @@ from pymongo.collection import Collection
 
 from canopsis.core.parameters import text, words
 from canopsis.errors import InputError
-from canopsis.store import event_log, segments
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Insert, Operation, Upsert
-from canopsis.store.query import Listing, Page, Query, Weigh, fetch, free, search
-from canopsis.store.segments import Value
+from canopsis.store.history import event_log, segments
+from canopsis.store.history.segments import Value
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Insert, Operation, Upsert
+from canopsis.store.mongo.query import Listing, Page, Query, Weigh, fetch, free, search
 
 HOURLY, NAMES = "metrics_hourly", "metric_names"
 

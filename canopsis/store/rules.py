@@ -23,9 +23,9 @@ from canopsis.core.parameters import flag, text, words
 from canopsis.core.rules.kinds import kinds as known_kinds
 from canopsis.core.rules.rule import ADDED, MOST_PRIORITY, Declared, Rule, document_of, parse
 from canopsis.errors import InvalidRule
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, fetch, given, search
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, search
 
 COLLECTION = "rules"
 VERSIONS = "rule_versions"

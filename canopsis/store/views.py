@@ -16,9 +16,9 @@ from pymongo.client_session import ClientSession
 
 from canopsis.core.parameters import flag, text, words
 from canopsis.errors import InputError
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, fetch, given, search
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, search
 
 COLLECTION = "views"
 

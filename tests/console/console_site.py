@@ -13,8 +13,8 @@ from web import DATABASE, FILES, Web, add_server_user, add_users, write_files
 
 from canopsis.api.broker import AmqpBroker
 from canopsis.api.ports import Message
-from canopsis.store import migrations
-from canopsis.store.client import Store
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS
 
 ENGINES = ("cleaner", "worker")

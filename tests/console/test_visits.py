@@ -13,8 +13,8 @@ from servers import HOST, eventually
 from web import PASSWORD
 
 from canopsis.api.auth.passwords import hash_password
-from canopsis.store import users
-from canopsis.store.users import User
+from canopsis.store.access import users
+from canopsis.store.access.users import User
 
 
 def add_newcomer(site: ConsoleSite) -> str:

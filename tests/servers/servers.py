@@ -22,9 +22,9 @@ from pymongo.errors import PyMongoError
 
 from canopsis.errors import CanopsisError, TransportError
 from canopsis.ops import wait
-from canopsis.store import migrations
-from canopsis.store.client import Store, opened
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import Store, opened
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
 

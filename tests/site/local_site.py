@@ -24,7 +24,7 @@ from canopsis.ops.apiclient import PREFIX as API
 from canopsis.ops.apiclient import Answer, Api
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.supervisor import RUNNING, Program, Supervisor
-from canopsis.store.client import Store, opened
+from canopsis.store.mongo.client import Store, opened
 from canopsis.transport.connection import Connection, connect
 
 CHECKOUT = Path(__file__).resolve().parents[2]

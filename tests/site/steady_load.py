@@ -19,7 +19,7 @@ from whole_alarm import steps_of
 
 from canopsis.errors import TransportError
 from canopsis.ops import settings
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect_for_ever
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS

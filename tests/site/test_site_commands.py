@@ -8,8 +8,8 @@ import pytest
 from local_site import LocalSite, eventually, status_of
 
 from canopsis.ops.supervisor import RUNNING
-from canopsis.store import migrations
-from canopsis.store.settings import Retention
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.settings import Retention
 
 SERVICES = ("mongodb", "rabbitmq-server", "collectd", "amqp2engines", "webserver")
 PROGRAMS = {

@@ -18,7 +18,7 @@ from canopsis.api.ports import Database
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
 from canopsis.errors import RequestError
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 BEARER = 'Bearer realm="canopsis"'
 

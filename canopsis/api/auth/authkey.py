@@ -17,8 +17,8 @@ from canopsis.api.auth.uses import KeyUses
 from canopsis.api.ports import Database
 from canopsis.core.events.fields import SCALES, is_scale
 from canopsis.errors import InputError
-from canopsis.store import users
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
 
 HEADER = "X-Canopsis-Authkey"
 PARAMETER = masking.KEY

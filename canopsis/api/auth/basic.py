@@ -17,8 +17,8 @@ from canopsis.api.auth.lookups import Lookups
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.ports import Database
 from canopsis.api.settings import Network
-from canopsis.store import users
-from canopsis.store.users import User
+from canopsis.store.access import users
+from canopsis.store.access.users import User
 
 REMEMBERED = 60.0
 """Seconds for which a right password is not verified again: that takes a quarter of a second of all processors."""

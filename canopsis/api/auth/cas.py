@@ -17,7 +17,7 @@ from canopsis.api.auth.outside import Accounts, Asking, Person
 from canopsis.api.login_settings import CasSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 _SPACE = "{http://www.yale.edu/tp/cas}"
 _VALIDATE = {"2": "serviceValidate", "3": "p3/serviceValidate"}

@@ -13,7 +13,7 @@ from canopsis.api.auth.outside import Accounts, Person
 from canopsis.api.auth.proxies import is_one_of
 from canopsis.api.login_settings import HeaderSettings
 from canopsis.api.settings import Network
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 
 class ProxyHeader:

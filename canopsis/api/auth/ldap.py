@@ -16,7 +16,7 @@ from canopsis.api.auth.outside import Accounts, Asking, Person
 from canopsis.api.login_settings import NAME, LdapSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 IDS = ("entryUUID", "objectGUID", "ipaUniqueID", "nsUniqueId")
 """Attributes that stay with a person, whatever their name and place become; the first that there is counts."""

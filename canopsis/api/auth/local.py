@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from canopsis.api.auth import Parts, PasswordChecker
 from canopsis.api.auth.passwords import verify
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 
 class LocalUsers(PasswordChecker):

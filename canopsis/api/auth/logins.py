@@ -9,8 +9,8 @@ from canopsis.api.auth import PasswordChecker, unauthorized
 from canopsis.api.auth.throttle import Throttle
 from canopsis.api.ports import Database
 from canopsis.errors import RequestError
-from canopsis.store import users
-from canopsis.store.users import User
+from canopsis.store.access import users
+from canopsis.store.access.users import User
 
 
 class Logins:

@@ -18,7 +18,7 @@ from canopsis.api.auth.outside import Accounts, Asking, Person, refused, texts
 from canopsis.api.login_settings import OidcSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError, shorten
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 _FORM = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}
 

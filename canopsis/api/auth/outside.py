@@ -13,8 +13,8 @@ from canopsis.api.login_settings import LoginSettings
 from canopsis.api.ports import Database
 from canopsis.api.problems import Seldom
 from canopsis.errors import LoginServerError, RequestError, shorten
-from canopsis.store import users
-from canopsis.store.users import User
+from canopsis.store.access import users
+from canopsis.store.access.users import User
 
 PLACES = 6
 """Threads of a process that may wait for one login server."""

@@ -13,7 +13,7 @@ from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 if TYPE_CHECKING:
     from canopsis.api.endpoints import Endpoint

@@ -12,9 +12,9 @@ from werkzeug.wrappers import Request, Response
 from canopsis.api.auth import Identity, Schemes, of_user, unauthorized
 from canopsis.api.auth.lookups import FRESH, Lookups
 from canopsis.api.ports import Database
-from canopsis.store import sessions, users
-from canopsis.store.operations import Document
-from canopsis.store.users import User
+from canopsis.store.access import sessions, users
+from canopsis.store.access.users import User
+from canopsis.store.mongo.operations import Document
 
 COOKIE = "canopsis_session"
 

@@ -7,8 +7,8 @@ import math
 
 from canopsis.api.ports import Database
 from canopsis.errors import RequestError
-from canopsis.store import attempts
-from canopsis.store.attempts import Found, Rule
+from canopsis.store.access import login_attempts
+from canopsis.store.access.login_attempts import Found, Rule
 
 PAIR = Rule(free=5, longest=300.0)
 """An account from one address."""
@@ -30,7 +30,7 @@ class Throttle:
         """Raise RequestError (429) while the next attempt has to wait. Raises StoreError."""
         keys = [_key("pair", name, address), _key("account", name), _key("address", address)]
         known = _key("known", name, address)
-        found = self._ask(attempts.find, [*keys, known])
+        found = self._ask(login_attempts.find, [*keys, known])
         if known in found:
             del keys[1:]
         longest = max((found.get(key, Found()) for key in keys), key=lambda each: each.wait)
@@ -39,15 +39,15 @@ class Throttle:
 
     def failed(self, name: str, address: str) -> None:
         """Count a wrong password. Raises RequestError (429) when it had to wait: then it says nothing."""
-        if not self._ask(attempts.failed, _key("pair", name, address), PAIR):
+        if not self._ask(login_attempts.failed, _key("pair", name, address), PAIR):
             raise _wait(Found(PAIR.free, 1.0))
-        self._ask(attempts.failed, _key("account", name), ACCOUNT)
-        self._ask(attempts.failed, _key("address", address), ADDRESS)
+        self._ask(login_attempts.failed, _key("account", name), ACCOUNT)
+        self._ask(login_attempts.failed, _key("address", address), ADDRESS)
 
     def succeeded(self, name: str, address: str) -> None:
         """Forget the wrong passwords of an account from an address, and know that address."""
-        self._ask(attempts.forget, _key("pair", name, address))
-        self._ask(attempts.remember, _key("known", name, address))
+        self._ask(login_attempts.forget, _key("pair", name, address))
+        self._ask(login_attempts.remember, _key("known", name, address))
 
 
 def _wait(found: Found) -> RequestError:

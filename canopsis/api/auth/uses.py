@@ -14,8 +14,8 @@ from canopsis.api.auth import Parts
 from canopsis.api.problems import Seldom
 from canopsis.errors import StoreError
 from canopsis.ids import new_id
-from canopsis.store import audit, users
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import audit, users
+from canopsis.store.access.users import AuthKey, User
 
 SELDOM = 60.0
 """Seconds in which the use of a key is noted once: programs use theirs all the time."""

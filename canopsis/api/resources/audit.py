@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from canopsis.api.endpoints import Resource, Thing
-from canopsis.store import audit
-from canopsis.store.audit import AuditQuery, Entry
+from canopsis.store.access import audit
+from canopsis.store.access.audit import AuditQuery, Entry
 
 resource = Resource("audit", service="audit")
 

@@ -15,7 +15,7 @@ from canopsis.api.responses import one
 from canopsis.errors import RequestError
 from canopsis.store import dead_letters
 from canopsis.store.dead_letters import DeadLetter, DeadLetterQuery
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 from canopsis.transport.topology import ALERTS, DEAD, DOORS, EVENTS
 
 resource = Resource("dead_letters", service="dead_letters")

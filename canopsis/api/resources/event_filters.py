@@ -17,8 +17,8 @@ from canopsis.core.rules import table
 from canopsis.core.rules.event_filter import KIND, explain
 from canopsis.core.rules.kernel import make
 from canopsis.errors import InputError, InvalidEvent
-from canopsis.store import event_log
-from canopsis.store.operations import Document
+from canopsis.store.history import event_log
+from canopsis.store.mongo.operations import Document
 
 resource = Resource("event_filters", service="event_filters")
 

@@ -16,8 +16,8 @@ from canopsis.api.intake import Examined, Wish
 from canopsis.api.responses import many, partly
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.normalise import elements_of
-from canopsis.store import event_log, events
-from canopsis.store.events import EventQuery, StoredEvent
+from canopsis.store.history import event_log, events
+from canopsis.store.history.events import EventQuery, StoredEvent
 
 resource = Resource("events", service="events")
 classic = Resource("event", service="events", prefix="")

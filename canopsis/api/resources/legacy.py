@@ -24,13 +24,14 @@ from canopsis.api.responses import many, one, page_of
 from canopsis.core.entities.entity import EntityType, id_of
 from canopsis.core.parameters import integer, text, words
 from canopsis.errors import InputError, RequestError
-from canopsis.store import entities, events, metrics
-from canopsis.store.client import Store
+from canopsis.store import entities, metrics
 from canopsis.store.entities import EntityQuery
-from canopsis.store.events import EventQuery
+from canopsis.store.history import events
+from canopsis.store.history.events import EventQuery
 from canopsis.store.metrics import MetricQuery
-from canopsis.store.operations import Document
-from canopsis.store.query import MAX_LIMIT, Page, Query
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import MAX_LIMIT, Page, Query
 
 resource = Resource("legacy", service="legacy", prefix="")
 

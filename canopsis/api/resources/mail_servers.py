@@ -15,7 +15,7 @@ from canopsis.core.rules.mail_server import DEFAULT, KIND, MailServer
 from canopsis.errors import InputError, bounded
 from canopsis.notifiers.mail import NOTIFIER
 from canopsis.notifiers.notifier import MASK, unmasked
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 resource = Resource("mail_servers", service="mail_servers")
 

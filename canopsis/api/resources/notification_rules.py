@@ -23,7 +23,7 @@ from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RuleFailure
 from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
 from canopsis.store import alarms, notifications, rules
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 _LOG = logging.getLogger(__name__)
 

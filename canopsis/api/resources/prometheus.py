@@ -22,7 +22,7 @@ from canopsis.core import health
 from canopsis.core.alarms.status import STATES
 from canopsis.core.health import Facts
 from canopsis.errors import StoreError
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 resource = Resource("prometheus", service="prometheus", prefix="")
 

@@ -11,7 +11,7 @@ from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import many
 from canopsis.api.rules import crud_of
 from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 resource = Resource("roles", service="roles")
 

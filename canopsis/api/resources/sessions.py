@@ -13,8 +13,8 @@ from canopsis.api.endpoints import Call, Resource
 from canopsis.api.responses import one, page_of
 from canopsis.core.parameters import text
 from canopsis.errors import RequestError
-from canopsis.store import sessions
-from canopsis.store.sessions import OwnSessionQuery, SessionQuery
+from canopsis.store.access import sessions
+from canopsis.store.access.sessions import OwnSessionQuery, SessionQuery
 
 resource = Resource("sessions", service="sessions")
 

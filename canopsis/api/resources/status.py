@@ -14,7 +14,7 @@ from canopsis.api.ports import Look
 from canopsis.api.readiness import instance_of
 from canopsis.api.responses import one
 from canopsis.core import health
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 resource = Resource("status", service="status")
 

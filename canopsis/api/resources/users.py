@@ -18,11 +18,11 @@ from canopsis.api.endpoints import Call, Resource, Thing
 from canopsis.api.passwords import new_password
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError
-from canopsis.store import accounts, users
-from canopsis.store.accounts import UserQuery
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
-from canopsis.store.users import MOST_NAME, NAME, NAMES, User
+from canopsis.store.access import accounts, users
+from canopsis.store.access.accounts import UserQuery
+from canopsis.store.access.users import MOST_NAME, NAME, NAMES, User
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
 
 resource = Resource("users", service="users")
 slashes.allow(resource.blueprint, "/users", "/keys", "/me/keys")

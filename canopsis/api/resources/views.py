@@ -15,7 +15,7 @@ from canopsis.core.rules.rule import demand_storable
 from canopsis.errors import InputError, RequestError
 from canopsis.ids import new_id
 from canopsis.store import views
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 from canopsis.store.views import View, ViewQuery
 
 resource = Resource("views", service="views")

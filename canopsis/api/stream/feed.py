@@ -9,8 +9,8 @@ import time
 from canopsis.api.ports import Database
 from canopsis.api.stream.history import History
 from canopsis.errors import StoreError
-from canopsis.store import changes
-from canopsis.store.changes import News
+from canopsis.store import alarm_changes
+from canopsis.store.alarm_changes import News
 
 BACK = 180.0
 """Seconds before its start that a process makes known again: clients of the one before it go on with that."""
@@ -70,8 +70,8 @@ class Feed:
     def _begin(self, back: float) -> None:
         while True:
             try:
-                self._awaited = self._database.ask(changes.before, 0.0)
-                self._history = History(self._database.ask(changes.before, back))
+                self._awaited = self._database.ask(alarm_changes.before, 0.0)
+                self._history = History(self._database.ask(alarm_changes.before, back))
             except StoreError:
                 self._paused.wait(PAUSE)
             else:
@@ -81,7 +81,7 @@ class Feed:
         """Read on until nobody knows what comes next."""
         while True:
             try:
-                self._database.ask(changes.follow, self._history.position, self._see)
+                self._database.ask(alarm_changes.follow, self._history.position, self._see)
             except StoreError as error:
                 _LOG.info("reading on in a moment: %s", error)
                 self._paused.wait(PAUSE)

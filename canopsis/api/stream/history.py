@@ -12,9 +12,9 @@ import msgspec
 from canopsis.api.responses import encode
 from canopsis.core.entities.scope import Perimeter
 from canopsis.store import alarms
+from canopsis.store.alarm_changes import News
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.changes import News
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 KEPT = 32 << 20
 """Bytes of changes that are remembered."""

@@ -11,7 +11,7 @@ from canopsis.api.responses import encode
 from canopsis.api.stream.feed import Feed
 from canopsis.api.stream.history import History, Views, message
 from canopsis.errors import StoreError
-from canopsis.store.changes import is_position
+from canopsis.store.alarm_changes import is_position
 
 MOST = 20
 """Streams of one user."""

@@ -9,8 +9,9 @@ from web import DATABASE, Tap, Web, add_server_user, add_users
 
 from canopsis.api.database import MongoDatabase
 from canopsis.core.rules.kinds import kinds
-from canopsis.store import migrations, rules
-from canopsis.store.client import opened
+from canopsis.store import rules
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import opened
 
 
 @pytest.fixture(scope="module")

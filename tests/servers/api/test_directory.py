@@ -15,7 +15,7 @@ from canopsis.api.auth.outside import Accounts
 from canopsis.api.database import MongoDatabase
 from canopsis.api.login_settings import LdapSettings
 from canopsis.errors import LoginServerError
-from canopsis.store import users
+from canopsis.store.access import users
 
 
 @pytest.fixture(scope="module")

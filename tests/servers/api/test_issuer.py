@@ -14,7 +14,7 @@ from canopsis.api.auth.outside import Accounts
 from canopsis.api.database import MongoDatabase
 from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import RequestError
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 CALLBACK = "https://canopsis.example/api/v1/login/oidc/callback"
 UNKNOWN = (

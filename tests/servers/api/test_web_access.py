@@ -19,9 +19,10 @@ from canopsis.api.auth.authkey import digest
 from canopsis.api.settings import WebSettings
 from canopsis.core.entities.entity import id_of
 from canopsis.core.rules.role import KIND, Role
-from canopsis.store import alarms, entities, users
+from canopsis.store import alarms, entities
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
 from canopsis.store.rules import Stored
-from canopsis.store.users import AuthKey, User
 
 COMPONENTS = ("web1", "web10", "web-2", "db.1", "db+1", "a b", "é", "x%2Fy", "(test)", "DB.1")
 RESOURCES = ("disk", "disk %2F", "http*", "cpu.0")

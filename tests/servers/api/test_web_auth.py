@@ -19,9 +19,9 @@ from canopsis.api.app import RESOURCES
 from canopsis.api.auth.lookups import FRESH
 from canopsis.api.auth.passwords import hash_password
 from canopsis.api.endpoints import Endpoint
-from canopsis.store import sessions, users
-from canopsis.store.client import Store
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import sessions, users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo.client import Store
 
 GUARDED = [endpoint for resource in RESOURCES for endpoint in resource.endpoints if endpoint.role is not None]
 MANY = 12

@@ -15,8 +15,8 @@ from web import Web, key_of
 
 from canopsis.api.auth.authkey import digest
 from canopsis.api.body import SMALL_POST
-from canopsis.store import users
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
 
 PATH = "/api/v1/events"
 

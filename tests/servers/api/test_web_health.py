@@ -13,7 +13,7 @@ import pytest
 from servers import ENGINE, HOST, SHORT_CHAIN, RabbitMQ, eventually, start_engine
 from web import Web, write_files
 
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import DEAD
 

@@ -17,8 +17,8 @@ from slapd import GROUPS, PASSWORD, PEOPLE, SEARCHER, Slapd, group, person
 from web import FILES, Answer, Web
 
 from canopsis.api.auth.passwords import hash_password
-from canopsis.store import audit, departures, users
-from canopsis.store.users import User
+from canopsis.store.access import audit, login_states, users
+from canopsis.store.access.users import User
 
 CONF = """
 [server]
@@ -220,8 +220,8 @@ class TestRedirects:
     def test_a_proof_that_comes_too_late_is_none(self, hosts, provider, site_db):
         browser = Browser()
         back = browser.leave(hosts[0], provider)
-        later = [{"$set": {"expires": {"$subtract": ["$expires", int(departures.LASTS * 1000)]}}}]
-        site_db[departures.COLLECTION].update_many({}, later)
+        later = [{"$set": {"expires": {"$subtract": ["$expires", int(login_states.LASTS * 1000)]}}}]
+        site_db[login_states.COLLECTION].update_many({}, later)
         assert browser.get(hosts[0], back)[0] == 401
 
     @pytest.mark.parametrize("place", ["//evil.example", "https://evil.example", "/%5Cevil.example", "/%0d%0aX:1", "x"])

@@ -14,8 +14,10 @@ from servers import eventually
 from web import Web, stored_alarm
 
 from canopsis.core.events.event import Event
-from canopsis.store import alarms, dead_letters, entities, leases, write
-from canopsis.store.operations import Insert
+from canopsis.store import alarms, dead_letters, entities
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import write
+from canopsis.store.mongo.operations import Insert
 
 NOW = datetime.now(UTC).replace(microsecond=0)
 START = 1_000_000_000

@@ -8,7 +8,7 @@ from logged import log, made
 
 from canopsis.core.rules.event_filter import KIND
 from canopsis.store import rules
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 PATH = "/api/v1/event-filters"
 RULE: dict[str, Any] = {"id": "r", "type": "drop", "pattern": {"$or": [{"component": "web1"}, {"x.y": {"$gte": 2}}]}}

@@ -16,11 +16,12 @@ from web import Web, key_of
 
 from canopsis.api.stream.streams import MOST, SPARE
 from canopsis.core.rules.role import KIND
-from canopsis.store import alarms, rules, users
+from canopsis.store import alarms, rules
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 from canopsis.store.rules import Change
-from canopsis.store.users import AuthKey, User
 
 THREADS = MOST + SPARE + 10
 """Of the process: ten streams more than one user may have."""

@@ -25,9 +25,9 @@ from canopsis.api.app import RESOURCES
 from canopsis.api.auth.passwords import hash_password
 from canopsis.api.readiness import ENTRY
 from canopsis.core.rules.role import SHIPPED
-from canopsis.store import users
-from canopsis.store.client import Store
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.topology import EVENTS, Topology, declare
 

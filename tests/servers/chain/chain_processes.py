@@ -14,7 +14,7 @@ import msgspec
 
 from canopsis.engines.chain import default_chain
 from canopsis.runtime.settings import ChainSettings, ProcessSettings
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 ROOT = Path(__file__).parents[3]

@@ -19,8 +19,9 @@ from canopsis.engines.registry import registry
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.process import Process
 from canopsis.runtime.settings import ChainSettings, ProcessSettings
-from canopsis.store import client, leases
-from canopsis.store.client import Store
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import client
+from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings

@@ -14,8 +14,9 @@ from canopsis.engines.perfdata import Perfdata
 from canopsis.engines.registry import registry
 from canopsis.runtime.contract import Batch, Context, Effects
 from canopsis.runtime.manifest import Registry
-from canopsis.store import event_log, events, metrics
-from canopsis.store.operations import Insert
+from canopsis.store import metrics
+from canopsis.store.history import event_log, events
+from canopsis.store.mongo.operations import Insert
 
 
 class Clumsy(Perfdata):

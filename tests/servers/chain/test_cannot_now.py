@@ -11,8 +11,8 @@ from canopsis.errors import StoreError
 from canopsis.runtime.health import Health
 from canopsis.runtime.safe import SafeStore
 from canopsis.store import alarms
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Delete, Insert, Upsert
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Delete, Insert, Upsert
 
 KEY_NOT_FOUND, INTERRUPTED = 211, 11601
 """What a mongod with passwords says a moment after its start; what one says whose operation was ended."""

@@ -16,8 +16,8 @@ from feeding import Feed, check
 from servers import eventually
 from whole_alarm import steps_of
 
-from canopsis.store import leases
-from canopsis.store.client import opened
+from canopsis.store.coordination import leases
+from canopsis.store.mongo.client import opened
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import EVENTS
 

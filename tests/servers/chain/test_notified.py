@@ -19,7 +19,7 @@ from canopsis.core.rules.notification import KIND
 from canopsis.engines import notification_sender
 from canopsis.engines.chain import default_chain
 from canopsis.store import notifications, rules
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import Change
 
 PATTERN = {"connector": "test"}

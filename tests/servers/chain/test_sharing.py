@@ -19,7 +19,9 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects
 from canopsis.runtime.counters import Counters
 from canopsis.runtime.sharing import Instance, Lease
-from canopsis.store import alarms, leases, write
+from canopsis.store import alarms
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import write
 
 NOW = time.time()
 

@@ -22,8 +22,10 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.health import Health
 from canopsis.runtime.safe import SafeStore
-from canopsis.store import alarm_steps, leases, write
-from canopsis.store.client import Store
+from canopsis.store import alarm_steps
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import write
+from canopsis.store.mongo.client import Store
 
 NOW = time.time()
 

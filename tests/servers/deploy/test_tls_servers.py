@@ -21,8 +21,8 @@ from pymongo.errors import PyMongoError
 from servers import HOST, MongoDB, RabbitMQ
 
 from canopsis.errors import StoreError, TransportError
-from canopsis.store.client import opened, store_errors
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.client import opened, store_errors
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
 

@@ -18,8 +18,8 @@ from share import TOTAL
 from watching import Watch
 from web import DATABASE, FILES, Web, add_users, write_files
 
-from canopsis.store import leases
-from canopsis.store.client import Store
+from canopsis.store.coordination import leases
+from canopsis.store.mongo.client import Store
 
 _ENGINES = ("cleaner", "worker")
 

@@ -13,8 +13,8 @@ from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, free_port
 
 from canopsis.engines.registry import registry
 from canopsis.ops.wait import until
-from canopsis.store.client import opened
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.client import opened
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import depth
 

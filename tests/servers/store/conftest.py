@@ -9,7 +9,7 @@ import pytest
 from pymongo import MongoClient, monitoring
 from servers import MongoDB, emptied
 
-from canopsis.store.client import Store
+from canopsis.store.mongo.client import Store
 
 
 class Commands(monitoring.CommandListener):

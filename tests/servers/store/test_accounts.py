@@ -9,10 +9,11 @@ import msgspec
 import pytest
 
 from canopsis.errors import InputError
-from canopsis.store import accounts, sessions, users, views
-from canopsis.store.accounts import KeyQuery, UserQuery
-from canopsis.store.query import Paging
-from canopsis.store.users import AuthKey, User
+from canopsis.store import views
+from canopsis.store.access import accounts, sessions, users
+from canopsis.store.access.accounts import KeyQuery, UserQuery
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo.query import Paging
 from canopsis.store.views import View, ViewQuery
 
 ANN = User(name="ann", roles=["admin"], password="a hash", full_name="Ann Example", mail="ann@example.org")

@@ -16,11 +16,12 @@ from canopsis.engines.perfdata import Perfdata
 from canopsis.errors import InputError
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Effects
-from canopsis.store import event_log, events, former_log, metrics, segments
-from canopsis.store.client import Store
-from canopsis.store.events import EventQuery
-from canopsis.store.query import Page, Paging
-from canopsis.store.write import apply
+from canopsis.store import metrics
+from canopsis.store.history import event_log, events, legacy_log, segments
+from canopsis.store.history.events import EventQuery
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.query import Page, Paging
+from canopsis.store.mongo.write import apply
 
 NOW = time.time() // 3600 * 3600 - 1800
 """Half past the hour before: the database drops what is older than a site keeps it."""
@@ -314,9 +315,9 @@ def test_too_many_points_ask_for_an_interval(series, monkeypatch):
 def test_what_an_earlier_release_stored_moves_into_the_log_while_events_flow(store):
     old = [event(f"e{at}", NOW - 100 + at) for at in range(30)]
     dates = {each.event_id: segments.pack([each], {}, each.timestamp)[0]["at"] for each in old}
-    store[former_log.EVENTS].insert_many([to_document(each) | {"received": dates[each.event_id]} for each in old])
+    store[legacy_log.EVENTS].insert_many([to_document(each) | {"received": dates[each.event_id]} for each in old])
     raw = [{"_id": {"e": HOST, "t": int((NOW - at) * 1000), "k": str(at)}, "v": {"load": float(at)}} for at in range(5)]
-    store[former_log.METRICS].insert_many(raw)
+    store[legacy_log.METRICS].insert_many(raw)
     apply(store, {metrics.NAMES: [metrics.name(HOST, "load", "s")]})
     log(store, old[29], event("new", NOW))  # e29 came again
     first = EventStore().beat(NOW, StoreContext(store))
@@ -324,7 +325,7 @@ def test_what_an_earlier_release_stored_moves_into_the_log_while_events_flow(sto
     beat(store, EventStore(), NOW)
     assert sorted(walk(store, 10)) == sorted(["new", *(each.event_id for each in old)])
     assert [value for _, value in points(store)] == [4.0, 3.0, 2.0, 1.0, 0.0]
-    assert [store[name].count_documents({}) for name in (former_log.EVENTS, former_log.METRICS)] == [0, 0]
+    assert [store[name].count_documents({}) for name in (legacy_log.EVENTS, legacy_log.METRICS)] == [0, 0]
 
 
 READS: dict[str, Callable[[Store], object]] = {

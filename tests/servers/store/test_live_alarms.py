@@ -8,8 +8,8 @@ from typing import Any
 from canopsis.core.entities.scope import Perimeter
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.operations import Document
-from canopsis.store.query import Paging
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Paging
 
 NAMES = (
     "web1",

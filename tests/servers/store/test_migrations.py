@@ -12,9 +12,10 @@ from pymongo import MongoClient
 from servers import eventually
 
 from canopsis.errors import SiteError, StoreError
-from canopsis.store import leases, migrations
-from canopsis.store.client import Store
-from canopsis.store.settings import Retention
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.settings import Retention
 
 NEXT = migrations.VERSION + 1
 """The version of a release to come."""

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from canopsis.store import migrations, notifications
-from canopsis.store.client import Store
+from canopsis.store import notifications
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.query import Paging
 from canopsis.store.notifications import Claimed, NotificationQuery
-from canopsis.store.query import Paging
 
 NOW = 1_800_000_000.0
 

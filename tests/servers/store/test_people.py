@@ -12,9 +12,11 @@ from pymongo import MongoClient
 from servers import eventually
 
 from canopsis.errors import InputError
-from canopsis.store import dead_letters, leases, sessions, users
-from canopsis.store.client import ping
-from canopsis.store.users import AuthKey, User
+from canopsis.store import dead_letters
+from canopsis.store.access import sessions, users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.coordination import leases
+from canopsis.store.mongo.client import ping
 
 ANN = User(
     name="ann", roles=["operator"], password="$argon2id$x", authkeys=[AuthKey("site", "aa11"), AuthKey("ci", "bb22")]

@@ -14,14 +14,15 @@ from conftest import EXPLAINED, examined, explained, stages
 from msgspec.structs import replace
 
 from canopsis.errors import InputError
-from canopsis.store import alarms, dead_letters, entities, metrics, notifications, query
+from canopsis.store import alarms, dead_letters, entities, metrics, notifications
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.client import Store
 from canopsis.store.dead_letters import DeadLetterQuery
 from canopsis.store.entities import EntityQuery
-from canopsis.store.operations import Document
-from canopsis.store.query import Page, Paging
-from canopsis.store.write import apply
+from canopsis.store.mongo import query
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page, Paging
+from canopsis.store.mongo.write import apply
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 

@@ -11,8 +11,9 @@ from canopsis.core.rules import table
 from canopsis.core.rules.event_filter import KIND, FilterRule
 from canopsis.core.rules.kernel import make
 from canopsis.core.rules.rule import parse
-from canopsis.store import migrations, rules
-from canopsis.store.client import Store
+from canopsis.store import rules
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import Store
 from canopsis.store.rules import Change, RuleCount, RuleQuery
 
 FILTER = "event-filter"

@@ -14,11 +14,12 @@ from servers import MongoDB, eventually
 
 from canopsis.errors import Fenced, StoreError
 from canopsis.runtime import safe
-from canopsis.store import fences, migrations
-from canopsis.store.client import opened, ping
-from canopsis.store.fences import Claim
-from canopsis.store.operations import Delete, Document, Guarded, Insert, Operation, Upsert
-from canopsis.store.write import Written, apply, apply_guarded
+from canopsis.store.coordination import fences
+from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import opened, ping
+from canopsis.store.mongo.operations import Delete, Document, Guarded, Insert, Operation, Upsert
+from canopsis.store.mongo.write import Written, apply, apply_guarded
 
 
 def alarm(number: int, entity: str | None = None, **fields: Any) -> Document:

@@ -25,30 +25,17 @@ from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
 from canopsis.core.rules.role import SHIPPED, Role
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import (
-    accounts,
-    alarm_steps,
-    alarms,
-    attempts,
-    audit,
-    dead_letters,
-    entities,
-    events,
-    leases,
-    metrics,
-    migrations,
-    notifications,
-    rules,
-    sessions,
-    users,
-    views,
-)
+from canopsis.store import alarm_steps, alarms, dead_letters, entities, metrics, notifications, rules, views
+from canopsis.store.access import accounts, audit, login_attempts, sessions, users
+from canopsis.store.access.login_attempts import Found, Rule
+from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import Standing
-from canopsis.store.attempts import Found, Rule
+from canopsis.store.coordination import leases
+from canopsis.store.history import events
 from canopsis.store.metrics import Series
-from canopsis.store.operations import Document
-from canopsis.store.query import Page, Weigh
-from canopsis.store.users import AuthKey, User
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page, Weigh
 
 NOW = 1_750_000_000.0
 ROLES = SHIPPED
@@ -164,10 +151,10 @@ class FakeDatabase:
             sessions.find: self.sessions.get,
             sessions.delete: lambda token: self.sessions.pop(token, None),
             sessions.end: self._end_all,
-            attempts.find: self._attempts,
-            attempts.failed: self._failed,
-            attempts.forget: lambda key: self.failures.pop(key, None),
-            attempts.remember: lambda key: self.failures.update({key: (0, 0.0)}),
+            login_attempts.find: self._attempts,
+            login_attempts.failed: self._failed,
+            login_attempts.forget: lambda key: self.failures.pop(key, None),
+            login_attempts.remember: lambda key: self.failures.update({key: (0, 0.0)}),
         }
 
     def ask(self, function: Callable[..., Any], *args: Any, **facts: Any) -> Any:

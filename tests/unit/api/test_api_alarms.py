@@ -7,7 +7,7 @@ from api_fakes import NOW, Api, alarm
 
 from canopsis.api.resources import alarms as resource
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.query import Page, Paging
+from canopsis.store.mongo.query import Page, Paging
 
 WEB1 = {"component": "web1"}
 MARK = {"author": "ann", "message": "mine", "t": 1.0}

@@ -12,7 +12,7 @@ from canopsis.api.silences import silence_of
 from canopsis.core.alarms.alarm import Snoozed
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.query import Page
+from canopsis.store.mongo.query import Page
 
 
 def test_a_page_of_large_alarms_that_ends_early_is_not_the_last_one(api):

@@ -13,7 +13,7 @@ from api_fakes import DOCUMENT, alarm
 from canopsis.api.resources import console
 from canopsis.notifiers.notifier import notifiers
 from canopsis.store import alarms
-from canopsis.store.query import Page
+from canopsis.store.mongo.query import Page
 
 BROWSER = {"Accept": "text/html"}
 

@@ -16,9 +16,9 @@ from canopsis.api.crud import Crud, merged
 from canopsis.api.endpoints import Resource, Thing
 from canopsis.core import parameters
 from canopsis.errors import InputError
-from canopsis.store.client import Store
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query
 
 
 class Note(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):

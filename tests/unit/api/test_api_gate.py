@@ -10,8 +10,9 @@ from api_fakes import NOW, ROLES, Api, alarm, event, sha256
 from canopsis.api.app import RESOURCES
 from canopsis.api.endpoints import Endpoint
 from canopsis.api.resources import SERVICES
-from canopsis.store import alarms, users
-from canopsis.store.users import AuthKey, User
+from canopsis.store import alarms
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
 
 ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]
 GUARDED = [endpoint for endpoint in ENDPOINTS if endpoint.role is not None]

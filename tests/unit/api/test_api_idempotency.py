@@ -7,8 +7,8 @@ from datetime import datetime
 import pytest
 from api_fakes import Api, event
 
-from canopsis.store import answers
-from canopsis.store.answers import Answer
+from canopsis.store.coordination import idempotency_keys
+from canopsis.store.coordination.idempotency_keys import Answer
 
 EVENTS = "/api/v1/events"
 
@@ -23,9 +23,9 @@ def that_keeps_answers():
         kept.setdefault(key, Answer(digest))
         return known
 
-    api.database.answers[answers.begin] = begin
-    api.database.answers[answers.keep] = kept.__setitem__
-    api.database.answers[answers.forget] = kept.pop
+    api.database.answers[idempotency_keys.begin] = begin
+    api.database.answers[idempotency_keys.keep] = kept.__setitem__
+    api.database.answers[idempotency_keys.forget] = kept.pop
     return api
 
 
@@ -48,7 +48,7 @@ def test_another_request_under_the_key_is_refused(api):
 
 
 def test_a_request_that_is_not_answered_yet_is_not_done_again(api):
-    api.database.answers[answers.begin] = lambda _key, digest, _now: Answer(digest)
+    api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: Answer(digest)
     answer = api.post(EVENTS, event(), headers={"Idempotency-Key": "k"})
     assert (answer.status_code, answer.headers["Retry-After"]) == (409, "2")
     assert api.broker.events == []
@@ -62,11 +62,11 @@ def test_what_failed_is_done_anew(api):
 
 def test_a_request_without_a_key_costs_nothing(api):
     api.post(EVENTS, event())
-    assert api.database.calls_of(answers.begin) == []
+    assert api.database.calls_of(idempotency_keys.begin) == []
 
 
 def test_the_secret_of_a_new_key_is_not_kept(api):
     headers = {"Idempotency-Key": "k"}
     api.post("/api/v1/keys", {"id": "wall", "user": "nobody"}, headers=headers)
     assert api.post("/api/v1/tables", {"id": ""}, headers=headers).status_code == 400
-    assert len(api.database.calls_of(answers.begin)) == 1
+    assert len(api.database.calls_of(idempotency_keys.begin)) == 1

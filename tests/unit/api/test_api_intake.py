@@ -14,7 +14,7 @@ from werkzeug.test import TestResponse
 
 from canopsis.api import intake
 from canopsis.core.events.normalise import decode, normalise
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access.users import AuthKey, User
 
 EVENTS = "/api/v1/events"
 

@@ -20,7 +20,7 @@ from canopsis.api.masking import hide_keys
 from canopsis.api.refusals import answer_to
 from canopsis.api.server.connection import greediest
 from canopsis.errors import RequestError
-from canopsis.store.query import Page
+from canopsis.store.mongo.query import Page
 
 EVENTS = "/api/v1/events"
 

@@ -24,7 +24,7 @@ from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.auth.throttle import Throttle
 from canopsis.api.login_settings import HeaderSettings
 from canopsis.errors import InputError, RequestError, StoreError
-from canopsis.store.users import User
+from canopsis.store.access.users import User
 
 PASSWORD = "correct horse"
 HASH = PasswordHasher(time_cost=1, memory_cost=8, parallelism=1).hash(PASSWORD)

@@ -12,7 +12,7 @@ from canopsis.api.counting import RuleCounting
 from canopsis.api.intake import MAX_EVENTS
 from canopsis.api.resources import mappers
 from canopsis.store import rules
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import Counts, Rules
 
 PATH = "/api/v1/mappers"

@@ -14,7 +14,7 @@ from canopsis.api.resources import notification_rules
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.notifiers.notifier import MASK, notifiers
 from canopsis.store import alarms, notifications, rules
-from canopsis.store.operations import Document, Insert
+from canopsis.store.mongo.operations import Document, Insert
 from canopsis.store.rules import Rules
 
 PATH = "/api/v1/notification-rules"

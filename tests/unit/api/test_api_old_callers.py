@@ -14,9 +14,9 @@ from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.role import Role
 from canopsis.store import entities, metrics
+from canopsis.store.access.users import AuthKey, User
 from canopsis.store.metrics import Series
-from canopsis.store.query import Page
-from canopsis.store.users import AuthKey, User
+from canopsis.store.mongo.query import Page
 
 METRIC = "/metric/nagios/Central/web1/disk/usage"
 ENTITY = {

@@ -14,7 +14,7 @@ from werkzeug.datastructures import MultiDict
 from canopsis.api import arguments
 from canopsis.core import parameters
 from canopsis.errors import InputError
-from canopsis.store.query import Listing, Query
+from canopsis.store.mongo.query import Listing, Query
 
 NOW = 1_750_000_000.0
 

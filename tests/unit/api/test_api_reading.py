@@ -20,9 +20,9 @@ from canopsis.errors import InputError
 from canopsis.store import dead_letters
 from canopsis.store.dead_letters import DeadLetterQuery
 from canopsis.store.entities import EntityQuery
-from canopsis.store.events import EventQuery
+from canopsis.store.history.events import EventQuery
 from canopsis.store.metrics import MetricQuery, Series
-from canopsis.store.query import Page, Paging
+from canopsis.store.mongo.query import Page, Paging
 
 
 def asked(api: Api, path: str) -> Any:

@@ -8,7 +8,7 @@ from api_fakes import Api, alarm, event, sha256
 from canopsis.api.auth.roles import lowest_of
 from canopsis.api.endpoints import Endpoint
 from canopsis.core.rules.role import Role
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access.users import AuthKey, User
 
 WEB = Role(id="web-team", rights=["alarms:*", "events:create", "entities:read"], perimeter=["web*"])
 DATABASES = Role(id="databases", rights=["alarms:read"], perimeter=["db1", "db2/disk"])

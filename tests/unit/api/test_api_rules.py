@@ -9,8 +9,9 @@ import pytest
 from api_fakes import NOW, Api, event
 
 from canopsis.api.resources import event_filters, tables
-from canopsis.store import event_log, rules
-from canopsis.store.operations import Document
+from canopsis.store import rules
+from canopsis.store.history import event_log
+from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import Rules
 
 PATH = "/api/v1/event-filters"

@@ -10,7 +10,7 @@ from canopsis.api import readiness
 from canopsis.api.ports import Depth
 from canopsis.core.health import Process, Queue
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import leases
+from canopsis.store.coordination import leases
 
 LIVING: dict[str, Any] = {"_id": "instance:worker:h1:1", "process": "worker", "host": "h1", "age": 2.0}
 CHAIN = (Process("cleaner", ("Engine_cleaner_events",)), Process("worker", ("Engine_alarm.00",), 1))

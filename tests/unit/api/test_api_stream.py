@@ -17,8 +17,8 @@ from canopsis.api.stream import history
 from canopsis.api.stream.history import History, View
 from canopsis.api.stream.streams import Streams
 from canopsis.core.entities.scope import Perimeter
+from canopsis.store.alarm_changes import News
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.changes import News
 
 WALL = "https://wall.example.org"
 EVERYTHING = View(AlarmQuery(), None)

@@ -13,9 +13,11 @@ from cli_fakes import Asked, FakeApi
 
 from canopsis.ops import apiclient
 from canopsis.ops.apiclient import Answer
-from canopsis.store import audit, client, rules, users
-from canopsis.store.audit import Entry
-from canopsis.store.users import User
+from canopsis.store import rules
+from canopsis.store.access import audit, users
+from canopsis.store.access.audit import Entry
+from canopsis.store.access.users import User
+from canopsis.store.mongo import client
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "ops"))
 

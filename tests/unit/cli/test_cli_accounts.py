@@ -13,8 +13,8 @@ from canopsis.api.auth.passwords import verify
 from canopsis.cli import key as keys
 from canopsis.cli import user
 from canopsis.errors import InputError
-from canopsis.store import sessions
-from canopsis.store.users import AuthKey, User
+from canopsis.store.access import sessions
+from canopsis.store.access.users import AuthKey, User
 
 KEY = "k" * 20
 

@@ -16,7 +16,7 @@ from canopsis.ops import explain, services
 from canopsis.ops.model import FILES
 from canopsis.ops.services import State
 from canopsis.runtime import process
-from canopsis.store import migrations
+from canopsis.store.mongo import migrations
 
 KEY = "k" * 20
 

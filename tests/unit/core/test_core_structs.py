@@ -109,7 +109,7 @@ def test_what_is_wrong_is_named(document, field, value, allowed):
 @pytest.mark.parametrize(
     ("module", "name", "value"),
     [
-        ("canopsis.store.users", "User", _USER),
+        ("canopsis.store.access.users", "User", _USER),
         ("canopsis.store.alarms", "Alarm", _ALARM),
         ("canopsis.core.rules.event_filter", "FilterRule", _RULE),
     ],

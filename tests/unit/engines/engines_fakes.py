@@ -14,9 +14,10 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Message
-from canopsis.store import alarm_steps, alarms, entities, event_log, former_log, notifications, rules
-from canopsis.store.event_log import Progress
-from canopsis.store.operations import Document
+from canopsis.store import alarm_steps, alarms, entities, notifications, rules
+from canopsis.store.history import event_log, legacy_log
+from canopsis.store.history.event_log import Progress
+from canopsis.store.mongo.operations import Document
 
 NOW = 1_700_000_000.0
 
@@ -32,8 +33,8 @@ ANSWERS: dict[Callable[..., Any], str] = {
     event_log.progress: "log_progress",
     event_log.values_behind: "log_behind",
     event_log.whole_behind: "log_behind",
-    former_log.raw_metrics: "former_metrics",
-    former_log.newest_events: "former_events",
+    legacy_log.raw_metrics: "former_metrics",
+    legacy_log.newest_events: "former_events",
     entities.known: "known_entities",
     rules.changed: "changed_rules",
     notifications.told: "told_alarms",

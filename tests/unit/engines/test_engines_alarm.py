@@ -24,7 +24,7 @@ from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects, Outgoing
 from canopsis.store.alarm_steps import segment_id
-from canopsis.store.operations import Guarded, Insert, Merge, Operation
+from canopsis.store.mongo.operations import Guarded, Insert, Merge, Operation
 
 PARTITIONS = 8
 

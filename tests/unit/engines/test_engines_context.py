@@ -13,7 +13,7 @@ from canopsis.engines import context
 from canopsis.engines.context import ContextEngine
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects
-from canopsis.store.operations import Upsert
+from canopsis.store.mongo.operations import Upsert
 
 PARTITIONS = 8
 

@@ -22,8 +22,8 @@ from canopsis.notifiers.notifier import Notifier
 from canopsis.ops.wait import until
 from canopsis.runtime.contract import Batch
 from canopsis.store import notifications, rules
+from canopsis.store.mongo.operations import Document, Insert
 from canopsis.store.notifications import Claimed
-from canopsis.store.operations import Document, Insert
 
 SETTINGS = {"url": "http://127.0.0.1/"}
 

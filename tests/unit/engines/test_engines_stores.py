@@ -18,10 +18,10 @@ from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import HOUR, Perfdata
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects
-from canopsis.store import segments
-from canopsis.store.event_log import Progress
-from canopsis.store.operations import Delete, Insert, Merge, Upsert
-from canopsis.store.segments import Group
+from canopsis.store.history import segments
+from canopsis.store.history.event_log import Progress
+from canopsis.store.history.segments import Group
+from canopsis.store.mongo.operations import Delete, Insert, Merge, Upsert
 
 PARTITIONS = 8
 

@@ -19,7 +19,7 @@ from canopsis.errors import ConfigError, SiteError
 from canopsis.ops import check, config, settings
 from canopsis.ops.model import AMQP, FILES, STORAGE
 from canopsis.runtime.settings import EngineSettings
-from canopsis.store.settings import Retention, StoreSettings
+from canopsis.store.mongo.settings import Retention, StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 

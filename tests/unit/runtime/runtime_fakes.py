@@ -15,8 +15,8 @@ from canopsis.errors import StoreError
 from canopsis.runtime import fence, safe
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Message, Outgoing
 from canopsis.runtime.manifest import Input, Manifest, Registry
-from canopsis.store.fences import Claim
-from canopsis.store.operations import Insert, Writes
+from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo.operations import Insert, Writes
 from canopsis.transport.consumer import Delivery
 from canopsis.transport.topology import COLLECTD, DEAD, EVENTS
 
@@ -108,7 +108,7 @@ class FakePublishing:
 
 
 class FakeWrite:
-    """``canopsis.store.write`` with failures that come before success."""
+    """``canopsis.store.mongo.write`` with failures that come before success."""
 
     def __init__(self, *failures: Exception):
         self.applied: list[Writes] = []

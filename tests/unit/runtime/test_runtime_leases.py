@@ -17,7 +17,7 @@ from canopsis.runtime.contract import Context, Dead, Effects, Outgoing
 from canopsis.runtime.counters import Counters, Tally
 from canopsis.runtime.sharing import Instance, Lease
 from canopsis.store import rules
-from canopsis.store.operations import Insert, Writes
+from canopsis.store.mongo.operations import Insert, Writes
 from canopsis.store.rules import RuleCount
 
 DB: Any = object()
@@ -26,7 +26,7 @@ WHO = Instance("worker", "host1", 1)
 
 
 class FakeLeases:
-    """``canopsis.store.leases`` in memory."""
+    """``canopsis.store.coordination.leases`` in memory."""
 
     def __init__(self):
         self.living: list[str] = []

@@ -14,7 +14,7 @@ from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Context, Dead, Drop, Effects, Outgoing
 from canopsis.runtime.pipeline import Outcome, Pipeline, Stage, stages_of
 from canopsis.runtime.settings import ChainSettings, EngineSettings
-from canopsis.store.operations import Insert
+from canopsis.store.mongo.operations import Insert
 from canopsis.store.rules import RuleCount
 
 CTX = FakeContext(NOW)

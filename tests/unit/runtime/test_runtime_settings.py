@@ -13,7 +13,7 @@ from canopsis.engines.chain import default_chain
 from canopsis.engines.registry import own
 from canopsis.errors import ConfigError
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 REGISTRY = own()

@@ -40,10 +40,10 @@ from canopsis.runtime.runner import Runner
 from canopsis.runtime.safe import SafeStore
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
 from canopsis.runtime.sharing import Instance, Lease
-from canopsis.store import fences
-from canopsis.store.fences import Claim
-from canopsis.store.operations import Delete, Guarded, Insert, Upsert, Writes
-from canopsis.store.settings import StoreSettings
+from canopsis.store.coordination import fences
+from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo.operations import Delete, Guarded, Insert, Upsert, Writes
+from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 DB: Any = object()

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.store.keys import escape, escaped, unescape, unescaped
+from canopsis.store.mongo.field_names import escape, escaped, unescape, unescaped
 
 KEYS = st.text(alphabet=".%$245Ea", max_size=8) | st.text(max_size=8)
 JSON = st.recursive(

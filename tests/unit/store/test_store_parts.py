@@ -18,12 +18,23 @@ from pymongo.errors import (
 )
 
 from canopsis.errors import InputError, StoreError
-from canopsis.store import alarms, metrics, write
+from canopsis.store import alarms, metrics
 from canopsis.store.alarms import AlarmQuery
-from canopsis.store.client import connect, is_away, refusal_of, store_errors
-from canopsis.store.operations import Insert, Upsert, no_writes
-from canopsis.store.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, check_paging, given, search, sort_order, window
-from canopsis.store.settings import Retention, StoreSettings
+from canopsis.store.mongo import write
+from canopsis.store.mongo.client import connect, is_away, refusal_of, store_errors
+from canopsis.store.mongo.operations import Insert, Upsert, no_writes
+from canopsis.store.mongo.query import (
+    MAX_LIMIT,
+    MAX_SKIP,
+    Listing,
+    Paging,
+    check_paging,
+    given,
+    search,
+    sort_order,
+    window,
+)
+from canopsis.store.mongo.settings import Retention, StoreSettings
 
 LISTING = Listing("things", {"id": "_id", "created": "created", "state": "state"}, "id", ("id", "created"))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from canopsis.core.events.normalise import normalise
-from canopsis.store import segments
+from canopsis.store.history import segments
 
 HOUR = 1_700_000_000 // 3600
 

@@ -14,7 +14,7 @@ import canopsis
 from canopsis.api.arguments import parameters_of
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.entities import EntityQuery
-from canopsis.store.events import EventQuery
+from canopsis.store.history.events import EventQuery
 
 WEB = Path(canopsis.__file__).parent / "web"
 CATALOGUES = sorted((WEB / "languages").glob("*.json"))

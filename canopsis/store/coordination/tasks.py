@@ -8,8 +8,8 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.structs import prepare
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 
 COLLECTION = "tasks"
 

@@ -21,9 +21,10 @@ from canopsis.core.parameters import UNSEEN
 from canopsis.core.rules.role import Shipped
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
-from canopsis.store import sessions, views
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
+from canopsis.store import views
+from canopsis.store.access import sessions
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 
 COLLECTION = "users"
 

@@ -16,9 +16,9 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.parameters import moment, text
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, date_of, fetch, given, window
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch, given, window
 
 COLLECTION = "audit"
 

@@ -16,10 +16,10 @@ from pymongo.errors import PyMongoError
 from canopsis.core.entities.scope import Perimeter
 from canopsis.core.matching.search import expression, within
 from canopsis.errors import InputError
-from canopsis.store import pages
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.pages import Condition, Order
+from canopsis.store.mongo import pages
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.pages import Condition, Order
 
 PAGE_BYTES = 4 << 20
 """Bytes of the documents of a page, in BSON. A page that has more ends before its limit; it has one at least."""

@@ -14,10 +14,10 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import BulkWriteError
 
 from canopsis.errors import Fenced, InputError, StoreError
-from canopsis.store import fences
-from canopsis.store.client import Store, is_away, store_errors
-from canopsis.store.fences import UNFENCED, Claim
-from canopsis.store.operations import (
+from canopsis.store.coordination import fences
+from canopsis.store.coordination.fences import UNFENCED, Claim
+from canopsis.store.mongo.client import Store, is_away, store_errors
+from canopsis.store.mongo.operations import (
     Delete,
     Document,
     Guarded,

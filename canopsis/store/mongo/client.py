@@ -22,8 +22,8 @@ from pymongo.errors import (
 )
 
 from canopsis.errors import StoreError, bounded, reason_of
-from canopsis.store.operations import Document
-from canopsis.store.settings import StoreSettings
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.settings import StoreSettings
 
 Store = Database[Document]
 """The database of a site, as every function of this package takes it."""

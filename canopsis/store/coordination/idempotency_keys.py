@@ -12,8 +12,8 @@ from datetime import datetime, timedelta
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 
 COLLECTION = "answers"
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.store.client import Store, store_errors
+from canopsis.store.mongo.client import Store, store_errors
 
 COLLECTION = "trials"
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pymongo.errors import DuplicateKeyError
 
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 
 COLLECTION = "leases"
 

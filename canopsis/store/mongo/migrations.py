@@ -12,30 +12,13 @@ from typing import Any
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.errors import SiteError, StoreError
-from canopsis.store import (
-    alarm_steps,
-    alarms,
-    answers,
-    attempts,
-    audit,
-    dead_letters,
-    departures,
-    entities,
-    event_log,
-    fences,
-    leases,
-    metrics,
-    notifications,
-    rules,
-    sessions,
-    tasks,
-    trials,
-    users,
-    views,
-)
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.settings import Retention
+from canopsis.store import alarm_steps, alarms, dead_letters, entities, metrics, notifications, rules, views
+from canopsis.store.access import audit, login_attempts, login_states, sessions, users
+from canopsis.store.coordination import fences, idempotency_keys, leases, poison_messages, tasks
+from canopsis.store.history import event_log
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.settings import Retention
 
 META = "meta"
 _LOCK = "migration"
@@ -52,17 +35,17 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     dead_letters.COLLECTION: dead_letters.INDEXES,
     users.COLLECTION: users.INDEXES,
     sessions.COLLECTION: sessions.INDEXES,
-    attempts.COLLECTION: attempts.INDEXES,
-    departures.COLLECTION: departures.INDEXES,
+    login_attempts.COLLECTION: login_attempts.INDEXES,
+    login_states.COLLECTION: login_states.INDEXES,
     views.COLLECTION: views.INDEXES,
     audit.COLLECTION: audit.INDEXES,
-    answers.COLLECTION: answers.INDEXES,
+    idempotency_keys.COLLECTION: idempotency_keys.INDEXES,
     leases.COLLECTION: leases.INDEXES,
     fences.COLLECTION: (),
     rules.COLLECTION: rules.INDEXES,
     rules.VERSIONS: (),
     rules.COUNTS: (),
-    trials.COLLECTION: trials.INDEXES,
+    poison_messages.COLLECTION: poison_messages.INDEXES,
     tasks.COLLECTION: tasks.INDEXES,
     notifications.COLLECTION: notifications.INDEXES,
     metrics.HOURLY: (),

@@ -9,9 +9,9 @@ from typing import Annotated
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.parameters import text
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, fetch, given
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, fetch, given
 
 COLLECTION = "sessions"
 

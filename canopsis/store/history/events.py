@@ -27,12 +27,12 @@ from canopsis.core.events.perfdata import PerfData
 from canopsis.core.matching import regex, search
 from canopsis.core.parameters import moment, several, terms, text, words
 from canopsis.errors import InputError
-from canopsis.store import event_log, segments
-from canopsis.store.client import Store, store_errors
-from canopsis.store.event_log import COLLECTION, shown
-from canopsis.store.operations import Document
-from canopsis.store.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, Query, check_paging
-from canopsis.store.segments import RawGroup
+from canopsis.store.history import event_log, segments
+from canopsis.store.history.event_log import COLLECTION, shown
+from canopsis.store.history.segments import RawGroup
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, Query, check_paging
 
 _LIST = Listing(
     COLLECTION,

@@ -14,10 +14,10 @@ from pymongo import ASCENDING, DESCENDING, IndexModel
 from canopsis.core.events.duplicates import Content, content_of
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event, to_document
-from canopsis.store import segments
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document, Insert, Operation, Upsert
-from canopsis.store.segments import RawGroup
+from canopsis.store.history import segments
+from canopsis.store.history.segments import RawGroup
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document, Insert, Operation, Upsert
 
 COLLECTION = "event_log"
 PROGRESS = "event_log_progress"

@@ -8,11 +8,11 @@ from datetime import datetime
 from typing import Annotated
 
 from canopsis.core.parameters import flag, text, words
-from canopsis.store import users
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
-from canopsis.store.query import Listing, Page, Query, check_paging, date_of, fetch, given, search
-from canopsis.store.users import AuthKey, User, revision
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User, revision
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, Query, check_paging, date_of, fetch, given, search
 
 _LIST = Listing(users.COLLECTION, {"id": "_id"}, "id", ("id",))
 _SEARCHED = ("_id", "full_name", "mail")

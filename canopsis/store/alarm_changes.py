@@ -18,8 +18,8 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import OperationFailure
 
 from canopsis.store import alarms
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 
 TOGETHER = 0.25
 """Seconds whose changes are told together."""

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from canopsis.errors import InputError
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 Condition = dict[str, Any]
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from pymongo import ASCENDING, IndexModel, ReturnDocument
 
-from canopsis.store.client import Store, store_errors
-from canopsis.store.operations import Document
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
 
 COLLECTION = "login_attempts"
 

@@ -18,7 +18,7 @@ import zstandard
 from canopsis.core.event_types import AnyEvent
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event, event_type
-from canopsis.store.operations import Document
+from canopsis.store.mongo.operations import Document
 
 MOST_EVENTS = 1000
 MOST_BYTES = 1 << 20

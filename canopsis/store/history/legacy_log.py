@@ -10,10 +10,10 @@ from pymongo import DESCENDING
 
 from canopsis.core.event_types import AnyEvent
 from canopsis.core.events.event import Event
-from canopsis.store import segments
-from canopsis.store.client import Store, store_errors
-from canopsis.store.keys import unescaped
-from canopsis.store.operations import Document, Insert
+from canopsis.store.history import segments
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.field_names import unescaped
+from canopsis.store.mongo.operations import Document, Insert
 
 EVENTS, METRICS = "events", "metrics"
 

@@ -18,7 +18,7 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import DuplicateKeyError
 
 from canopsis.errors import Fenced, StoreError
-from canopsis.store.client import GONE, Store, store_errors
+from canopsis.store.mongo.client import GONE, Store, store_errors
 
 COLLECTION = "fences"
 

@@ -1,0 +1,1 @@
+"""What processes use to share work and do it once."""

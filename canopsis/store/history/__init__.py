@@ -1,0 +1,1 @@
+"""The event log: how it stores events, and how it finds them."""

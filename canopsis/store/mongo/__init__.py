@@ -1,0 +1,1 @@
+"""What all collections share: the client, writes, queries, migrations."""
