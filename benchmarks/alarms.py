@@ -24,8 +24,8 @@ from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
-from canopsis.runtime.health import Health
-from canopsis.runtime.safe import SafeStore
+from canopsis.runtime.monitoring.health import Health
+from canopsis.runtime.write_retry import SafeStore
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store
 

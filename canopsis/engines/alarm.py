@@ -18,11 +18,11 @@ from canopsis.core.alarms.timers import next_wake, woken
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Action, Event, routing_key
-from canopsis.engines.alarm_past import Past
+from canopsis.engines.alarm_history import Past
 from canopsis.engines.alarm_writes import Writing
-from canopsis.runtime.bysource import source_of
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, encode
 from canopsis.runtime.manifest import Manifest, Options, Place, about, seconds
+from canopsis.runtime.monitoring.source_counters import source_of
 from canopsis.store import alarms
 from canopsis.store.history import event_log
 from canopsis.transport.topology import ALERTS, EVENTS

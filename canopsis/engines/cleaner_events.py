@@ -8,9 +8,9 @@ from typing import Any
 from canopsis.core.events import json_body
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InvalidEvent
-from canopsis.runtime.bysource import UNKNOWN, source_of, source_of_raw
 from canopsis.runtime.contract import Batch, Context, Dead, Effects, Engine, Raw
 from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.monitoring.source_counters import UNKNOWN, source_of, source_of_raw
 from canopsis.transport.topology import EVENTS
 
 

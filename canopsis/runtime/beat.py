@@ -19,11 +19,11 @@ from canopsis.core.events.event import Event, routing_key
 from canopsis.errors import CanopsisError, InputError, StoreError, TransportError, bounded, reason_of
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Effects, Engine, Outgoing, encode
-from canopsis.runtime.counters import Counters, Tally
-from canopsis.runtime.letters import letters
-from canopsis.runtime.safe import apply_each
-from canopsis.runtime.selfmetrics import Reading, measured, perf_event, source_event
-from canopsis.runtime.sharing import Instance
+from canopsis.runtime.messages.dead_letters import letters
+from canopsis.runtime.monitoring.counters import Counters, Tally
+from canopsis.runtime.monitoring.own_metrics import Reading, measured, perf_event, source_event
+from canopsis.runtime.partitions.assignment import Instance
+from canopsis.runtime.write_retry import apply_each
 from canopsis.store import rules
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store

@@ -15,7 +15,7 @@ import msgspec
 
 from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
-from canopsis.runtime.bysource import Counts, Kind
+from canopsis.runtime.monitoring.source_counters import Counts, Kind
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Writes, no_writes

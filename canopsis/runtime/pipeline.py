@@ -11,7 +11,6 @@ from functools import partial
 from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
 from canopsis.errors import CanopsisError, StoreError, reason_of
-from canopsis.runtime import bysource
 from canopsis.runtime.contract import (
     Batch,
     Context,
@@ -24,8 +23,9 @@ from canopsis.runtime.contract import (
     Raw,
     encode,
 )
-from canopsis.runtime.counters import Tally
 from canopsis.runtime.manifest import Input
+from canopsis.runtime.monitoring import source_counters
+from canopsis.runtime.monitoring.counters import Tally
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store.mongo.operations import Writes
 from canopsis.store.rule_counts import merge
@@ -72,7 +72,7 @@ class Outcome:
     dead: list[tuple[str, Dead]] = field(default_factory=list)
     drop: list[tuple[str, Drop]] = field(default_factory=list)
     tallies: dict[str, Tally] = field(default_factory=dict)
-    counts: bysource.Counts = field(default_factory=dict)
+    counts: source_counters.Counts = field(default_factory=dict)
     rules: Counts = field(default_factory=dict)
     envelope: Envelope = field(default_factory=Envelope)
 
@@ -132,7 +132,7 @@ class Pipeline:
         outcome.publish += effects.publish
         outcome.dead += [(stage.name, dead) for dead in effects.dead]
         outcome.drop += [(stage.name, drop) for drop in effects.drop]
-        bysource.add(outcome.counts, effects.counts)
+        source_counters.add(outcome.counts, effects.counts)
         merge(outcome.rules, effects.rules)
         if effects.move:
             outcome.hops.setdefault(stage.name, []).extend(effects.move)

@@ -15,13 +15,13 @@ from canopsis import heap, lines
 from canopsis.errors import StoreError, bounded
 from canopsis.runtime.beat import Beating, Beats, Publishing
 from canopsis.runtime.contract import Engine
-from canopsis.runtime.counters import Counters
-from canopsis.runtime.health import Health
 from canopsis.runtime.manifest import Input, Registry
+from canopsis.runtime.monitoring.counters import Counters
+from canopsis.runtime.monitoring.health import Health
+from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.runtime.pipeline import Pipeline, stages_of
 from canopsis.runtime.runner import Runner
 from canopsis.runtime.settings import ProcessSettings
-from canopsis.runtime.sharing import Instance, Lease
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store

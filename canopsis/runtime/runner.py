@@ -11,28 +11,28 @@ from collections.abc import Callable, Sequence
 
 from canopsis.core.health import BEHIND
 from canopsis.errors import Fenced, StoreError, TransportError, reason_of
-from canopsis.runtime.batcher import Batcher
 from canopsis.runtime.context import StoreContext
-from canopsis.runtime.counters import Counters, Tally
-from canopsis.runtime.fence import Fence
-from canopsis.runtime.health import Health
-from canopsis.runtime.intake import Intake, Taken
-from canopsis.runtime.letters import letters, minimal
 from canopsis.runtime.manifest import Registry
-from canopsis.runtime.outbox import Outbox
+from canopsis.runtime.messages.batcher import Batcher
+from canopsis.runtime.messages.dead_letters import letters, minimal
+from canopsis.runtime.messages.intake import Intake, Taken
+from canopsis.runtime.messages.outbox import Outbox
+from canopsis.runtime.messages.pacing import Rest
+from canopsis.runtime.messages.poison_messages import MOST_DEATHS, end_all, groups, is_suspect, key_of
+from canopsis.runtime.monitoring.counters import Counters, Tally
+from canopsis.runtime.monitoring.health import Health
+from canopsis.runtime.partitions.assignment import Lease
+from canopsis.runtime.partitions.fence import Fence
 from canopsis.runtime.pipeline import Outcome, Pipeline
-from canopsis.runtime.rest import Rest
-from canopsis.runtime.safe import SafeStore
 from canopsis.runtime.settings import ProcessSettings
-from canopsis.runtime.sharing import Lease
-from canopsis.runtime.trials import MOST_DEATHS, end_all, groups, is_suspect, key_of
+from canopsis.runtime.write_retry import SafeStore
 from canopsis.store import dead_letters
 from canopsis.store.coordination import poison_messages
 from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect_for_ever
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import ConfirmingPublisher
-from canopsis.transport.stamps import stamps
+from canopsis.transport.timestamps import stamps
 from canopsis.transport.topology import bind, declare
 
 _LOG = logging.getLogger(__name__)

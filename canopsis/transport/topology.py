@@ -26,7 +26,7 @@ DOORS = (EVENTS, COLLECTD)
 DELIVERY_LIMIT = 200
 """Deliveries of a message before it is dead-lettered. RabbitMQ 4 drops after 20 by itself: too few,
 since each lost connection counts. The role rabbitmq says so of the queues that name no limit. One message that
-kills its engine is put aside long before (runtime/trials.py)."""
+kills its engine is put aside long before (runtime/messages/poison_messages.py)."""
 
 DEATHS_CHECKED = (4, 0)
 """The first broker that looks at a sender's ``x-death`` when it takes the message. Earlier ones look

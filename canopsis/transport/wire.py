@@ -24,8 +24,8 @@ from amqp.method_framing import frame_handler as amqp_frame_handler
 from amqp.transport import SSLTransport, TCPTransport
 from kombu.transport import pyamqp
 
-from canopsis.transport.names import addresses
-from canopsis.transport.table import UNREADABLE, read_table
+from canopsis.transport.dns import addresses
+from canopsis.transport.header_table import UNREADABLE, read_table
 
 _LOG = logging.getLogger(__name__)
 

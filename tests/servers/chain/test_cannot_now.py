@@ -8,8 +8,8 @@ import pytest
 from servers import MongoDB
 
 from canopsis.errors import StoreError
-from canopsis.runtime.health import Health
-from canopsis.runtime.safe import SafeStore
+from canopsis.runtime.monitoring.health import Health
+from canopsis.runtime.write_retry import SafeStore
 from canopsis.store import alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Insert, Upsert

@@ -18,7 +18,7 @@ from whole_alarm import steps_of
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.engines.chain import default_chain
-from canopsis.runtime.selfmetrics import METRICS
+from canopsis.runtime.monitoring.own_metrics import METRICS
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store import alarms, metrics, rules
 from canopsis.store.rules import Change

@@ -14,7 +14,7 @@ from hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, pair, send, sh
 from logged import logged
 from servers import eventually
 
-from canopsis.runtime.trials import MOST_DEATHS, RETURNED
+from canopsis.runtime.messages.poison_messages import MOST_DEATHS, RETURNED
 from canopsis.transport.connection import connect
 from canopsis.transport.consumer import Consumer
 from canopsis.transport.topology import DEAD, EVENTS

@@ -13,12 +13,12 @@ from whole_alarm import steps_of
 
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
-from canopsis.runtime import sharing
 from canopsis.runtime.beat import Beating, Beats, Publishing
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects
-from canopsis.runtime.counters import Counters
-from canopsis.runtime.sharing import Instance, Lease
+from canopsis.runtime.monitoring.counters import Counters
+from canopsis.runtime.partitions import assignment
+from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.store import alarms
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
@@ -58,7 +58,7 @@ class TestLeases:
         mine = lease(site, 1)
         mine.announce()
         assert len(mine.wanted) == 4
-        monkeypatch.setattr(sharing, "LIFE_SECONDS", 1.0)
+        monkeypatch.setattr(assignment, "LIFE_SECONDS", 1.0)
         eventually(lambda: mine.announce() is None and len(mine.wanted) == 8)
 
     def test_an_instance_that_withdraws_is_taken_over_at_once(self, site):

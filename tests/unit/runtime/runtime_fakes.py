@@ -12,9 +12,10 @@ import pytest
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 from canopsis.errors import StoreError
-from canopsis.runtime import fence, safe
+from canopsis.runtime import write_retry
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Message, Outgoing
 from canopsis.runtime.manifest import Input, Manifest, Registry
+from canopsis.runtime.partitions import fence
 from canopsis.store.coordination.fences import Claim
 from canopsis.store.mongo.operations import Insert, Writes
 from canopsis.transport.consumer import Delivery
@@ -144,13 +145,13 @@ class Servers:
         self.taken: list[Claim] = []
         monkeypatch.setattr(fence.fences, "new_holder", lambda _db: Claim("me", ()))
         monkeypatch.setattr(fence.fences, "take", lambda _db, claim: self.taken.append(claim))
-        monkeypatch.setattr(safe.client, "ping", self._ping)
+        monkeypatch.setattr(write_retry.client, "ping", self._ping)
         self.absent = 0
 
     def fail(self, write: FakeWrite):
         self.write = write
-        self._patch.setattr(safe.write, "apply", write.apply)
-        self._patch.setattr(safe.write, "apply_guarded", write.apply_guarded)
+        self._patch.setattr(write_retry.write, "apply", write.apply)
+        self._patch.setattr(write_retry.write, "apply_guarded", write.apply_guarded)
 
     def _ping(self, _db: object):
         self.pings += 1

@@ -8,8 +8,8 @@ from runtime_fakes import NOW, FakePublisher
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.registry import registry
-from canopsis.runtime.batcher import BUSY, LONGEST, Batcher
-from canopsis.runtime.outbox import Outbox
+from canopsis.runtime.messages.batcher import BUSY, LONGEST, Batcher
+from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.pipeline import Outcome
 
 

@@ -11,11 +11,11 @@ from runtime_fakes import FakeEngine, FakePublishing
 
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import StoreError, TransportError
-from canopsis.runtime import sharing
 from canopsis.runtime.beat import RETRY_SECONDS, RULES_SECONDS, Beating, Beats
 from canopsis.runtime.contract import Context, Dead, Effects, Outgoing
-from canopsis.runtime.counters import Counters, Tally
-from canopsis.runtime.sharing import Instance, Lease
+from canopsis.runtime.monitoring.counters import Counters, Tally
+from canopsis.runtime.partitions import assignment
+from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.store import rules
 from canopsis.store.mongo.operations import Insert, Writes
 from canopsis.store.rules import RuleCount
@@ -74,7 +74,7 @@ class FakeLeases:
 def leases(monkeypatch):
     fake = FakeLeases()
     for name in ("announce", "instances", "withdraw", "forget_dead", "take_beat", "release_beat", "begin", "fail"):
-        monkeypatch.setattr(sharing.leases, name, getattr(fake, name))
+        monkeypatch.setattr(assignment.leases, name, getattr(fake, name))
     return fake
 
 
@@ -101,7 +101,7 @@ class TestLease:
         assert leases.living == [WHO.id]
 
     def test_the_thread_announces_and_the_end_withdraws(self, leases, monkeypatch):
-        monkeypatch.setattr(sharing, "ANNOUNCE_SECONDS", 3600.0)
+        monkeypatch.setattr(assignment, "ANNOUNCE_SECONDS", 3600.0)
         announced = threading.Event()
 
         def facts() -> dict[str, Any]:
@@ -119,7 +119,7 @@ class TestLease:
         assert leases.said.count(leases.said[-1]) == 1
 
     def test_an_announcement_later_than_the_end_is_withdrawn(self, leases, monkeypatch):
-        monkeypatch.setattr(sharing, "ANNOUNCE_SECONDS", 0.05)
+        monkeypatch.setattr(assignment, "ANNOUNCE_SECONDS", 0.05)
         begun, answer = threading.Event(), threading.Event()
 
         def facts() -> dict[str, Any]:
@@ -309,7 +309,7 @@ class TestBeats:
     @pytest.mark.parametrize(("renewals", "done"), [(1, (0, 0)), (2, (1, 0)), (3, (1, 1))])
     def test_a_beat_that_lost_its_lease_writes_and_sends_no_more(self, servers, monkeypatch, renewals, done):
         answers = iter([True] * renewals)
-        monkeypatch.setattr(sharing.leases, "take_beat", lambda *_who: next(answers, False))
+        monkeypatch.setattr(assignment.leases, "take_beat", lambda *_who: next(answers, False))
         sent = Outgoing("canopsis.events", "k", b"{}")
         effects = Effects(write=dict(WRITES), publish=[sent], more=True)
         engine, publishing = FakeEngine("alarm", beats=[effects, effects]), FakePublishing()

@@ -6,8 +6,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from runtime_fakes import NOW, as_stored
 
-from canopsis.runtime import letters
 from canopsis.runtime.contract import Dead, Message
+from canopsis.runtime.messages import dead_letters
 
 anything = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.binary() | st.decimals() | st.datetimes(),
@@ -30,20 +30,20 @@ raw_messages = st.builds(
 class TestTotalLetters:
     @given(raw=raw_messages, reason=st.text(st.characters(codec=None)), at=st.text(max_size=9), now=st.floats())
     def test_a1_whatever_came_a_letter_can_be_made_of_it(self, raw, reason, at, now):
-        (operation,) = letters.letters([("cleaner_events", Dead.of(raw, reason, at))], now)["dead_letters"]
+        (operation,) = dead_letters.letters([("cleaner_events", Dead.of(raw, reason, at))], now)["dead_letters"]
         document = as_stored(operation)
         assert bson.decode(bson.encode(document))["body"] == raw.body
         for least in (
-            letters.reduced(operation, "why", now),
-            letters.minimal("e", raw.body, reason, now, (raw.exchange, raw.routing_key)),
+            dead_letters.reduced(operation, "why", now),
+            dead_letters.minimal("e", raw.body, reason, now, (raw.exchange, raw.routing_key)),
         ):
             assert bson.decode(bson.encode(least.document))["body"] == raw.body
 
     @given(raw=raw_messages, reason=st.text(), now=st.floats(NOW, NOW + 9))
     def test_e3_the_same_letter_again_is_counted(self, raw, reason, now):
         dead = Dead.of(raw, reason, "state")
-        (one,) = letters.letters([("a", dead)], NOW)["dead_letters"]
-        (two,) = letters.letters([("a", dead), ("a", dead)], now)["dead_letters"]
+        (one,) = dead_letters.letters([("a", dead)], NOW)["dead_letters"]
+        (two,) = dead_letters.letters([("a", dead), ("a", dead)], now)["dead_letters"]
         assert as_stored(one)["_id"] == as_stored(two)["_id"]
         assert (as_stored(one)["count"], as_stored(two)["count"]) == (1, 2)
 
@@ -62,7 +62,9 @@ class TestTotalLetters:
     def test_e3_numbers_do_not_make_another_source(self, one, other, equal):
         ids = {
             as_stored(
-                letters.letters([("e", Dead(body, f"state: {len(body)} is refused", "state"))], NOW)["dead_letters"][0]
+                dead_letters.letters([("e", Dead(body, f"state: {len(body)} is refused", "state"))], NOW)[
+                    "dead_letters"
+                ][0]
             )["_id"]
             for body in (one, other)
         }
@@ -75,8 +77,8 @@ class TestTotalLetters:
             ("a", Dead(b"x", "s", "f")),
             ("a", Dead(b"x", "r", "g")),
         ]
-        assert len(letters.letters(made, NOW)["dead_letters"]) == 4
+        assert len(dead_letters.letters(made, NOW)["dead_letters"]) == 4
 
     def test_e3_what_we_failed_on_is_kept_each_by_itself(self):
         made = [("alarm", Dead(b'{"component": "a"}', "a bug", key=key)) for key in ("1", "2")]
-        assert len(letters.letters(made, NOW)["dead_letters"]) == 2
+        assert len(dead_letters.letters(made, NOW)["dead_letters"]) == 2

@@ -18,16 +18,17 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.envelope import Decision, Envelope, decode_batch
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InputError
-from canopsis.runtime import bysource, intake, letters
 from canopsis.runtime.contract import Batch, Dead, Outgoing, encode
-from canopsis.runtime.counters import Counters, Tally
-from canopsis.runtime.health import Health
-from canopsis.runtime.intake import BATCH_EVENTS, BATCH_MESSAGES, Intake, Pace
-from canopsis.runtime.outbox import Outbox, by_partition
+from canopsis.runtime.messages import dead_letters, intake
+from canopsis.runtime.messages.intake import BATCH_EVENTS, BATCH_MESSAGES, Intake, Pace
+from canopsis.runtime.messages.outbox import Outbox, by_partition
+from canopsis.runtime.monitoring import source_counters
+from canopsis.runtime.monitoring.counters import Counters, Tally
+from canopsis.runtime.monitoring.health import Health
+from canopsis.runtime.monitoring.own_metrics import METRICS, Metric, Reading, measured, perf_event
+from canopsis.runtime.partitions.assignment import Instance, share
 from canopsis.runtime.pipeline import Outcome
-from canopsis.runtime.selfmetrics import METRICS, Metric, Reading, measured, perf_event
 from canopsis.runtime.settings import ChainSettings, EngineSettings
-from canopsis.runtime.sharing import Instance, share
 
 REGISTRY = registry_of(cleaner_events="raw", context="events", alarm="events")
 CHAIN = ChainSettings(
@@ -83,42 +84,42 @@ class TestCounters:
 
 class TestSourceCounts:
     def test_batches_add_up_by_source_and_kind(self):
-        counts = bysource.SourceCounts()
+        counts = source_counters.SourceCounts()
         counts.add({("a/1", "late"): 2, ("b/1", "refused"): 1})
         counts.add({("a/1", "late"): 1, ("a/1", "warnings"): 5})
         assert counts.documents() == [{"source": "a/1", "late": 3, "warnings": 5}, {"source": "b/1", "refused": 1}]
 
     def test_sources_beyond_the_limit_are_counted_together(self):
-        counts = bysource.SourceCounts()
-        for number in range(bysource.MOST_SOURCES + 7):
+        counts = source_counters.SourceCounts()
+        for number in range(source_counters.MOST_SOURCES + 7):
             counts.add({(f"c/{number}", "refused"): 1})
         found = counts.untold()
-        assert len(found) == bysource.MOST_SOURCES + 1
-        assert found[bysource.OTHER] == {"refused": 7}
-        assert len(counts.documents()) == bysource.SHOWN
-        assert counts.documents()[0] == {"source": bysource.OTHER, "refused": 7}
+        assert len(found) == source_counters.MOST_SOURCES + 1
+        assert found[source_counters.OTHER] == {"refused": 7}
+        assert len(counts.documents()) == source_counters.SHOWN
+        assert counts.documents()[0] == {"source": source_counters.OTHER, "refused": 7}
 
     @pytest.mark.parametrize(
         ("raw", "name"),
         [
             ({"connector": "c", "connector_name": "n"}, "c/n"),
-            ({"connector": "c"}, bysource.UNKNOWN),
-            ({"connector": ["c"], "connector_name": "n"}, bysource.UNKNOWN),
+            ({"connector": "c"}, source_counters.UNKNOWN),
+            ({"connector": ["c"], "connector_name": "n"}, source_counters.UNKNOWN),
             ({"connector": "é" * 200, "connector_name": "n"}, "é" * 58 + "…"),
         ],
     )
     def test_a_source_has_a_name_of_few_bytes(self, raw, name):
-        assert bysource.source_of_raw(raw) == name
+        assert source_counters.source_of_raw(raw) == name
 
     def test_events_and_refused_ones_are_counted_under_one_name(self):
         event = check("a")
         raw = {"connector": event.connector, "connector_name": event.connector_name}
-        assert bysource.source_of(event) == bysource.source_of_raw(raw)
+        assert source_counters.source_of(event) == source_counters.source_of_raw(raw)
 
 
 class TestLetters:
     def one(self, dead: Dead, engine: str = "cleaner_events") -> dict[str, Any]:
-        (operation,) = letters.letters([(engine, dead)], NOW)["dead_letters"]
+        (operation,) = dead_letters.letters([(engine, dead)], NOW)["dead_letters"]
         document = as_stored(operation)
         assert bson.encode(document)
         return document
@@ -157,8 +158,8 @@ class TestLetters:
 
     def test_same_letters_of_one_batch_are_one_write(self):
         dead = Dead(b"x", "r", key="k")
-        assert len(letters.letters([("a", dead), ("a", dead)], NOW)["dead_letters"]) == 1
-        assert letters.letters([], NOW) == {}
+        assert len(dead_letters.letters([("a", dead), ("a", dead)], NOW)["dead_letters"]) == 1
+        assert dead_letters.letters([], NOW) == {}
 
     def test_headers_that_bson_cannot_hold_are_kept_as_text(self):
         document = self.one(Dead.of(message(b"x", headers={"d": Decimal("1.5"), "n\0": 1, "big": 1 << 70}), "r"))
@@ -167,7 +168,7 @@ class TestLetters:
         assert document["headers"]["big"] == str(1 << 70)
 
     def test_a_huge_body_is_cut_and_says_so(self, monkeypatch):
-        monkeypatch.setattr(letters, "KEPT_BYTES", 3)
+        monkeypatch.setattr(dead_letters, "KEPT_BYTES", 3)
         document = self.one(Dead(b"12345", "r" * 9000))
         assert (document["body"], document["cut_from_bytes"], len(document["reason"])) == (b"123", 5, 4096)
 

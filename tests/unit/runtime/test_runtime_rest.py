@@ -7,16 +7,16 @@ import time
 
 import pytest
 
-from canopsis.runtime import rest
+from canopsis.runtime.messages import pacing
 
 
 @pytest.mark.parametrize(
     ("waited", "seconds"),
-    [(0.0, rest.SHORTEST), (0.002, rest.SHORTEST), (0.004, 0.014), (1.0, rest.LONGEST)],
+    [(0.0, pacing.SHORTEST), (0.002, pacing.SHORTEST), (0.004, 0.014), (1.0, pacing.LONGEST)],
     ids=["free host", "shared host", "crowded host", "no more than the longest"],
 )
 def test_who_waits_for_a_cpu_rests_longer(waited, seconds):
-    assert rest.between(waited) == pytest.approx(seconds)
+    assert pacing.between(waited) == pytest.approx(seconds)
 
 
 @pytest.fixture
@@ -34,6 +34,6 @@ def crowded_cpu():
 
 @pytest.mark.usefixtures("crowded_cpu")
 def test_the_wait_for_a_cpu_is_that_of_the_kernel():
-    before, deadline = rest.waited_for_cpu(), time.monotonic() + 30
-    while rest.waited_for_cpu() <= before:
+    before, deadline = pacing.waited_for_cpu(), time.monotonic() + 30
+    while pacing.waited_for_cpu() <= before:
         assert time.monotonic() < deadline

@@ -27,19 +27,19 @@ from runtime_fakes import (
 
 from canopsis.errors import Fenced, StoreError, TransportError
 from canopsis.runtime import process, runner
-from canopsis.runtime.bysource import source_of
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Dead, Effects, encode
-from canopsis.runtime.counters import Counters
-from canopsis.runtime.health import Health
-from canopsis.runtime.intake import Taken
-from canopsis.runtime.letters import letters
-from canopsis.runtime.outbox import Outbox
+from canopsis.runtime.messages.dead_letters import letters
+from canopsis.runtime.messages.intake import Taken
+from canopsis.runtime.messages.outbox import Outbox
+from canopsis.runtime.monitoring.counters import Counters
+from canopsis.runtime.monitoring.health import Health
+from canopsis.runtime.monitoring.source_counters import source_of
+from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.runtime.pipeline import Pipeline, Stage
 from canopsis.runtime.runner import Runner
-from canopsis.runtime.safe import SafeStore
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
-from canopsis.runtime.sharing import Instance, Lease
+from canopsis.runtime.write_retry import SafeStore
 from canopsis.store.coordination import fences
 from canopsis.store.coordination.fences import Claim
 from canopsis.store.mongo.operations import Delete, Guarded, Insert, Upsert, Writes

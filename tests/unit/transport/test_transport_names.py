@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from canopsis.transport import names
+from canopsis.transport import dns
 
 
 def test_g8_a_lookup_that_hangs_is_given_up(monkeypatch):
     over = threading.Event()
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_asked: over.wait(30) and [])
     with pytest.raises(TimeoutError, match=r"the name broker1 was not resolved within 0\.05 s"):
-        names.addresses("broker1", 0.05)
+        dns.addresses("broker1", 0.05)
     over.set()
 
 
@@ -27,7 +27,7 @@ def test_g8_nobody_waits_for_an_answer_about_ipv6(monkeypatch):
         return [(family, socket.SOCK_STREAM, 6, "", ("192.0.2.1", 0))]
 
     monkeypatch.setattr(socket, "getaddrinfo", resolves)
-    assert names.addresses("broker1", 5.0) == ["192.0.2.1"]
+    assert dns.addresses("broker1", 5.0) == ["192.0.2.1"]
     assert asked == [socket.AF_INET]
 
 
@@ -38,7 +38,7 @@ def test_g8_a_broker_of_ipv6_alone_is_found(monkeypatch):
         return [(socket.AF_INET6, socket.SOCK_STREAM, 6, "", ("fd00::1", 0, 0, 0))]
 
     monkeypatch.setattr(socket, "getaddrinfo", resolves)
-    assert names.addresses("broker1", 5.0) == ["fd00::1"]
+    assert dns.addresses("broker1", 5.0) == ["fd00::1"]
 
 
 def test_g8_a_name_that_nobody_knows_says_so(monkeypatch):
@@ -47,4 +47,4 @@ def test_g8_a_name_that_nobody_knows_says_so(monkeypatch):
 
     monkeypatch.setattr(socket, "getaddrinfo", fails)
     with pytest.raises(OSError, match="Name or service not known"):
-        names.addresses("nowhere", 5.0)
+        dns.addresses("nowhere", 5.0)

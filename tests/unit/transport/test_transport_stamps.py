@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from canopsis.errors import TransportError
-from canopsis.transport import stamps
+from canopsis.transport import timestamps
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.wire import STAMP
 
@@ -25,14 +25,14 @@ class Link:
     ],
 )
 def test_a2_the_broker_is_asked(monkeypatch, version, headers, expected):
-    monkeypatch.setattr(stamps, "connect", lambda *_: Link())
-    monkeypatch.setattr(stamps, "echo", lambda _link: headers)
-    assert stamps.stamps(version, AmqpSettings()) is expected
+    monkeypatch.setattr(timestamps, "connect", lambda *_: Link())
+    monkeypatch.setattr(timestamps, "echo", lambda _link: headers)
+    assert timestamps.stamps(version, AmqpSettings()) is expected
 
 
 def test_a2_a_broker_that_does_not_answer_is_not_believed(monkeypatch):
     def away(*_: object):
         raise TransportError("away")
 
-    monkeypatch.setattr(stamps, "connect", away)
-    assert stamps.stamps((4, 0, 5), AmqpSettings()) is False
+    monkeypatch.setattr(timestamps, "connect", away)
+    assert timestamps.stamps((4, 0, 5), AmqpSettings()) is False

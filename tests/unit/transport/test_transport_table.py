@@ -14,9 +14,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from test_transport_wire import deliver, handled
 
-from canopsis.runtime.letters import plain
-from canopsis.transport import table, wire
-from canopsis.transport.table import MAX_DEPTH, UNREADABLE, read_table
+from canopsis.runtime.messages.dead_letters import plain
+from canopsis.transport import header_table, wire
+from canopsis.transport.header_table import MAX_DEPTH, UNREADABLE, read_table
 from canopsis.transport.wire import AHEAD, OLDEST, Delivery, read_properties
 
 
@@ -154,4 +154,4 @@ def test_a1_only_the_broker_says_how_often_it_delivered(redelivered, headers, ex
 
 
 def test_the_last_value_may_end_with_the_table():
-    assert table.read_table(packed(named(b"a", b"t\x01")), 0) == ({"a": True}, 8)
+    assert header_table.read_table(packed(named(b"a", b"t\x01")), 0) == ({"a": True}, 8)

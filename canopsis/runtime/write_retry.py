@@ -13,8 +13,8 @@ import msgspec
 
 from canopsis.errors import Fenced, InputError, StoreError
 from canopsis.runtime.contract import Dead
-from canopsis.runtime.health import Health
-from canopsis.runtime.letters import reduced
+from canopsis.runtime.messages.dead_letters import reduced
+from canopsis.runtime.monitoring.health import Health
 from canopsis.store import dead_letters
 from canopsis.store.coordination.fences import UNFENCED, Claim
 from canopsis.store.mongo import client, write

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from canopsis.runtime.bysource import SourceCounts
+from canopsis.runtime.monitoring.source_counters import SourceCounts
 from canopsis.store.rule_counts import RuleCounts
 
 

@@ -8,8 +8,8 @@ from typing import Literal, get_args
 
 from canopsis.core.event_types.perf import Perf
 from canopsis.core.events.perfdata import PerfData
-from canopsis.runtime.bysource import Kind
-from canopsis.runtime.counters import Tally
+from canopsis.runtime.monitoring.counters import Tally
+from canopsis.runtime.monitoring.source_counters import Kind
 
 Metric = Literal[
     "cps_evt_per_sec",

@@ -10,8 +10,8 @@ from canopsis.core.events.envelope import Envelope, decode_batch
 from canopsis.core.events.event import Event
 from canopsis.errors import InvalidEvent
 from canopsis.runtime.contract import Batch, Dead
-from canopsis.runtime.counters import Tally
 from canopsis.runtime.manifest import Registry
+from canopsis.runtime.monitoring.counters import Tally
 from canopsis.runtime.pipeline import Outcome
 from canopsis.runtime.settings import ChainSettings
 from canopsis.transport.consumer import Consumer, Delivery
