@@ -11,15 +11,17 @@ from importlib import import_module
 from flask import Flask, Response, request
 from werkzeug.exceptions import NotFound
 
-from canopsis.api import account, cors, endpoints, health, index, openapi, packing, reader, redirects
-from canopsis.api.body import drain
-from canopsis.api.broker import AmqpBroker
-from canopsis.api.database import MongoDatabase
-from canopsis.api.endpoints import Resource
-from canopsis.api.masking import hide_keys
-from canopsis.api.ports import Backend
-from canopsis.api.problems import install
-from canopsis.api.resources import SERVICES
+from canopsis.api.backend.broker import AmqpBroker
+from canopsis.api.backend.database import MongoDatabase
+from canopsis.api.backend.interfaces import Backend
+from canopsis.api.handlers import health, login_logout, login_redirects
+from canopsis.api.http import compression, cors, endpoints
+from canopsis.api.http.body import drain
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.error_responses import install
+from canopsis.api.http.masking import hide_keys
+from canopsis.api.reference import html_page, index, openapi
+from canopsis.api.resources import MODULES, SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.api.stream import endpoint as stream
 from canopsis.api.stream.streams import Streams
@@ -30,7 +32,7 @@ from canopsis.transport.settings import AmqpSettings
 
 def declared(service: str) -> list[Resource]:
     """Return what the module of a web service declares."""
-    module = import_module(f"canopsis.api.resources.{service}")
+    module = import_module(MODULES[service])
     return [each for each in vars(module).values() if isinstance(each, Resource)]
 
 
@@ -38,12 +40,12 @@ RESOURCES = (
     index.root,
     index.resource,
     health.resource,
-    account.resource,
-    redirects.resource,
+    login_logout.resource,
+    login_redirects.resource,
     stream.resource,
     *(resource for service in SERVICES for resource in declared(service)),
     openapi.resource,
-    reader.resource,
+    html_page.resource,
 )
 
 _LOG = logging.getLogger(__name__)
@@ -87,7 +89,7 @@ def build(
     app.extensions[endpoints.EXTENSION] = endpoints.attach(web, backend, known, streams)
     cors.allow(app, web.allowed_origins, neighbours=streams is not None)
     app.after_request(_add_headers)
-    app.after_request(packing.pack)
+    app.after_request(compression.pack)
     app.after_request(_drain)
     if web.debug:
         app.after_request(_log)

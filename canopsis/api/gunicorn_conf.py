@@ -6,8 +6,8 @@ files stand in the command of ``etc/supervisord.d/webserver.conf``.
 
 from typing import Any as _Any
 
-from canopsis.api.limits import THREADS as _THREADS
-from canopsis.api.traffic import SHARED as _TRAFFIC
+from canopsis.api.server.limits import THREADS as _THREADS
+from canopsis.api.server.traffic import SHARED as _TRAFFIC
 from canopsis.heap import give_back as _give_back
 
 worker_class = "canopsis.api.server.post_worker.PostWorker"
@@ -21,7 +21,7 @@ limit_request_line = 8190
 limit_request_fields = 100
 limit_request_field_size = 8190
 max_requests = 0
-logger_class = "canopsis.api.access_log.AccessLogger"
+logger_class = "canopsis.api.server.access_log.AccessLogger"
 control_socket_disable = True
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from urllib.parse import quote
 
-from canopsis.api.auth.roles import own_roles
+from canopsis.api.auth.permissions import own_roles
 from canopsis.cli.common import DONE, own_prefix, say, show_json
 from canopsis.cli.trail import entry, operator
 from canopsis.core.rules.role import SHIPPED

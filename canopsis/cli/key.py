@@ -7,7 +7,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from canopsis.api.auth.authkey import LONGEST, new_key
+from canopsis.api.auth.providers.authkey import LONGEST, new_key
 from canopsis.cli.accounts import Accounts, perform, tell
 from canopsis.cli.common import command, parser, say, show_json, table
 from canopsis.errors import InputError

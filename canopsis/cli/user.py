@@ -12,8 +12,8 @@ from pathlib import Path
 
 import msgspec
 
-from canopsis.api.auth.authkey import digest
 from canopsis.api.auth.passwords import hash_password, verify
+from canopsis.api.auth.providers.authkey import digest
 from canopsis.cli import key as keys
 from canopsis.cli.accounts import Accounts, perform, tell
 from canopsis.cli.common import command, parser, say, show_json, table

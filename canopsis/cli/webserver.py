@@ -12,8 +12,8 @@ from dataclasses import replace
 
 from flask import Flask
 
-from canopsis.api.access_log import Masking
 from canopsis.api.app import create_app, create_stream
+from canopsis.api.server.access_log import Masking
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Process, processes
 from canopsis.engines import registry

@@ -11,8 +11,8 @@ from typing import Any
 from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, eventually, start_engine
 from web import DATABASE, FILES, Web, add_server_user, add_users, write_files
 
-from canopsis.api.broker import AmqpBroker
-from canopsis.api.ports import Message
+from canopsis.api.backend.broker import AmqpBroker
+from canopsis.api.backend.interfaces import Message
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS

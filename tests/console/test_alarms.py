@@ -12,7 +12,7 @@ from console_site import ConsoleSite, check
 from playwright.sync_api import expect
 from servers import eventually
 
-from canopsis.api.arguments import named_in_text, parameters_of
+from canopsis.api.http.arguments import named_in_text, parameters_of
 from canopsis.core.matching import search
 from canopsis.store.alarms import AlarmQuery
 

@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Literal, Protocol
 
 from werkzeug.wrappers import Request
 
-from canopsis.api.ports import Database
+from canopsis.api.backend.interfaces import Database
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
 from canopsis.errors import RequestError

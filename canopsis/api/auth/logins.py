@@ -7,7 +7,7 @@ from http import HTTPStatus
 
 from canopsis.api.auth import PasswordChecker, unauthorized
 from canopsis.api.auth.throttle import Throttle
-from canopsis.api.ports import Database
+from canopsis.api.backend.interfaces import Database
 from canopsis.errors import RequestError
 from canopsis.store.access import users
 from canopsis.store.access.users import User

@@ -10,8 +10,8 @@ from itsdangerous import BadSignature, Signer
 from werkzeug.wrappers import Request, Response
 
 from canopsis.api.auth import Identity, Schemes, of_user, unauthorized
-from canopsis.api.auth.lookups import FRESH, Lookups
-from canopsis.api.ports import Database
+from canopsis.api.auth.cache import FRESH, Lookups
+from canopsis.api.backend.interfaces import Database
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import User
 from canopsis.store.mongo.operations import Document

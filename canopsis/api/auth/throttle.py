@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import math
 
-from canopsis.api.ports import Database
+from canopsis.api.backend.interfaces import Database
 from canopsis.errors import RequestError
 from canopsis.store.access import login_attempts
 from canopsis.store.access.login_attempts import Found, Rule

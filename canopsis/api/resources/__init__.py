@@ -8,5 +8,11 @@ from __future__ import annotations
 
 import pkgutil
 
-SERVICES = tuple(sorted(module.name for module in pkgutil.iter_modules(__path__)))
+MODULES = {
+    each.name.rpartition(".")[2]: each.name
+    for each in pkgutil.walk_packages(__path__, f"{__name__}.")
+    if not each.ispkg
+}
+
+SERVICES = tuple(sorted(MODULES))
 """The web services that ``[webservices]`` turns on and off; one that is not named there is on."""

@@ -7,9 +7,9 @@ from typing import Annotated
 import msgspec
 from flask import Response
 
-from canopsis.api import actions, bulk
-from canopsis.api.endpoints import Call, Resource, Thing
-from canopsis.api.responses import part_of
+from canopsis.api.handlers import alarm_actions, bulk_actions
+from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.responses import part_of
 from canopsis.core import parameters
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.errors import RequestError
@@ -55,5 +55,5 @@ def steps(call: Call) -> Response:
     return part_of([*found[0], *shown][::-1], sum(counters) + len(own), found[1] or None)
 
 
-actions.declare(resource, ALARM)
-bulk.declare(resource)
+alarm_actions.declare(resource, ALARM)
+bulk_actions.declare(resource)

@@ -15,10 +15,10 @@ from urllib.parse import urlsplit
 from flask import Response, render_template, request
 
 import canopsis
-from canopsis.api import packing
 from canopsis.api.auth.sessions import COOKIE
-from canopsis.api.endpoints import Call, Resource
-from canopsis.api.responses import root_of
+from canopsis.api.http import compression
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import root_of
 from canopsis.errors import RequestError
 
 PAGE = "/console"
@@ -59,7 +59,7 @@ def page(_call: Call) -> Response:
     response = Response(text, content_type="text/html; charset=utf-8")
     response.headers["Content-Security-Policy"] = _policy()
     response.vary.update(("Accept-Language", "Cookie"))
-    return packing.fresh(response, hashlib.sha256(text.encode()).hexdigest()[:16])
+    return compression.fresh(response, hashlib.sha256(text.encode()).hexdigest()[:16])
 
 
 @resource.get(
@@ -74,14 +74,14 @@ def page(_call: Call) -> Response:
     shown=f"{PAGE}/{{release}}/{{name}}",
     answer=str,
     media="*/*",
-    answers={**packing.NOT_AGAIN, 404: "There is no such file."},
+    answers={**compression.NOT_AGAIN, 404: "There is no such file."},
 )
 def file(call: Call) -> Response:
     """Return a file as it is now. One of this release a browser keeps, and does not ask about again."""
     name = call.path["name"]
     if name not in names():
         raise RequestError(404, f"the console has no file {name}", {"field": "name", "value": name})
-    response = packing.send(read(name))
+    response = compression.send(read(name))
     if name == _WORKER:
         # A worker is held to the policy of its own file, not to that of the page.
         response.headers["Content-Security-Policy"] = _policy()
@@ -109,10 +109,10 @@ def languages() -> list[str]:
 
 
 @cache
-def read(name: str) -> packing.File:
+def read(name: str) -> compression.File:
     """Return one of ``names``, as it was when it was first asked for."""
     media = mimetypes.guess_type(name)[0] or "text/plain"
-    return packing.file_of((FILES / name).read_bytes(), f"{media}; charset=utf-8")
+    return compression.file_of((FILES / name).read_bytes(), f"{media}; charset=utf-8")
 
 
 def _policy() -> str:

@@ -8,10 +8,10 @@ from typing import Annotated, Literal
 import msgspec
 from flask import Response
 
-from canopsis.api.body import body_of, text
-from canopsis.api.endpoints import Call, Resource, Thing
-from canopsis.api.ports import Message
-from canopsis.api.responses import one
+from canopsis.api.backend.interfaces import Message
+from canopsis.api.http.body import body_of, text
+from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 from canopsis.store import dead_letters
 from canopsis.store.dead_letters import DeadLetter, DeadLetterQuery

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.api.endpoints import Resource
+from canopsis.api.http.endpoints import Resource
 from canopsis.store import entities
 from canopsis.store.entities import Entity, EntityQuery
 

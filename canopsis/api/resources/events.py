@@ -9,11 +9,12 @@ import msgspec
 from flask import Response, request
 from msgspec import structs
 
-from canopsis.api import idempotency, intake
-from canopsis.api.body import FORM, JSON, MAX_BODY, Body
-from canopsis.api.endpoints import Call, Resource, Thing
-from canopsis.api.intake import Examined, Wish
-from canopsis.api.responses import many, partly
+from canopsis.api.handlers import event_intake
+from canopsis.api.handlers.event_intake import Examined, Wish
+from canopsis.api.http import idempotency
+from canopsis.api.http.body import FORM, JSON, MAX_BODY, Body
+from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.responses import many, partly
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.normalise import elements_of
 from canopsis.store.history import event_log, events
@@ -23,7 +24,7 @@ resource = Resource("events", service="events")
 classic = Resource("event", service="events", prefix="")
 
 _EVENT = {"$ref": "#/components/schemas/Event"}
-EVENTS = {"oneOf": [_EVENT, {"type": "array", "items": _EVENT, "minItems": 1, "maxItems": intake.MAX_EVENTS}]}
+EVENTS = {"oneOf": [_EVENT, {"type": "array", "items": _EVENT, "minItems": 1, "maxItems": event_intake.MAX_EVENTS}]}
 _EXAMPLE = {
     "connector": "shell",
     "connector_name": "example",
@@ -93,21 +94,21 @@ def send(call: Call) -> Response:
 def send_classic(call: Call) -> Response:
     """Publish the events of the form or of the body."""
     if call.content.type == FORM:
-        return _take(call, lambda data: loads(intake.form_event(data)))
-    return _take(call, lambda data: intake.unwrap(loads(data)))
+        return _take(call, lambda data: loads(event_intake.form_event(data)))
+    return _take(call, lambda data: event_intake.unwrap(loads(data)))
 
 
 def _take(call: Call, decode: Callable[[bytes], object]) -> Response:
     backend, wish, perimeter = call.backend, wish_of(call), call.perimeter
 
     def examine(data: bytes) -> Examined:
-        return intake.examine(elements_of(decode(data)), backend, wish, perimeter)
+        return event_intake.examine(elements_of(decode(data)), backend, wish, perimeter)
 
     # A session ends at once, an idempotency key is good for one body, and debugging wants to see each request.
     has_key = call.identity is not None and call.identity.via == "authkey"
     if has_key and idempotency.HEADER not in request.headers and not call.site.settings.debug:
-        request.environ[intake.EXAMINER] = examine
-    return answer_of(intake.send(examine(call.content.data), backend, wish))
+        request.environ[event_intake.EXAMINER] = examine
+    return answer_of(event_intake.send(examine(call.content.data), backend, wish))
 
 
 EVENT = Thing("event", "event_id", event_log.get, entity="entity_id")

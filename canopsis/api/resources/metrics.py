@@ -8,8 +8,8 @@ from urllib.parse import quote, unquote_to_bytes
 import msgspec
 from flask import Response, request
 
-from canopsis.api.endpoints import PREFIX, Call, Resource
-from canopsis.api.responses import many, page_of
+from canopsis.api.http.endpoints import PREFIX, Call, Resource
+from canopsis.api.http.responses import many, page_of
 from canopsis.core import parameters
 from canopsis.errors import InputError, RequestError
 from canopsis.store import metrics

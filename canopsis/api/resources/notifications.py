@@ -7,8 +7,8 @@ from typing import Any
 import msgspec
 from flask import Response
 
-from canopsis.api.endpoints import Call, Resource, Thing
-from canopsis.api.responses import one
+from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 from canopsis.store import notifications
 from canopsis.store.notifications import Notification, NotificationQuery

@@ -15,9 +15,9 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from canopsis import __version__
-from canopsis.api.endpoints import Call, Resource
-from canopsis.api.readiness import Counts
-from canopsis.api.traffic import SHARED
+from canopsis.api.backend.readiness import Counts
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.server.traffic import SHARED
 from canopsis.core import health
 from canopsis.core.alarms.status import STATES
 from canopsis.core.health import Facts

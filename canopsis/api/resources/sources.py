@@ -10,12 +10,12 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response
 
-from canopsis.api import intake
-from canopsis.api.body import FORM, JSON, MAX_BODY, TEXT, Body
-from canopsis.api.endpoints import Call, Resource
-from canopsis.api.intake import Examined
+from canopsis.api.handlers import event_intake
+from canopsis.api.handlers.event_intake import Examined
+from canopsis.api.http.body import FORM, JSON, MAX_BODY, TEXT, Body
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import many
 from canopsis.api.resources.events import ANSWERS, Result, answer_of
-from canopsis.api.responses import many
 from canopsis.core.event_types.check import Check
 from canopsis.core.parameters import text
 from canopsis.core.rules.kernel import RuleSet
@@ -75,15 +75,17 @@ def _take(call: Call) -> Response:
     mapped = found.map(found.decode(call.content.data), Arrival(call.now, labels, name, rules, component))
     who: dict[str, Any] = {"connector": found.kind, "connector_name": name}
     # One more than are taken: a short payload may become more events than there is memory for.
-    items = [each if isinstance(each, ByRule) else ByRule("", each) for each in islice(mapped, intake.MAX_EVENTS + 1)]
+    items = [
+        each if isinstance(each, ByRule) else ByRule("", each) for each in islice(mapped, event_intake.MAX_EVENTS + 1)
+    ]
     raws = [each.found if isinstance(each.found, InvalidEvent) else each.found | who for each in items]
     if not raws:
         return many([], status=202)
-    examined = intake.examine(raws, call.backend, within=call.perimeter)
+    examined = event_intake.examine(raws, call.backend, within=call.perimeter)
     _warn_of_shared(examined)
     if found.rules is not None:
         call.count(_counts(found.rules.name, items, examined, call.now))
-    return answer_of(intake.send(examined, call.backend))
+    return answer_of(event_intake.send(examined, call.backend))
 
 
 def _names(given: str | None) -> tuple[str, ...]:

@@ -9,10 +9,10 @@ import msgspec
 from flask import Response
 
 from canopsis import __version__
-from canopsis.api.endpoints import Call, Resource
-from canopsis.api.ports import Look
-from canopsis.api.readiness import instance_of
-from canopsis.api.responses import one
+from canopsis.api.backend.interfaces import Look
+from canopsis.api.backend.readiness import instance_of
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import one
 from canopsis.core import health
 from canopsis.store.mongo.operations import Document
 

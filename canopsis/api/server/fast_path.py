@@ -10,12 +10,13 @@ from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from canopsis.api import intake, problems
-from canopsis.api.auth.lookups import REUSED
+from canopsis.api.auth.cache import REUSED
 from canopsis.api.auth.proxies import is_one_of
-from canopsis.api.endpoints import Site
-from canopsis.api.intake import Examined, Examiner
-from canopsis.api.responses import listed
+from canopsis.api.handlers import event_intake
+from canopsis.api.handlers.event_intake import Examined, Examiner
+from canopsis.api.http import error_responses
+from canopsis.api.http.endpoints import Site
+from canopsis.api.http.responses import listed
 from canopsis.api.server.posts import Post
 from canopsis.errors import InputError, RequestError, TransportError
 
@@ -71,9 +72,11 @@ class FastPath:
         good = [(post, admitted, found) for post, admitted in posts if (found := _faultless(post, admitted))]
         try:
             if good:
-                self._broker.publish([message for *_, found in good for message in intake.messages(found.taken)])
+                self._broker.publish([message for *_, found in good for message in event_intake.messages(found.taken)])
         except TransportError as error:
-            return {post: refusal(intake.in_doubt(error, found), admitted.headers) for post, admitted, found in good}
+            return {
+                post: refusal(event_intake.in_doubt(error, found), admitted.headers) for post, admitted, found in good
+            }
         return {
             post: Answer(202, f"Content-Type: application/json\r\n{admitted.headers}", listed(found.results))
             for post, admitted, found in good
@@ -86,7 +89,7 @@ class FastPath:
 
 def refusal(error: RequestError, headers: str = "") -> Answer:
     """Return the problem document of ``error``."""
-    found = problems.problem(error.status, error.detail, error.members, error.headers)
+    found = error_responses.problem(error.status, error.detail, error.members, error.headers)
     del found.headers["Content-Length"]
     return Answer(error.status, _lines(found.headers) + headers, found.data)
 

@@ -12,15 +12,15 @@ from typing import Any
 from gunicorn import SERVER, util
 from gunicorn.http.errors import ParseException
 
-from canopsis.api import limits
-from canopsis.api.access_log import Entry
-from canopsis.api.endpoints import Site
-from canopsis.api.intake import EXAMINER
+from canopsis.api.handlers.event_intake import EXAMINER
+from canopsis.api.http.endpoints import Site
+from canopsis.api.server import limits
+from canopsis.api.server.access_log import Entry
 from canopsis.api.server.connection import Connection
 from canopsis.api.server.fast_path import Admission, Answer, FastPath, refusal
 from canopsis.api.server.post_queue import PostQueue
 from canopsis.api.server.posts import Post, PostReader
-from canopsis.api.worker import ANSWER, Application, Start, Worker
+from canopsis.api.server.worker import ANSWER, Application, Start, Worker
 
 
 class PostWorker(Worker):

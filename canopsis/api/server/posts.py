@@ -15,8 +15,8 @@ from gunicorn.http.errors import ParseException
 from gunicorn.http.message import Request
 from gunicorn.http.unreader import IterUnreader
 
-from canopsis.api.body import SMALL_POST
-from canopsis.api.endpoints import Endpoint
+from canopsis.api.http.body import SMALL_POST
+from canopsis.api.http.endpoints import Endpoint
 from canopsis.api.server.connection import Connection, Input
 
 

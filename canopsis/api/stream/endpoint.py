@@ -10,10 +10,11 @@ from urllib.parse import parse_qsl
 from flask import Request, Response, request
 from werkzeug.datastructures import MultiDict
 
-from canopsis.api import arguments, auth
+from canopsis.api import auth
 from canopsis.api.auth.proxies import host_of, scheme_of
-from canopsis.api.endpoints import Call, Resource
-from canopsis.api.responses import endless
+from canopsis.api.http import arguments
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import endless
 from canopsis.api.stream.history import View, Views
 from canopsis.core import parameters
 from canopsis.errors import InputError, RequestError, StoreError

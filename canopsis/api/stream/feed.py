@@ -6,7 +6,7 @@ import logging
 import threading
 import time
 
-from canopsis.api.ports import Database
+from canopsis.api.backend.interfaces import Database
 from canopsis.api.stream.history import History
 from canopsis.errors import StoreError
 from canopsis.store import alarm_changes

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.api.responses import encode
+from canopsis.api.http.responses import encode
 from canopsis.core.entities.scope import Perimeter
 from canopsis.store import alarms
 from canopsis.store.alarm_changes import News

@@ -5,9 +5,9 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 
-from canopsis.api.limits import Pool
-from canopsis.api.ports import Database
-from canopsis.api.responses import encode
+from canopsis.api.backend.interfaces import Database
+from canopsis.api.http.responses import encode
+from canopsis.api.server.limits import Pool
 from canopsis.api.stream.feed import Feed
 from canopsis.api.stream.history import History, Views, message
 from canopsis.errors import StoreError

@@ -7,7 +7,7 @@ import pytest
 from servers import emptied, patient
 from web import DATABASE, Tap, Web, add_server_user, add_users
 
-from canopsis.api.database import MongoDatabase
+from canopsis.api.backend.database import MongoDatabase
 from canopsis.core.rules.kinds import kinds
 from canopsis.store import rules
 from canopsis.store.mongo import migrations

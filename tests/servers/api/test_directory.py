@@ -8,12 +8,12 @@ import pytest
 from servers import HOST
 from slapd import ALIAS, GROUPS, PASSWORD, PEOPLE, SEARCHER, SUFFIX, Slapd, person
 
-from canopsis.api.auth.directory import Directory
-from canopsis.api.auth.ldap import Ldap
+from canopsis.api.auth.external_users import Accounts
+from canopsis.api.auth.login_settings import LdapSettings
 from canopsis.api.auth.logins import Logins
-from canopsis.api.auth.outside import Accounts
-from canopsis.api.database import MongoDatabase
-from canopsis.api.login_settings import LdapSettings
+from canopsis.api.auth.providers.ldap import Ldap
+from canopsis.api.auth.providers.ldap_connection import Directory
+from canopsis.api.backend.database import MongoDatabase
 from canopsis.errors import LoginServerError
 from canopsis.store.access import users
 

@@ -15,7 +15,7 @@ from servers import eventually
 from web import stored_alarm
 
 from canopsis.api.app import create_app
-from canopsis.api.auth.authkey import digest
+from canopsis.api.auth.providers.authkey import digest
 from canopsis.api.settings import WebSettings
 from canopsis.core.entities.entity import id_of
 from canopsis.core.rules.role import KIND, Role

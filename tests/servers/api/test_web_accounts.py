@@ -10,7 +10,7 @@ import pytest
 from servers import eventually
 from web import PASSWORD, Answer, Web
 
-from canopsis.api.auth.lookups import FRESH
+from canopsis.api.auth.cache import FRESH
 from canopsis.core.rules.role import KIND, Role
 from canopsis.core.rules.rule import document_of
 from canopsis.store import rules

@@ -16,9 +16,9 @@ from servers import eventually
 from web import PASSWORD, ROLES, WORKERS, Answer, Web, key_of
 
 from canopsis.api.app import RESOURCES
-from canopsis.api.auth.lookups import FRESH
+from canopsis.api.auth.cache import FRESH
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.endpoints import Endpoint
+from canopsis.api.http.endpoints import Endpoint
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo.client import Store

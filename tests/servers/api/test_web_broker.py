@@ -11,8 +11,8 @@ import pytest
 from servers import eventually, free_port
 from web import TAP, rights_of
 
-from canopsis.api.broker import AmqpBroker
-from canopsis.api.ports import Depth, Message
+from canopsis.api.backend.broker import AmqpBroker
+from canopsis.api.backend.interfaces import Depth, Message
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection
 from canopsis.transport.settings import AmqpSettings

@@ -13,8 +13,8 @@ from certificates import make_certificates
 from servers import HOST, eventually, listening
 from web import Web, key_of
 
-from canopsis.api.auth.authkey import digest
-from canopsis.api.body import SMALL_POST
+from canopsis.api.auth.providers.authkey import digest
+from canopsis.api.http.body import SMALL_POST
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 

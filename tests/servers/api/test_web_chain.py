@@ -9,8 +9,8 @@ import pytest
 from servers import SHORT_CHAIN, RabbitMQ, eventually, start_engine
 from web import Web, write_files
 
-from canopsis.api.broker import AmqpBroker
-from canopsis.api.ports import Message
+from canopsis.api.backend.broker import AmqpBroker
+from canopsis.api.backend.interfaces import Message
 from canopsis.transport.topology import EVENTS
 
 

@@ -15,7 +15,7 @@ from logged import log, made
 from servers import HOST, eventually
 from web import ROLES, WORKERS, Web, key_of
 
-from canopsis.api.body import MAX_BODY
+from canopsis.api.http.body import MAX_BODY
 
 MIB = 1 << 20
 START = 1_000_000_000

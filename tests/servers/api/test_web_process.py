@@ -24,7 +24,9 @@ def web(tmp_path_factory, rabbitmq, mongodb, site_db):
     """Its processes give way for longer: on a busy machine the other one needs more than a millisecond to wake."""
     assert site_db.name
     conf = tmp_path_factory.mktemp("web") / "conf.py"
-    conf.write_text("from canopsis.api.gunicorn_conf import *\nimport canopsis.api.worker as w\nw.AFTER_YOU = 0.2\n")
+    conf.write_text(
+        "from canopsis.api.gunicorn_conf import *\nimport canopsis.api.server.worker as w\nw.AFTER_YOU = 0.2\n"
+    )
     with Web(conf.parent, options=("--workers", str(WORKERS), "-c", str(conf))).running(rabbitmq, mongodb) as server:
         yield server
 

@@ -20,10 +20,10 @@ import yaml
 from jsonschema import Draft202012Validator
 from servers import HOST, MongoDB, RabbitMQ, eventually, free_port
 
-from canopsis.api import openapi
 from canopsis.api.app import RESOURCES
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.readiness import ENTRY
+from canopsis.api.backend.readiness import ENTRY
+from canopsis.api.reference import openapi
 from canopsis.core.rules.role import SHIPPED
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User

@@ -15,11 +15,11 @@ from flask import Flask, Response, request
 from jsonschema import Draft202012Validator
 from werkzeug.test import TestResponse
 
-from canopsis.api import openapi
 from canopsis.api.app import RESOURCES, build
-from canopsis.api.auth.roles import own_roles
-from canopsis.api.endpoints import EXTENSION, Resource, attach
-from canopsis.api.ports import Backend, Depth, Look, Message
+from canopsis.api.auth.permissions import own_roles
+from canopsis.api.backend.interfaces import Backend, Depth, Look, Message
+from canopsis.api.http.endpoints import EXTENSION, Resource, attach
+from canopsis.api.reference import openapi
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server

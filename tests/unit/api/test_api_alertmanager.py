@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from api_fakes import NOW, alarm
 
-from canopsis.api.silences import silence_of
+from canopsis.api.handlers.silences import silence_of
 from canopsis.core.alarms.alarm import Snoozed
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery

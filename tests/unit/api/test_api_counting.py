@@ -6,8 +6,8 @@ import threading
 from collections.abc import Callable
 from typing import Any, cast
 
-from canopsis.api.counting import RuleCounting
-from canopsis.api.ports import Database
+from canopsis.api.backend.interfaces import Database
+from canopsis.api.backend.rule_counts import RuleCounting
 from canopsis.errors import StoreError
 from canopsis.store import rules
 from canopsis.store.rules import Counts, RuleCount

@@ -11,9 +11,9 @@ from api_fakes import Api
 from werkzeug.test import TestResponse
 
 from canopsis.api.app import RESOURCES
-from canopsis.api.body import text
-from canopsis.api.crud import Crud, merged
-from canopsis.api.endpoints import Resource, Thing
+from canopsis.api.http.body import text
+from canopsis.api.http.crud import Crud, merged
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.core import parameters
 from canopsis.errors import InputError
 from canopsis.store.mongo.client import Store

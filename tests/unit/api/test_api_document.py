@@ -12,7 +12,7 @@ from api_fakes import NOW, event, validator
 from jsonschema import Draft202012Validator
 
 from canopsis.api.app import RESOURCES
-from canopsis.api.openapi import document
+from canopsis.api.reference.openapi import document
 from canopsis.core.events.normalise import normalise
 
 ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from canopsis.api.auth.authkey import AuthKeys
+from canopsis.api.auth.providers.authkey import AuthKeys
 from canopsis.cli import webserver
 from canopsis.core.health import Process
 from canopsis.errors import ConfigError

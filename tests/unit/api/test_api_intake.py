@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from werkzeug.test import TestResponse
 
-from canopsis.api import intake
+from canopsis.api.handlers import event_intake
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.store.access.users import AuthKey, User
 
@@ -226,7 +226,7 @@ def test_nobody_resolves_an_alarm_from_outside(api):
 
 
 def test_too_many_events_are_refused(api, monkeypatch):
-    monkeypatch.setattr(intake, "MAX_EVENTS", 3)
+    monkeypatch.setattr(event_intake, "MAX_EVENTS", 3)
     assert api.post(EVENTS, [event()] * 4, "operator").json["allowed"].startswith("at most 3 events")
     assert api.post(EVENTS, [event()] * 3, "operator").status_code == 202
 

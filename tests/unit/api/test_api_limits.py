@@ -13,12 +13,12 @@ import pytest
 from api_fakes import alarm
 from gunicorn.http import errors
 
-from canopsis.api import body
-from canopsis.api.access_log import Masking
-from canopsis.api.limits import Lease, Pool
-from canopsis.api.masking import hide_keys
-from canopsis.api.refusals import answer_to
+from canopsis.api.http import body
+from canopsis.api.http.masking import hide_keys
+from canopsis.api.server.access_log import Masking
 from canopsis.api.server.connection import greediest
+from canopsis.api.server.limits import Lease, Pool
+from canopsis.api.server.protocol_errors import answer_to
 from canopsis.errors import RequestError
 from canopsis.store.mongo.query import Page
 

@@ -18,11 +18,11 @@ from argon2 import PasswordHasher
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import passwords
-from canopsis.api.auth.lookups import FRESH, STALE, Lookups
+from canopsis.api.auth.cache import FRESH, STALE, Lookups
+from canopsis.api.auth.login_settings import HeaderSettings
 from canopsis.api.auth.proxies import client_address, scheme_of
 from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.auth.throttle import Throttle
-from canopsis.api.login_settings import HeaderSettings
 from canopsis.errors import InputError, RequestError, StoreError
 from canopsis.store.access.users import User
 
@@ -146,7 +146,7 @@ class TestLogin:
             api.database.users["ann"] = msgspec.structs.replace(api.database.users["ann"], enabled=False)
             return True
 
-        monkeypatch.setattr("canopsis.api.auth.local.verify", verify)
+        monkeypatch.setattr("canopsis.api.auth.providers.local.verify", verify)
         assert login(api).status_code == 401
         assert api.database.sessions == {}
 
@@ -201,7 +201,7 @@ class TestLogin:
             assert {answer.status_code for answer in answers} == {200}
 
     def test_guesses_at_once_learn_nothing_after_the_first(self, api, monkeypatch):
-        monkeypatch.setattr("canopsis.api.auth.local.verify", lambda _stored, password: password == PASSWORD)
+        monkeypatch.setattr("canopsis.api.auth.providers.local.verify", lambda _stored, password: password == PASSWORD)
         guesses = [{"username": "ann", "password": f"guess {number}"} for number in range(30)] + [RIGHT]
         with ThreadPoolExecutor(12) as pool:
             answers = list(pool.map(lambda guess: api.app.test_client().post(LOGIN, json=guess), guesses))
@@ -294,7 +294,7 @@ class TestBasic:
     def test_a_right_one_is_remembered_however_the_name_is_typed(self, api, monkeypatch):
         verified: list[str] = []
         monkeypatch.setattr(
-            "canopsis.api.auth.local.verify", lambda _stored, password: verified.append(password) or True
+            "canopsis.api.auth.providers.local.verify", lambda _stored, password: verified.append(password) or True
         )
         for _ in range(3):
             [found] = api.get("/api/v1/me", None, headers=basic(r"EXAMPLE\ann")).json["data"]
@@ -312,7 +312,7 @@ class TestBasic:
             verified.append(password)
             return password == PASSWORD
 
-        monkeypatch.setattr("canopsis.api.auth.local.verify", verify)
+        monkeypatch.setattr("canopsis.api.auth.providers.local.verify", verify)
         monkeypatch.setattr(Lookups, "get", lambda _self, name: api.database.users.get(name))
         for _ in range(3):
             assert api.get("/api/v1/me", None, headers=basic("ann")).status_code == 200
@@ -498,7 +498,7 @@ class TestLookups:
             lookups.get("nobody")
 
     def test_what_is_remembered_has_an_end(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.auth.lookups._MOST", 3)
+        monkeypatch.setattr("canopsis.api.auth.cache._MOST", 3)
         lookups, _, _, _ = self.make()
         for number in range(10):
             lookups.get(str(number))

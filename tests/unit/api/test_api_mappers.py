@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from api_fakes import NOW, Api
 
-from canopsis.api.counting import RuleCounting
-from canopsis.api.intake import MAX_EVENTS
-from canopsis.api.resources import mappers
+from canopsis.api.backend.rule_counts import RuleCounting
+from canopsis.api.handlers.event_intake import MAX_EVENTS
+from canopsis.api.resources.rules import mappers
 from canopsis.store import rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import Counts, Rules

@@ -10,8 +10,8 @@ from api_fakes import NOW, FakeBroker, FakeDatabase, event
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.api import intake
-from canopsis.api.ports import Backend
+from canopsis.api.backend.interfaces import Backend
+from canopsis.api.handlers import event_intake
 from canopsis.core.events.event import routing_key
 from canopsis.core.events.normalise import normalise
 from canopsis.core.text import name_of
@@ -36,16 +36,16 @@ def backend() -> Backend:
 
 @given(EVENTS)
 def test_one_event_travels_under_its_own_key(raw):
-    taken = intake.examine([raw], backend()).taken
-    [message] = intake.messages(taken)
+    taken = event_intake.examine([raw], backend()).taken
+    [message] = event_intake.messages(taken)
     assert message.routing_key == routing_key(normalise(raw, NOW))
     assert msgspec.json.decode(message.body) == raw | {"event_id": "id0", "timestamp": NOW}
 
 
 @given(st.lists(EVENTS, min_size=2, max_size=8))
 def test_a_list_keeps_its_order_and_its_key_fits(raws):
-    taken = intake.examine(raws, backend()).taken
-    messages = list(intake.messages(taken))
+    taken = event_intake.examine(raws, backend()).taken
+    messages = list(event_intake.messages(taken))
     found = [each for message in messages for each in msgspec.json.decode(message.body)]
     assert [each["component"] for each in found] == [raw["component"] for raw in raws]
     assert len({each["event_id"] for each in found}) == len(raws)
@@ -55,14 +55,14 @@ def test_a_list_keeps_its_order_and_its_key_fits(raws):
 
 @given(EVENTS, st.integers(2, 5))
 def test_equal_events_travel_under_the_key_of_each(raw, count):
-    taken = intake.examine([raw] * count, backend()).taken
-    assert {message.routing_key for message in intake.messages(taken)} == {routing_key(taken[0].event)}
+    taken = event_intake.examine([raw] * count, backend()).taken
+    assert {message.routing_key for message in event_intake.messages(taken)} == {routing_key(taken[0].event)}
 
 
 @given(EVENTS)
 def test_what_is_published_is_accepted_again(raw):
-    [first] = intake.examine([raw], backend()).taken
-    [second] = intake.examine([first.raw], backend()).taken
+    [first] = event_intake.examine([raw], backend()).taken
+    [second] = event_intake.examine([first.raw], backend()).taken
     assert second.raw == first.raw
     assert second.event == msgspec.structs.replace(first.event, event_id=first.event_id)
 
@@ -72,7 +72,7 @@ def test_one_bad_event_anywhere_and_nothing_of_an_atomic_request_is_published(ra
     place %= len(raws)
     site = backend()
     with pytest.raises(RequestError) as refused:
-        intake.publish([*raws[:place], raws[place] | {"state": 9}, *raws[place + 1 :]], site)
+        event_intake.publish([*raws[:place], raws[place] | {"state": 9}, *raws[place + 1 :]], site)
     assert refused.value.members["index"] == place
     assert refused.value.members["field"] == "state"
     assert site.broker.published == []

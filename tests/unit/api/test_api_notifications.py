@@ -10,7 +10,7 @@ import pytest
 from api_fakes import NOW
 from api_fakes import alarm as alarm_document
 
-from canopsis.api.resources import notification_rules
+from canopsis.api.resources.rules import notification_rules
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.notifiers.notifier import MASK, notifiers
 from canopsis.store import alarms, notifications, rules

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from api_fakes import NOW, Api, event, sha256
 
-from canopsis.api import former
 from canopsis.api.auth.passwords import hash_password
+from canopsis.api.handlers import legacy_formats
 from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.role import Role
@@ -97,8 +97,8 @@ def test_the_context_names_metrics_by_which_their_points_are_found(api):
     (id_of("a/b", "50% full"), "/var/log"),
 ])  # fmt: skip
 def test_the_old_id_of_a_metric_leads_back_to_it(entity, name):
-    shown = former.metric({"_id": {"e": entity, "m": name}}, {})
-    assert former.series(shown["_id"]) == (entity, name)
+    shown = legacy_formats.metric({"_id": {"e": entity, "m": name}}, {})
+    assert legacy_formats.series(shown["_id"]) == (entity, name)
 
 
 def test_an_old_call_takes_the_right_of_what_it_shows_and_keeps_to_the_perimeter(api):

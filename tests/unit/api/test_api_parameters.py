@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from werkzeug.datastructures import MultiDict
 
-from canopsis.api import arguments
+from canopsis.api.http import arguments
 from canopsis.core import parameters
 from canopsis.errors import InputError
 from canopsis.store.mongo.query import Listing, Query

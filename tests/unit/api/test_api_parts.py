@@ -12,12 +12,13 @@ from gunicorn.config import Config
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.api import gunicorn_conf, problems
-from canopsis.api.access_log import AccessLogger
-from canopsis.api.auth.authkey import new_key
-from canopsis.api.breaker import OLD, PAUSE, Breaker
-from canopsis.api.masking import HIDDEN, hide_keys
-from canopsis.api.problems import Seldom
+from canopsis.api import gunicorn_conf
+from canopsis.api.auth.providers.authkey import new_key
+from canopsis.api.backend.circuit_breaker import OLD, PAUSE, Breaker
+from canopsis.api.http import error_responses
+from canopsis.api.http.error_responses import Seldom
+from canopsis.api.http.masking import HIDDEN, hide_keys
+from canopsis.api.server.access_log import AccessLogger
 from canopsis.errors import StoreError
 
 
@@ -97,7 +98,7 @@ class TestSeldom:
         assert seldom.allows("broker")
 
     def test_an_outage_is_logged_with_its_reason(self, api, caplog, monkeypatch):
-        monkeypatch.setattr(problems, "_SELDOM", Seldom(1e9))
+        monkeypatch.setattr(error_responses, "_SELDOM", Seldom(1e9))
         api.database.away = "no primary"
         for _ in range(20):
             assert api.get("/api/v1/alarms").status_code == 503

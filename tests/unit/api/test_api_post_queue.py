@@ -4,9 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from canopsis.api import backpressure
-from canopsis.api.body import SMALL_POST
-from canopsis.api.limits import PATIENCE
+from canopsis.api.backend import backpressure
+from canopsis.api.http.body import SMALL_POST
+from canopsis.api.server.limits import PATIENCE
 from canopsis.api.server.post_queue import PostQueue
 from canopsis.api.server.posts import Post
 from canopsis.errors import StoreError

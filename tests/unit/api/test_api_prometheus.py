@@ -14,8 +14,9 @@ from prometheus_client.parser import text_string_to_metric_families
 from test_api_status import CHAIN, LIVING, working
 
 from canopsis import __version__
-from canopsis.api import readiness, traffic
+from canopsis.api.backend import readiness
 from canopsis.api.resources.prometheus import FIGURES
+from canopsis.api.server import traffic
 from canopsis.core.health import Process
 from canopsis.store.alarms import Standing
 

@@ -12,9 +12,9 @@ from bson import Binary, Int64, ObjectId
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.api import readiness
+from canopsis.api.backend import readiness
+from canopsis.api.http.responses import encode
 from canopsis.api.resources.metrics import split_path
-from canopsis.api.responses import encode
 from canopsis.core.health import Process
 from canopsis.errors import InputError
 from canopsis.store import dead_letters

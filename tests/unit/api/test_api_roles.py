@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from api_fakes import Api, alarm, event, sha256
 
-from canopsis.api.auth.roles import lowest_of
-from canopsis.api.endpoints import Endpoint
+from canopsis.api.auth.permissions import lowest_of
+from canopsis.api.http.endpoints import Endpoint
 from canopsis.core.rules.role import Role
 from canopsis.store.access.users import AuthKey, User
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from api_fakes import NOW, Api, event
 
-from canopsis.api.resources import event_filters, tables
+from canopsis.api.resources.rules import event_filters, tables
 from canopsis.store import rules
 from canopsis.store.history import event_log
 from canopsis.store.mongo.operations import Document

@@ -9,7 +9,7 @@ from itertools import chain
 
 import pytest
 
-from canopsis.api.sharing import Task, Turns
+from canopsis.api.backend.batcher import Task, Turns
 from canopsis.errors import InputError, TransportError
 from canopsis.ops import wait
 

@@ -6,8 +6,8 @@ from typing import Any
 
 from api_fakes import Api
 
-from canopsis.api import readiness
-from canopsis.api.ports import Depth
+from canopsis.api.backend import readiness
+from canopsis.api.backend.interfaces import Depth
 from canopsis.core.health import Process, Queue
 from canopsis.errors import StoreError, TransportError
 from canopsis.store.coordination import leases

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from api_fakes import Api, FakeBroker, FakeDatabase, alarm
 
-from canopsis.api import health
 from canopsis.api.app import build
-from canopsis.api.ports import Backend
+from canopsis.api.backend.interfaces import Backend
+from canopsis.api.handlers import health
 from canopsis.api.settings import WebSettings
 from canopsis.api.stream import history
 from canopsis.api.stream.history import History, View

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from canopsis.api.auth.authkey import digest
 from canopsis.api.auth.passwords import verify
+from canopsis.api.auth.providers.authkey import digest
 from canopsis.cli import key as keys
 from canopsis.cli import user
 from canopsis.errors import InputError

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import canopsis
-from canopsis.api.arguments import parameters_of
+from canopsis.api.http.arguments import parameters_of
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.entities import EntityQuery
 from canopsis.store.history.events import EventQuery

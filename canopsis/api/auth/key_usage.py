@@ -1,0 +1,55 @@
+"""What is noted of the use of keys: when each was used last, and when one was refused."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import UTC, datetime
+from http import HTTPStatus
+
+from werkzeug.wrappers import Request
+
+from canopsis.api.auth import Parts
+from canopsis.api.http.audit import entry_of
+from canopsis.api.http.error_responses import Seldom
+from canopsis.errors import StoreError
+from canopsis.ids import new_id
+from canopsis.store.access import audit, users
+from canopsis.store.access.users import AuthKey, User
+
+SELDOM = 60.0
+"""Seconds in which the use of a key is noted once: programs use theirs all the time."""
+
+
+class KeyUses:
+    """Notes what happens to the keys of an application. A database that is away holds nobody up: it is noted later."""
+
+    def __init__(self, parts: Parts) -> None:
+        self._ask = parts.database.ask
+        self._trusted = parts.settings.trusted_proxies
+        self._now: Callable[[], float] = parts.now
+        self._used, self._refused = Seldom(SELDOM), Seldom(SELDOM)
+
+    def used(self, key: AuthKey) -> None:
+        """Keep that a key was used."""
+        if self._used.allows(key.sha256):
+            with suppress(StoreError):
+                self._ask(users.note_key, key.sha256, self._now())
+
+    def refused(self, request: Request, user: User, key: AuthKey, reason: str) -> None:
+        """Have in the audit trail that a key of ``user`` was refused."""
+        if not self._refused.allows(key.sha256):
+            return
+        entry = entry_of(
+            request,
+            self._trusted,
+            id=new_id(),
+            at=datetime.fromtimestamp(self._now(), UTC),
+            user=user.name,
+            via="authkey",
+            right="",
+            status=int(HTTPStatus.UNAUTHORIZED),
+            reason=reason,
+        )
+        with suppress(StoreError):
+            self._ask(audit.add, entry)

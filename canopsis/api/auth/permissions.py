@@ -1,0 +1,127 @@
+"""What somebody may do: the rights of their roles, and the perimeter that each gives."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from canopsis.api.auth import Identity
+from canopsis.api.auth.cache import Lookups
+from canopsis.api.backend.interfaces import Database
+from canopsis.core.entities.scope import Perimeter, covers, within
+from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError, InvalidRule, RequestError
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store
+
+if TYPE_CHECKING:
+    from canopsis.api.http.endpoints import Endpoint
+
+
+NOTHING = Perimeter((frozenset(),))
+"""The perimeter of who may not do something at all."""
+
+
+class Roles:
+    """The roles of a site. ``lowest`` is the lowest shipped role that has a right, by right."""
+
+    def __init__(self, database: Database, lowest: Mapping[str, Shipped]) -> None:
+        self.lowest = lowest
+        self._own = Lookups(lambda _kind: database.ask(own_roles))
+
+    def perimeter(self, identity: Identity, right: str) -> Perimeter | None:
+        """Return with which entities somebody may do something; None for all.
+
+        Raises RequestError (403) for who may not do it, StoreError.
+        """
+        found = self._reach(identity, right)
+        if found == NOTHING:
+            raise self._refusal(identity, right)
+        return found
+
+    def rights(self, identity: Identity) -> dict[str, Perimeter | None]:
+        """Return what somebody may do, and with which entities; None for all. Raises StoreError."""
+        found = {right: self._reach(identity, right) for right in sorted(self.lowest)}
+        return {right: perimeter for right, perimeter in found.items() if perimeter != NOTHING}
+
+    def demand_known(self, names: Mapping[str, str]) -> None:
+        """Raise InputError for a role that there is not; ``names`` are by the field that each stands in."""
+        known = [*SHIPPED, *sorted(self._own.get(KIND.name, 0.0) or {})]
+        for field, name in names.items():
+            if name not in known:
+                raise InputError(field, name, ", ".join(known))
+
+    def demand_as_much(self, identity: Identity | None, other: Identity) -> None:
+        """Raise RequestError (403) for who may not do all that ``other`` may. Raises StoreError."""
+        # A role that was given more a moment ago counts: what is remembered of roles is asked again.
+        self._own.get(KIND.name, 0.0)
+        self._demand(identity, {right: self._reach(other, right) for right in self.lowest}, f"{other.name} may")
+
+    def demand_all_of(self, identity: Identity | None, role: Role) -> None:
+        """Raise RequestError (403) for who may not do all that ``role`` gives. Raises StoreError."""
+        given = {right: _of_role(role) for right in self.lowest if role.may(right)}
+        self._demand(identity, given, f"the role {role.id} gives")
+
+    def _demand(self, identity: Identity | None, wanted: Mapping[str, Perimeter | None], whose: str) -> None:
+        for right, perimeter in sorted(wanted.items()):
+            if not covers(self._reach(identity, right) if identity else NOTHING, perimeter):
+                detail = f"{whose} {right} beyond what you may yourself: nobody gives what they do not have"
+                raise RequestError(403, detail, {"field": "roles", "value": right, "allowed": "what you may yourself"})
+
+    def _reach(self, identity: Identity, right: str) -> Perimeter | None:
+        """Return with which entities somebody may do something: NOTHING for who may not, None for all."""
+        found = _together(self._of(identity.roles, right))
+        limit = _together(self._of([identity.limit], right)) if identity.limit else None
+        return NOTHING if NOTHING in (found, limit) else within(found, limit)
+
+    def _of(self, names: Iterable[str], right: str) -> list[Perimeter | None]:
+        """Return the perimeter of each role that has a right."""
+        found: list[Perimeter | None] = []
+        for name in names:
+            if name in SHIPPED:
+                if SHIPPED.index(name) >= SHIPPED.index(self.lowest[right]):
+                    found.append(None)
+            elif (role := (self._own.get(KIND.name) or {}).get(name)) is not None and role.may(right):
+                found.append(_of_role(role))
+        return found
+
+    def _refusal(self, identity: Identity, right: str) -> RequestError:
+        having = ", ".join(SHIPPED[SHIPPED.index(self.lowest[right]) :])
+        roles = ", ".join(identity.roles) or "no role"
+        limited = f", by a key for the role {identity.limit}" if identity.limit else ""
+        detail = f"{identity.name} has the roles: {roles}{limited}; this takes the right {right} (roles: {having})"
+        allowed = f"{having}, or another role with the right {right}"
+        return RequestError(403, detail, {"field": "role", "value": identity.limit or roles, "allowed": allowed})
+
+
+def own_roles(db: Store) -> dict[str, Role]:
+    """Return the roles of a site's own that can be read, by name. Raises StoreError."""
+    stored = rules.changed(db, (KIND.name,), {})
+    found: dict[str, Role] = {}
+    for document in stored.of_kind[KIND.name] if stored else ():
+        try:
+            role = parse(Role, document)
+        except InvalidRule:
+            continue
+        found[role.id] = role
+    return found
+
+
+def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
+    """Return the lowest shipped role that has each right. Raises ValueError where two calls of one right differ."""
+    found: dict[str, Shipped] = {}
+    for each in endpoints:
+        if each.right and each.role and found.setdefault(each.right, each.role) != each.role:
+            raise ValueError(f"{each.method} {each.path}: {each.right} is of {found[each.right]} elsewhere")
+    return found
+
+
+def _of_role(role: Role) -> Perimeter | None:
+    return Perimeter((frozenset(role.perimeter),)) if role.perimeter else None
+
+
+def _together(found: Sequence[Perimeter | None]) -> Perimeter | None:
+    """Return what is in one of some perimeters, each of one side."""
+    sides = [each.sides[0] for each in found if each is not None]
+    return Perimeter((frozenset().union(*sides),)) if len(sides) == len(found) else None

@@ -1,0 +1,104 @@
+"""Keys: ``X-Canopsis-Authkey``, ``Authorization: Bearer``, or the parameter ``authkey``."""
+
+from __future__ import annotations
+
+import hashlib
+import secrets
+from collections.abc import Callable
+from typing import ClassVar
+
+from werkzeug.wrappers import Request
+
+from canopsis.api.auth import BEARER, Identity, Parts, Schemes, unauthorized
+from canopsis.api.auth.cache import Lookups
+from canopsis.api.auth.key_usage import KeyUses
+from canopsis.api.auth.logins import Logins
+from canopsis.api.backend.interfaces import Database
+from canopsis.api.http import masking
+from canopsis.core.events.fields import SCALES, is_scale
+from canopsis.errors import InputError
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
+
+HEADER = "X-Canopsis-Authkey"
+PARAMETER = masking.KEY
+
+LONGEST = 3650 * 86_400
+"""Seconds for which a key that ends by itself may be good."""
+
+_UNKNOWN = "this key is not known, or its user is disabled"
+
+
+def digest(key: str) -> str:
+    """Return what is stored of a key: it is random and long, so one SHA-256 is enough."""
+    return hashlib.sha256(key.encode("utf-8", "surrogateescape")).hexdigest()
+
+
+def new_key(
+    name: str, role: str | None, until: float | None, now: float, state_scale: str | None = None
+) -> tuple[AuthKey, str]:
+    """Return a new key as it is stored, and its secret, which nothing keeps. Times are in seconds since the epoch.
+
+    Raises InputError for a scale that there is not.
+    """
+    if state_scale is not None and not is_scale(state_scale):
+        raise InputError("state_scale", state_scale, SCALES)
+    secret = secrets.token_urlsafe(32)
+    return AuthKey(name, digest(secret), role, until, now, state_scale), secret
+
+
+def given_key(request: Request) -> str | None:
+    """Return the key in ``request``, None when it has none."""
+    if HEADER in request.headers:
+        return request.headers[HEADER].strip()
+    scheme, _, token = request.headers.get("Authorization", "").partition(" ")
+    if scheme.lower() == "bearer":
+        return token.strip()
+    return request.args.get(PARAMETER)
+
+
+class AuthKeys:
+    """The provider ``authkey``."""
+
+    challenge: ClassVar[str] = BEARER
+    says: ClassVar[str] = f"the header {HEADER} with a key"
+    schemes: ClassVar[Schemes] = {
+        "authkey": {"type": "apiKey", "in": "header", "name": HEADER},
+        "authkey_parameter": {"type": "apiKey", "in": "query", "name": PARAMETER},
+        "bearer": {"type": "http", "scheme": "bearer"},
+    }
+
+    def __init__(self, database: Database, now: Callable[[], float], uses: KeyUses) -> None:
+        self._users = Lookups(lambda key: database.ask(users.by_key, key))
+        self._now = now
+        self._uses = uses
+
+    def identify(self, request: Request) -> Identity | None:
+        """Return who has the key of the request."""
+        given = given_key(request)
+        if given is None:
+            return None
+        user, key = self.holder(given, request)
+        return Identity(user.name, tuple(user.roles), "authkey", key.role, state_scale=key.state_scale)
+
+    def holder(self, given: str, request: Request) -> tuple[User, AuthKey]:
+        """Return who has a key that ``request`` came with, and the key. Raises RequestError (401), StoreError."""
+        sha256 = digest(given)
+        user = self._users.get(sha256) if given else None
+        if user is None:
+            raise unauthorized(_UNKNOWN)
+        key = next(each for each in user.authkeys if each.sha256 == sha256)
+        if not user.enabled:
+            self._uses.refused(request, user, key, f"{user.name} is disabled")
+            raise unauthorized(_UNKNOWN)
+        if key.until is not None and key.until <= self._now():
+            reason = f"the key {key.id} of {user.name} has ended; make another one: canopsis key make"
+            self._uses.refused(request, user, key, reason)
+            raise unauthorized(reason)
+        self._uses.used(key)
+        return user, key
+
+
+def provider(parts: Parts, _passwords: Logins) -> AuthKeys:
+    """Return the provider of an application."""
+    return AuthKeys(parts.database, parts.now, KeyUses(parts))

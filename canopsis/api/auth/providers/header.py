@@ -1,0 +1,57 @@
+"""Who asks, as a reverse proxy says it that has checked it: a header of each request."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from werkzeug.wrappers import Request
+
+from canopsis.api.auth import Identity, Parts, Schemes, of_user, unauthorized
+from canopsis.api.auth.cache import Lookups
+from canopsis.api.auth.external_users import Accounts, Person
+from canopsis.api.auth.login_settings import HeaderSettings
+from canopsis.api.auth.logins import Logins
+from canopsis.api.auth.proxies import is_one_of
+from canopsis.api.settings import Network
+from canopsis.store.access.users import User
+
+
+class ProxyHeader:
+    """The provider ``header``."""
+
+    challenge: ClassVar[str] = ""
+    says: ClassVar[str] = "come by the proxy that logs you in"
+    schemes: ClassVar[Schemes] = {}
+
+    def __init__(self, settings: HeaderSettings, accounts: Accounts, trusted: tuple[Network, ...]) -> None:
+        self._settings = settings
+        self._accounts = accounts
+        self._trusted = trusted
+        self._users = Lookups(self._account)
+
+    def identify(self, request: Request) -> Identity | None:
+        """Return whom the proxy names; None when it names nobody, or no proxy of ours sent the request."""
+        name = _text(request, self._settings.name)
+        if not name or not is_one_of(request.remote_addr or "", self._trusted):
+            return None
+        user = self._users.get(f"{name}\n{_text(request, self._settings.groups)}")
+        found = of_user(user, "header") if user else None
+        if found is None:
+            raise unauthorized("the proxy knows you, but your account here is disabled")
+        return found
+
+    def _account(self, told: str) -> User:
+        name, _, groups = told.partition("\n")
+        theirs = frozenset(group.strip() for group in groups.split(",") if group.strip())
+        return self._accounts.of(Person("header", name, name, theirs))
+
+
+def _text(request: Request, name: str) -> str:
+    """Return a header as the proxy wrote it: in UTF-8, which WSGI hands on as if it were Latin-1."""
+    return request.headers.get(name, "").encode("latin-1", "replace").decode("utf-8", "replace").strip()
+
+
+def provider(parts: Parts, _passwords: Logins) -> ProxyHeader:
+    """Return the provider of an application."""
+    settings = parts.settings.login(HeaderSettings)
+    return ProxyHeader(settings, Accounts(parts.database, settings), parts.settings.trusted_proxies)

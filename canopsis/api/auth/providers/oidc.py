@@ -1,0 +1,168 @@
+"""People that an issuer of OpenID Connect knows: the code flow with PKCE, state and nonce."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+from typing import Any, ClassVar
+from urllib.parse import quote_plus
+
+from authlib.oauth2.auth import ClientAuth
+from authlib.oauth2.rfc6749.parameters import prepare_grant_uri, prepare_token_request
+from authlib.oauth2.rfc7636 import create_s256_code_challenge
+
+from canopsis.api.auth import Parts, RedirectLogin, unauthorized
+from canopsis.api.auth.external_users import Accounts, Asking, Person, refused, texts
+from canopsis.api.auth.login_settings import OidcSettings
+from canopsis.api.auth.providers.fetch import fetch, host_of
+from canopsis.api.auth.providers.oidc_issuer import Claims, Issuer, no_proof
+from canopsis.core.health import Server
+from canopsis.errors import LoginServerError, shorten
+from canopsis.store.access.users import User
+
+_FORM = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}
+
+_FEWER_GROUPS = (
+    "have it send only those assigned to this application (Entra ID: Token configuration, groups claim), "
+    "or use app roles and set groups in [auth:oidc] to roles"
+)
+
+
+class OpenIdConnect(RedirectLogin):
+    """The provider ``oidc``. No token of the issuer is kept."""
+
+    source: ClassVar[str] = "oidc"
+
+    def __init__(self, settings: OidcSettings, accounts: Accounts) -> None:
+        self._settings = settings
+        self._accounts = accounts
+        self._issuer = Issuer(settings)
+        self._asking = Asking(self.source)
+
+    def leave(self, callback: str, state: str) -> tuple[str, Mapping[str, str]]:
+        """Return the issuer's page to log in at."""
+        kept = {"verifier": secrets.token_urlsafe(48), "nonce": secrets.token_urlsafe(24)}
+        with self._asking.place():
+            page = self._issuer.endpoint("authorization_endpoint")
+        url: str = prepare_grant_uri(
+            page,
+            self._settings.client_id,
+            "code",
+            redirect_uri=callback,
+            scope=["openid", *self._settings.scopes],
+            state=state,
+            nonce=kept["nonce"],
+            code_challenge=create_s256_code_challenge(kept["verifier"]),
+            code_challenge_method="S256",
+        )
+        return url, kept
+
+    def arrive(self, callback: str, given: Mapping[str, str], kept: Mapping[str, str]) -> User:
+        """Return for whom the issuer gives a token in exchange for the code."""
+        if "code" not in given:
+            raise unauthorized(f"the issuer let nobody in: {shorten(given.get('error', 'it sent no code'))}")
+        with self._asking.place():
+            tokens = self._exchanged(given["code"], callback, kept["verifier"])
+            claims = self._issuer.read(
+                str(tokens.get("id_token", "")), kept["nonce"], str(tokens.get("access_token", ""))
+            )
+            person = self._person(self._whole(claims, tokens))
+        return self._accounts.of(person)
+
+    def server(self) -> Server:
+        """Return whether the issuer answers."""
+        hosts = (host_of(self._settings.issuer),)
+        try:
+            self._issuer.check()
+        except LoginServerError as error:
+            return Server(self.source, hosts, error=str(error))
+        return Server(self.source, hosts)
+
+    def _exchanged(self, code: str, callback: str, verifier: str) -> Mapping[str, object]:
+        """Return the tokens for a code. Raises RequestError (401), LoginServerError."""
+        client = self._client()
+        body = prepare_token_request("authorization_code", redirect_uri=callback, code=code, code_verifier=verifier)
+        url, headers, body = client.prepare("POST", self._issuer.endpoint("token_endpoint"), dict(_FORM), body)
+        answer = fetch(url, self._settings, body.encode(), headers)
+        tokens = answer.json()
+        if "error" in tokens:
+            raise no_proof(shorten(tokens["error"]))
+        return answer.demanded().json()
+
+    def _client(self) -> ClientAuth:
+        """Return how we prove who we are. Raises LoginServerError."""
+        name, secret = self._settings.client_id, self._settings.client_secret
+        way = self._issuer.takes_secrets_by() if secret else "none"
+        if way == "client_secret_basic":
+            # Both are form-urlencoded before they are joined (RFC 6749, 2.3.1), which authlib leaves to its caller.
+            name, secret = quote_plus(name), quote_plus(secret)
+        return ClientAuth(name, secret, way)
+
+    def _whole(self, claims: Claims, tokens: Mapping[str, object]) -> Claims:
+        """Return claims with what the issuer tells only when asked for it.
+
+        Raises RequestError (401), LoginServerError.
+        """
+        url = self._issuer.endpoint("userinfo_endpoint")
+        wanted = (self._settings.name, *([self._settings.groups] if self._settings.roles else []))
+        if not url or "access_token" not in tokens or all(_claim(claims, name) for name in wanted):
+            return claims
+        told = (
+            fetch(url, self._settings, headers={"Authorization": f"Bearer {tokens['access_token']}"}).demanded().json()
+        )
+        if told.get("sub") != claims["sub"]:
+            raise no_proof("userinfo is about somebody else")
+        return {**told, **claims}
+
+    def _person(self, claims: Claims) -> Person:
+        """Return who the claims are about. Raises RequestError (403) where they do not say enough."""
+        name, full_name, mail = (
+            next(iter(texts(_claim(claims, each))), "")
+            for each in (self._settings.name, self._settings.full_name, self._settings.mail)
+        )
+        name = name or _verified_mail(claims)
+        groups = _groups(claims, self._settings.groups)
+        # An id is of one issuer: another one may give the same to somebody else.
+        subject = f"{claims['iss']} {claims['sub']}" if claims["sub"] else ""
+        person = Person(self.source, subject, name, groups, full_name, mail)
+        if not name:
+            missing = f"neither {self._settings.name} nor a verified e-mail address"
+            raise refused(person, f"the issuer sends {missing}: set name in [auth:oidc] to a claim that it sends")
+        if self._settings.roles and not groups and _are_left_out(claims, self._settings.groups):
+            # Without them an administrator would come in as what default_role says.
+            raise refused(person, f"it is in more groups than the issuer sends: {_FEWER_GROUPS}")
+        return person
+
+
+def _verified_mail(claims: Claims) -> str:
+    """Return the e-mail address, empty where the issuer does not vouch for it."""
+    is_unverified = claims.get("email_verified") in (False, "false")
+    return "" if is_unverified else next(iter(texts(claims.get("email"))), "")
+
+
+def _groups(claims: Claims, path: str) -> frozenset[str]:
+    """Return what gives somebody their roles: an address does only when it is theirs."""
+    found = _verified_mail(claims) if path == "email" else _claim(claims, path)
+    return frozenset(texts(found))
+
+
+def _are_left_out(claims: Claims, path: str) -> bool:
+    """Tell whether the issuer has groups for the claim ``path`` and keeps them back, as Entra ID does above 200."""
+    elsewhere = claims.get("_claim_names")
+    return (isinstance(elsewhere, dict) and path in elsewhere) or (path == "groups" and bool(claims.get("hasgroups")))
+
+
+def _claim(claims: Claims, path: str) -> object:
+    """Return a claim; one whose name has dots may stand in objects. None for none."""
+    if path in claims:
+        return claims[path]
+    found: Any = claims
+    for name in path.split("."):
+        found = found.get(name) if isinstance(found, dict) else None
+    return found
+
+
+def login(parts: Parts) -> OpenIdConnect:
+    """Return the way to log in of an application."""
+    settings = parts.settings.login(OidcSettings)
+    return OpenIdConnect(settings, Accounts(parts.database, settings))

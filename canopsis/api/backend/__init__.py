@@ -1,0 +1,1 @@
+"""The broker and the database, as the web server uses them."""

@@ -1,0 +1,1 @@
+"""Calls that are always on, and those that several web services share."""

@@ -1,0 +1,67 @@
+"""Passwords that are set over the API: one's own with the old one, anybody's for who has the right on users."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+from flask import Response, request
+
+from canopsis.api.auth.passwords import MAX_LENGTH, MIN_LENGTH, hash_password, verify
+from canopsis.api.auth.proxies import client_address
+from canopsis.api.auth.throttle import Throttle
+from canopsis.api.handlers.login_logout import Done
+from canopsis.api.http.body import body_of, text
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import one
+from canopsis.errors import RequestError
+from canopsis.store.access import users
+from canopsis.store.access.users import User
+
+
+def new_password(description: str) -> msgspec.Meta:
+    """Return what the text of a new password may be; an empty one is none."""
+    allowed = f"{MIN_LENGTH} to {MAX_LENGTH} characters without NUL"
+    return text(description, MAX_LENGTH, rf"[^\u0000]{{{MIN_LENGTH},}}", allowed, secret=True)
+
+
+class Passwords(msgspec.Struct, forbid_unknown_fields=True):
+    """One's password, and the one that takes its place."""
+
+    old: Annotated[str, text("The password as it is.", MAX_LENGTH, secret=True)]
+    password: Annotated[str, new_password("The new one.")]
+
+
+def declare(resource: Resource) -> None:
+    """Add the call to ``resource``."""
+    resource.put(
+        "/me/password",
+        "Change your own password; all your sessions end, this one too.",
+        own=True,
+        body=body_of(Passwords),
+        answer=Done,
+        answers={403: "The old password is wrong.", 409: "This site does not keep your password."},
+    )(change_password)
+
+
+def change_password(call: Call) -> Response:
+    """Change the password of who asks."""
+    given: Passwords = call.body
+    user = call.ask(users.get, call.user)
+    if user is None or user.source != "local":
+        raise RequestError(409, f"this site does not keep the password of {call.user}: change it where it is kept")
+    _demand_right(call, user, given.old)
+    new = hash_password(given.password)
+    call.ask(users.change, user.name, lambda old: old and msgspec.structs.replace(old, password=new))
+    return one(Done("changed: log in again"))
+
+
+def _demand_right(call: Call, user: User, password: str) -> None:
+    """Raise RequestError: 403 for a wrong password, 429 after too many of them. Raises StoreError."""
+    throttle = Throttle(call.backend.database)
+    address = client_address(request, call.site.settings.trusted_proxies)
+    throttle.check(user.name, address)
+    if not verify(user.password, password):
+        throttle.failed(user.name, address)
+        raise RequestError(403, "the old password is wrong", {"field": "old", "allowed": "the password as it is"})
+    throttle.succeeded(user.name, address)

@@ -1,0 +1,144 @@
+"""Rules over the API: what all kinds of them have in common."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from functools import partial
+from typing import Annotated, Any, TypeVar
+
+import msgspec
+
+from canopsis.api.http.crud import Crud
+from canopsis.api.http.endpoints import Call, Thing
+from canopsis.core.rules.rule import Declared, DeclaredKind, demand_storable, parse
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page
+from canopsis.store.rules import Replaced, RuleQuery, Stored, written
+
+LARGEST = 8 << 20
+"""Bytes of a rule or a table; a document of the database holds 16 MiB."""
+
+MOST_TRIED = 200
+"""Rules, or what they are tried on, of one trial."""
+
+Few = Annotated[list[dict[str, Any]], msgspec.Meta(max_length=MOST_TRIED)]
+
+D = TypeVar("D", bound=Declared)
+
+
+class Failure(msgspec.Struct):
+    """Why a rule failed the last time, and on which event."""
+
+    reason: str
+    event_id: str
+    at: datetime
+
+
+class RuleCounts(msgspec.Struct):
+    """What a rule did: events that it matched, of them dropped, and those that it failed on."""
+
+    matched: int
+    dropped: int
+    failed: int
+    last: datetime | None = None
+    failure: Failure | None = None
+
+
+_Unusable = Annotated[str, msgspec.Meta(description="Why this release cannot use what an earlier one stored.")]
+_ADDED = (
+    ("rev", int),
+    ("author", str),
+    ("created", datetime),
+    ("updated", datetime),
+    ("counts", RuleCounts),
+    ("unusable", _Unusable, ""),
+)
+
+
+class Masked(Stored[D]):
+    """Rules with secrets. ``shown`` hides them; ``restored`` puts the stored ones back into what was sent."""
+
+    def __init__(self, kind: str, shown: Callable[[Document], Document], restored: Callable[[D, Document], D]) -> None:
+        super().__init__(kind)
+        self._shown = shown
+        self._restored = restored
+
+    def listing(self, db: Store, query: RuleQuery) -> Page:
+        """Return a page without secrets."""
+        page = super().listing(db, query)
+        return replace(page, data=[self._shown(each) for each in page.data])
+
+    def get(self, db: Store, rule_id: str) -> Document | None:
+        """Return a rule without its secrets."""
+        found = super().get(db, rule_id)
+        return None if found is None else self._shown(found)
+
+    def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
+        """Store a rule; return it without its secrets."""
+        stored = super().put(db, rule, author, rev)
+        return None if stored is None else self._shown(stored)
+
+    def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
+        """Store rules; return them without their secrets."""
+        return [(old and self._shown(old), self._shown(new)) for old, new in super().put_all(db, rules, author)]
+
+    def whole(self, db: Store, rule: D) -> D:
+        """Return ``rule`` with the stored secrets where it has them as they are shown."""
+        return self._restored(rule, super().get(db, rule.id) or {})
+
+
+def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, RuleQuery]:
+    """Return the calls for what is stored of ``kind``; what is not good is refused."""
+    stored: Stored[D] = masked or Stored(kind.name)
+    return Crud(
+        f"/{kind.path}",
+        Thing(kind.noun or kind.name, "rule_id", stored.get),
+        kind.struct,
+        msgspec.defstruct(f"Shown{kind.struct.__name__}", _ADDED, bases=(kind.struct,), kw_only=True),
+        query=RuleQuery,
+        listing=stored.listing,
+        put=stored.put,
+        put_all=stored.put_all,
+        delete=stored.delete,
+        written=written,
+        parse=partial(parsed, kind),
+        limit=LARGEST,
+    )
+
+
+def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
+    """Return the rule of ``kind`` that is ``sent``: one that can be used, and that the database can hold.
+
+    Raises InvalidRule, InputError.
+    """
+    for name, value in sent.items():
+        demand_storable(value, name)
+    rule = parse(kind.struct, sent)
+    kind.demand_good(rule)
+    return rule
+
+
+def checked(kind: DeclaredKind[D], documents: Sequence[Document], field: str) -> list[D]:
+    """Return the rules of ``kind`` that ``documents``, sent in ``field``, are.
+
+    Raises InvalidRule for one that could not be used.
+    """
+    found = [parse(kind.struct, document, f"{field}[{place}]") for place, document in enumerate(documents)]
+    for rule in found:
+        kind.demand_good(rule, proven=False)
+    return found
+
+
+def once_stored(call: Call, given: Mapping[str, Sequence[Document]], alone: bool) -> dict[str, list[Document]]:
+    """Return the rules that there are, by kind, once those ``given`` are stored; those alone if so wished."""
+    found = None if alone else call.ask(rules.changed, tuple(given), {})
+    stored = found.of_kind if found is not None else {}
+    together = {}
+    for kind, documents in given.items():
+        replaced = {each["id"] for each in documents}
+        together[kind] = [*(each for each in stored.get(kind, ()) if each["id"] not in replaced), *documents]
+    return together

@@ -1,0 +1,1 @@
+"""How declared endpoints become routes, answers and errors."""

@@ -1,0 +1,92 @@
+"""Each write leaves an entry in the audit trail, whatever came of it."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any
+
+from flask import Response, request
+from werkzeug.wrappers import Request
+
+from canopsis.api.auth.proxies import client_address
+from canopsis.api.http.masking import hide_keys
+from canopsis.api.settings import Network
+from canopsis.errors import InputError, RequestError, StoreError, bounded
+from canopsis.store.access import audit, users
+from canopsis.store.access.audit import Entry
+
+if TYPE_CHECKING:
+    from canopsis.api.http.endpoints import Call
+
+LOGIN, LOGOUT = "sessions:create", "sessions:delete"
+
+_LOG = logging.getLogger(__name__)
+
+
+def followed(call: Call) -> Response:
+    """Return the answer to a call that writes, with its entry in the trail. Raises what its handler raises."""
+    entry = _entry(call)
+    call.ask(audit.add, entry)
+    try:
+        response = call.endpoint.handler(call)
+    except (InputError, RequestError) as error:
+        status = error.status if isinstance(error, RequestError) else HTTPStatus.BAD_REQUEST
+        _conclude(call, entry, int(status), bounded(str(error)), {})
+        raise
+    _conclude(call, entry, response.status_code, "", call.changes)
+    return response
+
+
+def _conclude(call: Call, entry: Entry, status: int, reason: str, changes: Mapping[str, Any]) -> None:
+    try:
+        call.ask(audit.conclude, entry.id, status, reason, changes)
+    except StoreError as error:
+        # What was done is done: the client shall not hear that it was not.
+        _LOG.warning("the outcome of the entry %s of the audit trail is missing: %s", entry.id, error)
+
+
+@contextmanager
+def login(call: Call, name: str) -> Iterator[None]:
+    """Have a refused login as ``name`` in the trail; a name that no user has may be a password: it is left out."""
+    try:
+        yield
+    except RequestError as error:
+        if error.status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
+            known = call.ask(users.get, name)
+            note(call, known.name if known else "", LOGIN, error.status, str(error))
+        raise
+
+
+def logged_in(call: Call, name: str) -> None:
+    """Have in the trail that a user logged in. Raises StoreError."""
+    call.ask(users.note_login, name)
+    note(call, name, LOGIN)
+
+
+def note(call: Call, user: str, deed: str, status: int = HTTPStatus.OK, reason: str = "") -> None:
+    """Write an entry of what is done, by who proved to be ``user`` only with this call. Raises StoreError."""
+    entry = _entry(call)
+    entry.user, entry.right, entry.status, entry.reason = user, deed, int(status), bounded(reason)
+    call.ask(audit.add, entry)
+
+
+def _entry(call: Call) -> Entry:
+    identity = call.identity
+    return entry_of(
+        request,
+        call.site.settings.trusted_proxies,
+        id=call.backend.new_id(),
+        at=datetime.fromtimestamp(call.now, UTC),
+        user=call.user,
+        via=identity.via if identity else "",
+        right=call.endpoint.deed,
+    )
+
+
+def entry_of(asked: Request, trusted: tuple[Network, ...], **facts: Any) -> Entry:  # noqa: ANN401 - fields of Entry
+    """Return an entry about a request; no key stands in it."""
+    return Entry(address=client_address(asked, trusted), method=asked.method, path=hide_keys(asked.path), **facts)

@@ -1,0 +1,1 @@
+"""The web services for users and their rights."""

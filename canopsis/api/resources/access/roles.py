@@ -1,0 +1,40 @@
+"""Roles of the site's own, and what the shipped ones may do."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import msgspec
+from flask import Response
+
+from canopsis.api.handlers.rules import crud_of
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import many
+from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
+from canopsis.store.mongo.operations import Document
+
+resource = Resource("roles", service="roles")
+
+
+def _allow(call: Call, sent: Role | None, _found: Document | None) -> None:
+    """Raise RequestError (403) for a role that gives more than who makes it has."""
+    if sent is not None:
+        call.site.roles.demand_all_of(call.identity, sent)
+
+
+ROLES = replace(crud_of(KIND), reading="admin", allow=_allow)
+ROLES.declare(resource)
+
+
+class Right(msgspec.Struct):
+    """A right, and the shipped roles that have it."""
+
+    right: str
+    roles: list[Shipped]
+
+
+@resource.get("/rights", "List the rights that a role can have.", role="admin", answer=Right)
+def rights(call: Call) -> Response:
+    """Return every right."""
+    lowest = call.site.roles.lowest
+    return many([Right(right, [*SHIPPED[SHIPPED.index(role) :]]) for right, role in sorted(lowest.items())])

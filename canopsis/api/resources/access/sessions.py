@@ -1,0 +1,105 @@
+"""Sessions: who is logged in, since when and from where. What is one's own stands under ``/me``."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated
+
+import msgspec
+from flask import Response
+
+from canopsis.api.http.crud import Deleted
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import one, page_of
+from canopsis.core.parameters import text
+from canopsis.errors import RequestError
+from canopsis.store.access import sessions
+from canopsis.store.access.sessions import OwnSessionQuery, SessionQuery
+
+resource = Resource("sessions", service="sessions")
+
+_SEGMENT = {"session_id": "Id of the session."}
+_NONE = {404: "There is no such session."}
+
+
+class Session(msgspec.Struct, kw_only=True):
+    """A session. ``browser`` is what that says of itself; ``current`` marks the session that asks."""
+
+    id: str
+    user: str
+    created: datetime
+    expires: datetime
+    address: str
+    browser: str
+    current: bool
+
+
+class Ended(msgspec.Struct):
+    """How many sessions were ended."""
+
+    ended: int
+
+
+class Whose(msgspec.Struct, frozen=True):
+    """Whose sessions are to end."""
+
+    user: Annotated[str | None, text("Only those of this user; without it everybody's.", 64)] = None
+
+
+@resource.get("/sessions", "List who is logged in.", role="admin", query=SessionQuery, answer=Session)
+def listing(call: Call) -> Response:
+    """Return sessions, those of who asks marked."""
+    return _page(call, call.query)
+
+
+@resource.get("/me/sessions", "List your own sessions.", own=True, query=OwnSessionQuery, answer=Session)
+def own_listing(call: Call) -> Response:
+    """Return the sessions of who asks."""
+    return _page(call, SessionQuery(user=call.user, paging=call.query.paging))
+
+
+@resource.delete("/sessions", "End all sessions of a user, or of everybody.", role="admin", query=Whose, answer=Ended)
+def end_all(call: Call) -> Response:
+    """End sessions."""
+    return one(Ended(call.ask(sessions.end, call.query.user)))
+
+
+@resource.delete("/me/sessions", "End all your sessions but this one.", own=True, answer=Ended)
+def end_others(call: Call) -> Response:
+    """End the other sessions of who asks."""
+    return one(Ended(call.ask(sessions.end, call.user, _current(call))))
+
+
+@resource.delete(
+    "/sessions/<session_id>", "End a session.", role="admin", segments=_SEGMENT, answer=Deleted, answers=_NONE
+)
+def end(call: Call) -> Response:
+    """End a session, whose ever it is."""
+    return _end(call, None)
+
+
+@resource.delete(
+    "/me/sessions/<session_id>", "End a session of yours.", own=True, segments=_SEGMENT, answer=Deleted, answers=_NONE
+)
+def end_own(call: Call) -> Response:
+    """End a session of who asks."""
+    return _end(call, call.user)
+
+
+def _page(call: Call, query: SessionQuery) -> Response:
+    page = call.ask(sessions.listing, query)
+    return page_of(page, [each | {"current": each["id"] == _current(call)} for each in page.data])
+
+
+def _end(call: Call, user: str | None) -> Response:
+    key = call.path["session_id"]
+    found = call.ask(sessions.find, key)
+    if found is None or user not in (None, found["user"]):
+        raise RequestError(404, f"there is no session {key}", {"field": "session_id", "value": key})
+    call.ask(sessions.delete, key)
+    call.changes["before"] = {"user": found["user"], "created": found["created"]}
+    return one(Deleted(key))
+
+
+def _current(call: Call) -> str:
+    return call.identity.session if call.identity else ""

@@ -1,0 +1,124 @@
+"""Users of the API: what they are called, what they may do, whether they are let in."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from functools import partial
+from typing import Annotated, Any
+
+import msgspec
+
+from canopsis.api.auth import Identity
+from canopsis.api.auth.passwords import hash_password
+from canopsis.api.handlers import api_keys as keys
+from canopsis.api.handlers import password_change
+from canopsis.api.handlers.password_change import new_password
+from canopsis.api.http import slashes
+from canopsis.api.http.body import read_struct, text
+from canopsis.api.http.crud import Crud
+from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.core.structs import HIDDEN
+from canopsis.errors import InputError
+from canopsis.store.access import accounts, users
+from canopsis.store.access.accounts import UserQuery
+from canopsis.store.access.users import MOST_NAME, NAME, NAMES, User
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+
+resource = Resource("users", service="users")
+slashes.allow(resource.blueprint, "/users", "/keys", "/me/keys")
+
+MOST_ROLES = 50
+
+_NAME = msgspec.Meta(
+    description="The name to log in with.",
+    min_length=1,
+    max_length=MOST_NAME,
+    pattern=NAME,
+    extra={"allowed": NAMES},
+)
+_PASSWORD = new_password("A new password, which ends all sessions. Left out, it stays as it is.")
+
+
+class Account(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """A user as one is sent."""
+
+    id: Annotated[str, _NAME]
+    roles: Annotated[list[str], msgspec.Meta(max_length=MOST_ROLES)] = msgspec.field(default_factory=lambda: ["reader"])
+    enabled: bool = True
+    full_name: Annotated[str, text("The name of the person, or what the account is for.", 200)] = ""
+    mail: Annotated[str, text("The mail address.", 254)] = ""
+    password: Annotated[str, _PASSWORD] = ""
+
+
+class ShownUser(msgspec.Struct, kw_only=True):
+    """A user as one is shown. ``source`` is the provider that vouches for them; ``keys`` are names."""
+
+    id: str
+    roles: list[str]
+    enabled: bool
+    full_name: str
+    mail: str
+    source: str
+    has_password: bool
+    keys: list[str]
+    last_login: datetime | None
+    rev: int
+
+
+def _parsed(sent: Mapping[str, Any]) -> Account:
+    """Return the user that is sent, with the hash in place of the password. Raises InputError."""
+    found = read_struct(sent, Account)
+    return msgspec.structs.replace(found, password=hash_password(found.password)) if found.password else found
+
+
+def _written(shown: Document) -> Document:
+    return {name: shown[name] for name in ("id", "roles", "enabled", "full_name", "mail")}
+
+
+def _allow(call: Call, sent: Account | None, found: Document | None) -> None:
+    """Raise RequestError (403) for who gives more than they have, or changes somebody who may do more than they."""
+    if sent is not None:
+        call.site.roles.demand_known({f"roles[{place}]": name for place, name in enumerate(sent.roles)})
+        call.site.roles.demand_as_much(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
+    if found is not None:
+        call.site.roles.demand_as_much(call.identity, Identity(found["id"], tuple(found["roles"]), "session"))
+
+
+def _put(db: Store, sent: Account, _author: str, rev: int | None) -> Document | None:
+    done = users.change(db, sent.id, partial(_wanted, sent), rev)
+    return None if done is None else accounts.get(db, sent.id)
+
+
+def _wanted(sent: Account, old: User | None) -> User:
+    """Return what a user becomes by what is sent. Raises InputError."""
+    user = old or User(name=sent.id)
+    if sent.password and user.source != "local":
+        raise InputError("password", HIDDEN, f"none: the provider {user.source} knows the one of {user.name}")
+    facts = {"roles": sent.roles, "enabled": sent.enabled, "full_name": sent.full_name, "mail": sent.mail}
+    return msgspec.structs.replace(user, **facts, password=sent.password or user.password)
+
+
+def _delete(db: Store, name: str, rev: int | None) -> bool:
+    done = users.change(db, name, lambda _old: None, rev)
+    return done is not None and done.before is not None
+
+
+USERS = Crud(
+    "/users",
+    Thing("user", "user_id", accounts.get),
+    Account,
+    ShownUser,
+    UserQuery,
+    accounts.listing,
+    _put,
+    _delete,
+    _written,
+    parse=_parsed,
+    reading="admin",
+    allow=_allow,
+)
+USERS.declare(resource)
+keys.declare(resource)
+password_change.declare(resource)

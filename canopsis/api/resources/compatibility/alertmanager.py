@@ -1,0 +1,135 @@
+"""Open alarms in the form of Alertmanager's API v2, for the programs that use it: Nagstamon, karma, ``amtool``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis import __version__
+from canopsis.api.handlers import silences
+from canopsis.api.handlers.label_matchers import burning, labels_of, matcher, read, time_text
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import bare
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.parameters import flag, text
+
+resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", plain_errors=True)
+silences.declare(resource)
+
+ENDS_IN = 300.0
+"""Seconds after which a reader may take an alert for over that it hears nothing of."""
+
+RECEIVER = "canopsis"
+
+
+class AlertsQuery(silences.Filter, frozen=True):
+    """Which alerts, as Alertmanager has it."""
+
+    active: Annotated[bool, flag("With those that are active.")] = True
+    silenced: Annotated[bool, flag("With those that are snoozed.")] = True
+    inhibited: Annotated[bool, flag("Taken, and without effect: no alarm inhibits another.")] = True
+    unprocessed: Annotated[bool, flag("Taken, and without effect.")] = True
+    muted: Annotated[bool, flag("Taken, and without effect.")] = True
+    receiver: Annotated[str | None, text(f"An expression for receivers: there is one, {RECEIVER}.")] = None
+
+
+class Status(msgspec.Struct):
+    """Whether an alert is active, or suppressed by a silence."""
+
+    state: str
+    silencedBy: list[str]  # noqa: N815 - the form of Alertmanager
+    inhibitedBy: list[str] = []  # noqa: N815 - the form of Alertmanager
+    mutedBy: list[str] = []  # noqa: N815 - the form of Alertmanager
+
+
+class Alert(msgspec.Struct):
+    """An open alarm as an alert."""
+
+    fingerprint: str
+    labels: dict[str, str]
+    annotations: dict[str, str]
+    startsAt: str  # noqa: N815 - the form of Alertmanager
+    endsAt: str  # noqa: N815 - the form of Alertmanager
+    updatedAt: str  # noqa: N815 - the form of Alertmanager
+    generatorURL: str  # noqa: N815 - the form of Alertmanager
+    receivers: list[dict[str, str]]
+    status: Status
+
+
+@resource.get(
+    "/alerts",
+    "List open alarms as alerts of Alertmanager.",
+    query=AlertsQuery,
+    answer=list[Alert],
+    bare=True,
+    bounded=True,
+)
+def alerts(call: Call) -> Response:
+    """Return the alerts that all matchers match."""
+    return bare(list(_found(call)))
+
+
+@resource.get(
+    "/alerts/groups",
+    "List open alarms as groups of alerts, one for each name.",
+    query=AlertsQuery,
+    answer=Any,
+    bare=True,
+    bounded=True,
+)
+def groups(call: Call) -> Response:
+    """Return the alerts that all matchers match, those of a name together."""
+    found: dict[str, list[Alert]] = {}
+    for alert in _found(call):
+        found.setdefault(alert.labels["alertname"], []).append(alert)
+    receiver = {"name": RECEIVER}
+    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": each} for name, each in found.items()]
+    return bare(shown)
+
+
+@resource.get("/receivers", "List the receivers: one.", answer=Any, bare=True, bounded=True)
+def receivers(_call: Call) -> Response:
+    """Return what its readers may choose from."""
+    return bare([{"name": RECEIVER}])
+
+
+@resource.get("/status", "Show the version in the form of Alertmanager.", answer=Any, bare=True, bounded=True)
+def status(call: Call) -> Response:
+    """Return what its readers want to know first."""
+    unknown = dict.fromkeys(("branch", "buildDate", "buildUser", "goVersion", "revision"), "")
+    version = unknown | {"version": __version__}
+    moment = time_text(call.now)
+    cluster = {"name": "canopsis", "status": "ready", "peers": []}
+    return bare({"cluster": cluster, "versionInfo": version, "config": {"original": ""}, "uptime": moment})
+
+
+def _found(call: Call) -> Iterator[Alert]:
+    """Yield the alerts that a query is about. Raises InputError, StoreError."""
+    query: AlertsQuery = call.query
+    wanted = [read(each) for each in query.filter or ()]
+    if query.receiver and not matcher("", query.receiver, is_regex=True, is_equal=True)({"": RECEIVER}):
+        return
+    for alarm in burning(call, wanted):
+        if query.silenced if alarm.snooze else query.active:
+            yield _alert(alarm, call.now)
+
+
+def _alert(alarm: Alarm, now: float) -> Alert:
+    annotations = {"summary": alarm.output, "description": alarm.long_output, "display_name": alarm.display_name}
+    if alarm.ack is not None:
+        annotations["acknowledged_by"] = alarm.ack.author
+    silenced = [silences.silence_of(alarm.snooze)] if alarm.snooze is not None else []
+    return Alert(
+        alarm.id,
+        labels_of(alarm),
+        {name: value for name, value in annotations.items() if value},
+        time_text(alarm.created),
+        time_text(now + ENDS_IN),
+        time_text(alarm.last_event),
+        "",
+        [{"name": RECEIVER}],
+        Status("suppressed" if silenced else "active", silenced),
+    )

@@ -1,0 +1,309 @@
+"""Calls of Canopsis 2015 that connectors and scripts still make: the functions of today in the form of then.
+
+Each takes the right of what it is about. ``POST /event`` is with the events.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from typing import Annotated, Any, TypeVar, get_args
+
+import msgspec
+from flask import Response, request
+from msgspec import Meta
+
+from canopsis.api.auth.providers.authkey import AuthKeys
+from canopsis.api.handlers import legacy_formats, login_logout
+from canopsis.api.handlers.login_logout import Done, Login, Logout, Me
+from canopsis.api.http import arguments
+from canopsis.api.http.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_struct
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.responses import many, one, page_of
+from canopsis.api.resources.events import EVENT
+from canopsis.core.entities.entity import EntityType, id_of
+from canopsis.core.parameters import integer, text, words
+from canopsis.errors import InputError, RequestError
+from canopsis.store import entities, metrics
+from canopsis.store.entities import EntityQuery
+from canopsis.store.history import events
+from canopsis.store.history.events import EventQuery
+from canopsis.store.metrics import MetricQuery
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import MAX_LIMIT, Page, Query
+
+resource = Resource("legacy", service="legacy", prefix="")
+
+MOST_METRICS = 100
+"""Metrics of one request."""
+
+LATEST = 1e11
+"""Seconds since the epoch: no window ends later."""
+
+DAY = 86_400.0
+"""Seconds before now where a window begins that is not given."""
+
+S = TypeVar("S", bound=msgspec.Struct)
+
+resource.post(
+    "/auth",
+    "Log in by a form or JSON; the answer sets the cookie of the session.",
+    role=None,
+    body=body_of(Login, types=(FORM, JSON)),
+    answer=Me,
+    answers=login_logout.ANSWERS,
+)(login_logout.login)
+
+
+@resource.get(
+    "/autologin/<key>",
+    "Begin a session with a key, for a browser that nobody types at.",
+    role=None,
+    segments={"key": "A key that may do what its user may, and does not end."},
+    answer=Me,
+    answers={401: "The key is not known.", 403: "The key may do less than its user.", 404: "A provider is off."},
+)
+def autologin(call: Call) -> Response:
+    """Begin a session for who has the key of the path."""
+    keys = next((each for each in call.site.providers if isinstance(each, AuthKeys)), None)
+    if keys is None:
+        raise RequestError(404, "the provider authkey is not in etc/webserver.conf, section [auth]")
+    user, key = keys.holder(call.path["key"], request)
+    if key.role is not None or key.until is not None:
+        raise RequestError(403, f"the key {key.id} has a role or an end of its own, which a session would not have")
+    return login_logout.welcome(call, user)
+
+
+@resource.get("/logout", "End the session of the cookie.", role=None, answer=Done, answers=login_logout.OFF)
+def leave(call: Call) -> Response:
+    """End a session."""
+    return login_logout.logout(replace(call, query=Logout()))
+
+
+class Account(msgspec.Struct):
+    """Who one is, as a record."""
+
+    id: str
+    crecord_name: str
+    role: str
+    roles: list[str]
+    rights: list[str]
+    crecord_type: str = "user"
+    enable: bool = True
+
+
+@resource.get("/account/me", "Show who one is.", own=True, answer=Account)
+def me(call: Call) -> Response:
+    """Return the record of who asks."""
+    assert call.identity is not None  # noqa: S101 - the call has a role
+    name, roles = call.identity.name, [*call.identity.roles]
+    return one(Account(name, name, roles[0] if roles else "", roles, list(call.site.roles.rights(call.identity))))
+
+
+class Condition(msgspec.Struct):
+    """What a field must be."""
+
+    property: str
+    value: Any
+
+
+Conditions = dict[str, Any] | list[Condition]
+
+
+class Wanted(msgspec.Struct, frozen=True):
+    """Which records."""
+
+    limit: Annotated[int, integer("How many at most; 0: as many as there may be.", 0, MAX_LIMIT)] = 20
+    start: Annotated[int, integer("How many to leave out at the beginning.", 0, MAX_LIMIT)] = 0
+    search: Annotated[str | None, words("Words that must all be found.")] = None
+    filter: Annotated[
+        str | None, text('What fields must be, as JSON: `{"component": "web1"}`, or a list of `{property, value}`.')
+    ] = None
+
+
+class Search(msgspec.Struct, forbid_unknown_fields=True):
+    """Which entities or metrics."""
+
+    limit: Annotated[int, Meta(ge=0, le=MAX_LIMIT, description="How many at most; 0: as many as there may be.")] = 0
+    start: Annotated[int, Meta(ge=0, le=MAX_LIMIT, description="How many to leave out at the beginning.")] = 0
+    filter: Annotated[Conditions, Meta(description="What fields must be.")] = msgspec.field(name="_filter", default={})
+
+
+@dataclass(frozen=True, slots=True)
+class Kind:
+    """What may be listed: whose right that takes, how it is asked for, and how it is shown."""
+
+    subject: str
+    query: type[Query]
+    listing: Callable[[Store, Any], Page]
+    shown: Callable[[Call, Sequence[Document]], list[Document]]
+    asked: Callable[[dict[str, Any]], dict[str, Any]] = dict
+
+    def page(self, call: Call, given: Conditions, start: int, limit: int) -> Response:
+        """Return the things of which the fields are as ``given``. Raises InputError, StoreError."""
+        fields = given if isinstance(given, dict) else {each.property: each.value for each in given}
+        wanted = self.asked(fields) | {"limit": min(start + (limit or MAX_LIMIT), MAX_LIMIT)}
+        query = arguments.read_object(self.query, wanted, call.now, call.weigh, call.perimeter)
+        found: Page = call.ask(self.listing, query)
+        return page_of(replace(found, next=None), self.shown(call, found.data[start:]))
+
+
+def _metrics(call: Call, found: Sequence[Document]) -> list[Document]:
+    known = call.ask(entities.known, [each["_id"]["e"] for each in found])
+    return [legacy_formats.metric(each, known) for each in found]
+
+
+def _of_entity(given: dict[str, Any]) -> dict[str, Any]:
+    """Return what metrics are asked for by their entity, where it is named by its parts."""
+    rest = {name: value for name, value in given.items() if name not in ("component", "resource")}
+    component, resource = given.get("component"), given.get("resource")
+    return given if component is None else rest | {"entity_id": id_of(str(component), resource and str(resource))}
+
+
+def _entities(kind: str) -> Kind:
+    return Kind(
+        "entities",
+        EntityQuery,
+        entities.listing,
+        lambda _call, found: [legacy_formats.entity(each) for each in found],
+        lambda given: given | {"type": kind},
+    )
+
+
+EVENTS = Kind("events", EventQuery, events.listing, lambda _call, found: [legacy_formats.event(each) for each in found])
+RECORDS = {"/rest/events": EVENTS, "/rest/events/event": EVENTS, "/rest/events_log/event": EVENTS}
+CONTEXT = {f"/context/{name}": _entities(name) for name in get_args(EntityType)}
+CONTEXT["/context/metric"] = Kind("metrics", MetricQuery, metrics.names, _metrics, _of_entity)
+
+
+def _declare(path: str, kind: Kind) -> None:
+    facts = {"subject": kind.subject, "verb": "read", "bounded": True, "answer": dict[str, Any]}
+
+    def listing(call: Call) -> Response:
+        wanted: Wanted = call.query
+        given = _decoded(wanted.filter or "{}")
+        if wanted.search is not None:
+            given = [*_listed(given), Condition("search", wanted.search)]
+        return kind.page(call, given, wanted.start, wanted.limit)
+
+    def search(call: Call) -> Response:
+        wanted = _sent(call, Search)
+        return kind.page(call, wanted.filter, wanted.start, wanted.limit)
+
+    name = re.sub(r"\W", "_", path.strip("/"))
+    listing.__name__, search.__name__ = name, f"search_{name}"
+    resource.get(path, f"List {kind.subject} in the form of 2015.", query=Wanted, **facts)(listing)
+    if path in CONTEXT:
+        body = body_of(Search, types=(JSON, FORM), optional=True)
+        resource.post(path, f"List {kind.subject} in the form of 2015.", body=body, **facts)(search)
+
+
+for _path, _kind in (RECORDS | CONTEXT).items():
+    _declare(_path, _kind)
+
+
+def _decoded(given: str) -> Conditions:
+    try:
+        found: Conditions = msgspec.json.decode(given, type=Conditions)
+    except (msgspec.DecodeError, RecursionError) as error:
+        allowed = 'JSON such as {"component": "web1"} or [{"property": "component", "value": "web1"}]'
+        raise InputError("filter", given, allowed) from error
+    return found
+
+
+def _listed(given: Conditions) -> list[Condition]:
+    return given if isinstance(given, list) else [Condition(name, value) for name, value in given.items()]
+
+
+def _sent(call: Call, kind: type[S]) -> S:
+    """Return the body as a struct; the fields of a form are JSON where they can be. Raises InputError."""
+    found = object_in(call.content)
+    if call.content.type == FORM:
+        found = {name: _value(str(value)) for name, value in found.items()}
+    return read_struct(found, kind)
+
+
+def _value(given: str) -> object:
+    try:
+        return msgspec.json.decode(given)
+    except (msgspec.DecodeError, RecursionError):
+        return given
+
+
+@resource.get(
+    "/rest/events/event/<record_id>",
+    "Show an event by its id, or the last one of a routing key.",
+    subject="events",
+    bounded=True,
+    segments={"record_id": f"Id of the event, or {legacy_formats.KEY}."},
+    answer=dict[str, Any],
+    answers={404: EVENT.none},
+)
+def record(call: Call) -> Response:
+    """Return an event as a record."""
+    kind, ids = legacy_formats.of_routing_key(call.path["record_id"])
+    for entity_id in call.ask(entities.known, ids) if ids else ():
+        wanted = {"entity_id": entity_id, "event_type": kind, "limit": 1}
+        query = arguments.read_object(EventQuery, wanted, call.now, call.weigh, call.perimeter)
+        for found in call.ask(events.listing, query).data:
+            return one(legacy_formats.event(found))
+    return one(legacy_formats.event(EVENT.find(replace(call, path={EVENT.segment: call.path["record_id"]}))))
+
+
+class Window(msgspec.Struct, forbid_unknown_fields=True):
+    """From when to when, in seconds since the epoch; by default the last day."""
+
+    start: Annotated[float, Meta(ge=0, le=LATEST)] | None = None
+    stop: Annotated[float, Meta(ge=0, le=LATEST)] | None = None
+
+
+class Points(msgspec.Struct, forbid_unknown_fields=True):
+    """Which points."""
+
+    metric_id: Annotated[
+        str | list[str], Meta(description=f"{legacy_formats.METRIC}, or at most {MOST_METRICS} of them.")
+    ]
+    timewindow: Window = msgspec.field(default_factory=Window)
+    limit: Annotated[int, Meta(ge=0, description="How many at most, the oldest first; 0: all.")] = 0
+    skip: Annotated[int, Meta(ge=0, description="How many to leave out at the beginning.")] = 0
+    with_meta: bool = True
+
+
+class Series(msgspec.Struct, omit_defaults=True):
+    """The points of a metric as `[seconds, value]`, oldest first; none of a metric that is not there."""
+
+    points: list[tuple[float, float]]
+    meta: dict[str, Any] | None = None
+
+
+@resource.post(
+    "/perfdata",
+    "Show the points of metrics.",
+    subject="metrics",
+    verb="read",
+    audited=False,
+    bounded=True,
+    body=replace(body_of(Points, types=(JSON, FORM)), limit=SMALL_BODY),
+    answer=Series,
+)
+def perfdata(call: Call) -> Response:
+    """Return the points of each metric, in the order in which they are named."""
+    wanted = _sent(call, Points)
+    named = wanted.metric_id if isinstance(wanted.metric_id, list) else [wanted.metric_id]
+    if len(named) > MOST_METRICS:
+        raise InputError("metric_id", f"{len(named)} metrics", f"at most {MOST_METRICS}")
+    return many([_series(call, wanted, metric_id) for metric_id in named])
+
+
+def _series(call: Call, wanted: Points, metric_id: str) -> Series:
+    entity_id, name = legacy_formats.series(metric_id)
+    until = call.now if wanted.timewindow.stop is None else wanted.timewindow.stop
+    since = max(0.0, until - DAY) if wanted.timewindow.start is None else wanted.timewindow.start
+    if since >= until:
+        raise InputError("timewindow", since, "a start before its stop")
+    found = call.reaches(entity_id) and call.ask(metrics.window, entity_id, name, since, until, weigh=call.weigh)
+    points = found.points[wanted.skip :][: wanted.limit or None] if found else []
+    meta = {"data_id": metric_id, "unit": found.unit if found else None}
+    return Series(points, meta if wanted.with_meta else None)

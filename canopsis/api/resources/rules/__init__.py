@@ -1,0 +1,1 @@
+"""One web service for each kind of rule."""

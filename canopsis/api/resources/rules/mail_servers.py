@@ -1,0 +1,50 @@
+"""Mail servers that notification rules send by."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from msgspec import structs
+
+from canopsis.api.handlers.rules import Masked, crud_of, once_stored, parsed
+from canopsis.api.http.endpoints import Call, Resource
+from canopsis.core.rules import notification
+from canopsis.core.rules.mail_server import DEFAULT, KIND, MailServer
+from canopsis.errors import InputError, bounded
+from canopsis.notifiers.mail import NOTIFIER
+from canopsis.notifiers.notifier import MASK, unmasked
+from canopsis.store.mongo.operations import Document
+
+resource = Resource("mail_servers", service="mail_servers")
+
+
+def _parsed(sent: Mapping[str, Any]) -> MailServer:
+    # The usual refusal would show the value.
+    if not isinstance(sent.get("password", ""), str):
+        raise InputError("password", MASK, "a text; in YAML, put digits in quotes")
+    return parsed(KIND, sent)
+
+
+def _restored(server: MailServer, before: Document) -> MailServer:
+    shown = NOTIFIER.shown(before).get("password")
+    return structs.replace(server, password=unmasked(server.password, shown, before.get("password"), "password"))
+
+
+def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) -> None:
+    """Raise InputError when a server is to be deleted that rules send by."""
+    if sent is not None or found is None:
+        return
+    (rules,) = once_stored(call, {notification.KIND.name: ()}, alone=False).values()
+    if using := ", ".join(sorted(rule["id"] for rule in rules if _server_of(rule) == found["id"])):
+        raise InputError("id", found["id"], f"a mail server that no rule uses; first change {bounded(using)}")
+
+
+def _server_of(rule: Document) -> str | None:
+    settings = rule.get("settings", {})
+    return None if rule["notifier"] != NOTIFIER.kind or settings.get("host") else settings.get("server") or DEFAULT
+
+
+SERVERS = replace(crud_of(KIND, Masked(KIND.name, NOTIFIER.shown, _restored)), parse=_parsed, allow=_demand_unused)
+SERVERS.declare(resource)

@@ -1,0 +1,12 @@
+"""Tables that rules look into."""
+
+from __future__ import annotations
+
+from canopsis.api.handlers.rules import crud_of
+from canopsis.api.http.endpoints import Resource
+from canopsis.core.rules.table import KIND
+
+resource = Resource("tables", service="tables")
+
+ROWS = crud_of(KIND)
+ROWS.declare(resource)
