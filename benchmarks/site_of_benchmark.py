@@ -14,8 +14,9 @@ import filling
 from figures import cpu_seconds, listeners
 
 from canopsis.engines.chain import default_chain
-from canopsis.ops import config, settings, wait
-from canopsis.ops.apiclient import Api
+from canopsis.ops import settings, wait
+from canopsis.ops.client.apiclient import Api
+from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store import alarms, metrics
@@ -98,7 +99,7 @@ def running_site(prefix: Path) -> Site:
     """Return the site in ``prefix``. Raises ConfigError."""
     own = Prefix(prefix.absolute())
     amqp, store = settings.amqp(own, "engines"), settings.storage(own, "engines")
-    return Site(amqp, store, settings.chain(own), Api(config.client(own)))
+    return Site(amqp, store, settings.chain(own), Api(files.client(own)))
 
 
 @contextmanager

@@ -30,7 +30,7 @@ from servers import MongoDB, RabbitMQ
 from web import DATABASE, Web, add_server_user, key_of
 
 from canopsis.ops import wait
-from canopsis.ops.prove.strikes import tree_of
+from canopsis.ops.prove.outages import tree_of
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo import client, migrations

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from canopsis.cli import service
 from canopsis.cli.common import DONE, NOT_DONE, command_that_goes_on, own_prefix, parser, say
-from canopsis.ops import services, site
+from canopsis.ops.host import hypcontrol, services
 
 EXAMPLES = """
 hypcontrol start      backend, middleware, frontend of etc/hypcontrol.conf; those that run are left alone
@@ -30,9 +30,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = parse.parse_args(argv)
     prefix = own_prefix()
     if args.verb == "status":
-        names = [name for step in site.steps_of_host(prefix) for name in step.services]
+        names = [name for step in hypcontrol.steps_of_host(prefix) for name in step.services]
         return service.show([state for name in names for state in services.status(prefix, name)], as_json=args.json)
-    good = site.stop(prefix, say) if args.verb in ("stop", "restart") else True
+    good = hypcontrol.stop(prefix, say) if args.verb in ("stop", "restart") else True
     if args.verb in ("start", "restart"):
-        good = site.start(prefix, say, args.timeout) and good
+        good = hypcontrol.start(prefix, say, args.timeout) and good
     return DONE if good else NOT_DONE

@@ -6,7 +6,7 @@ import logging
 import sys
 from pathlib import Path
 
-from canopsis.ops import keeper
+from canopsis.ops.host import keeper
 from canopsis.ops.prefix import Prefix
 
 _LOG = logging.getLogger(__name__)

@@ -9,13 +9,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
-from canopsis.cli.sending import add_options, sender_of
+from canopsis.cli.send_options import add_options, sender_of
 from canopsis.core.event_types import FIELDS, SENT_BY_SOURCES
 from canopsis.errors import InputError
-from canopsis.ops.reading import Event, Found, Unreadable, read_csv, read_json
-from canopsis.ops.sending import Result, Sender, chunks
-from canopsis.ops.spool import Spool
-from canopsis.ops.texts import lines_of
+from canopsis.ops.client.sending import Result, Sender, chunks
+from canopsis.ops.client.spool import Spool
+from canopsis.ops.formats.encodings import lines_of
+from canopsis.ops.formats.event_files import Event, Found, Unreadable, read_csv, read_json
 
 EXAMPLES = """
 send-event --component web1 --resource disk --state 2 --output 'disk is full' --perf-data '/=95%;80;90'

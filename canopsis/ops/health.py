@@ -7,8 +7,8 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from canopsis.core.health import Problem, Severity, worst
-from canopsis.ops.programs import ENGINES, services
-from canopsis.ops.services import State
+from canopsis.ops.host.programs import ENGINES, services
+from canopsis.ops.host.services import State
 
 Facts = Mapping[str, Any]
 

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from canopsis.api.auth.login_settings import COMING_BACK, LOGIN_SETTINGS
 from canopsis.api.settings import WebSettings
 from canopsis.errors import ConfigError
-from canopsis.ops.config import load
-from canopsis.ops.ini import Problem, SectionValues, Values
-from canopsis.ops.model import AMQP, AUTH, CHAIN, ENGINE, STORAGE, WEBSERVER, engine_options
+from canopsis.ops.configuration.files import load
+from canopsis.ops.configuration.ini import Problem, SectionValues, Values
+from canopsis.ops.configuration.model import AMQP, AUTH, CHAIN, ENGINE, STORAGE, WEBSERVER, engine_options
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
 from canopsis.store.mongo.settings import Retention, StoreSettings

@@ -19,11 +19,12 @@ from typing import Any
 from urllib.parse import urlencode, urlsplit
 
 from canopsis.engines.chain import default_chain
-from canopsis.ops import config, settings, wait
-from canopsis.ops.apiclient import PREFIX as API
-from canopsis.ops.apiclient import Answer, Api
+from canopsis.ops import settings, wait
+from canopsis.ops.client.apiclient import PREFIX as API
+from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.configuration import files
+from canopsis.ops.host.supervisor import RUNNING, Program, Supervisor
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.supervisor import RUNNING, Program, Supervisor
 from canopsis.store.mongo.client import Store, opened
 from canopsis.transport.connection import Connection, connect
 
@@ -77,7 +78,7 @@ class LocalSite:
     def at(cls, folder: Path) -> LocalSite:
         """Return the site that is in ``folder``."""
         prefix = Prefix(folder)
-        port = urlsplit(config.client(prefix).urls[0]).port
+        port = urlsplit(files.client(prefix).urls[0]).port
         assert port is not None, "the URL in etc/client.conf has no port"
         return cls(prefix, port)
 
@@ -132,7 +133,7 @@ class LocalSite:
     @cached_property
     def api(self) -> Api:
         """The API with the key of the site."""
-        return Api(config.client(self.prefix))
+        return Api(files.client(self.prefix))
 
     def ask(self, method: str, path: str, body: bytes | None = None, **query: object) -> Answer:
         """Return the answer of the API, whatever it is."""

@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode
 
 from local_site import HOST, eventually
 
-from canopsis.ops import config
+from canopsis.ops.configuration import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
 
@@ -60,7 +60,7 @@ class Program:
     """A client of ``site``, which still runs the earlier release. ``seen`` has the fields answered, by call."""
 
     def __init__(self, site):
-        self.site, self.key = site, config.client(site.prefix).authkey
+        self.site, self.key = site, files.client(site.prefix).authkey
         self.paths = self.ask("GET", "openapi.json")[1]["paths"]
         self.is_first = "/api/v1/users" not in self.paths
         self.seen = {}

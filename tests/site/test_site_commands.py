@@ -7,7 +7,7 @@ import json
 import pytest
 from local_site import LocalSite, eventually, status_of
 
-from canopsis.ops.supervisor import RUNNING
+from canopsis.ops.host.supervisor import RUNNING
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.settings import Retention
 

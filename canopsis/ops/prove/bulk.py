@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from canopsis.errors import SiteError
-from canopsis.ops.apiclient import PREFIX, Answer
+from canopsis.ops.client.apiclient import PREFIX, Answer
 from canopsis.ops.prove.alarm import Fields
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.plan import Bulk, Event

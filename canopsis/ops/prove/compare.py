@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields
 
-from canopsis.ops.prove.acts import ACTS
 from canopsis.ops.prove.alarm import APPLIED, SYSTEM, Alarm, Fields, Step
 from canopsis.ops.prove.explain import Delays, explain, is_overdue
 from canopsis.ops.prove.model import Entity
+from canopsis.ops.prove.operator_actions import ACTS
 
 _KEPT = 20
 """Differences that are told in words; the others are counted."""

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from canopsis.ops.prove.acts import ACTS, author_of, message_of, value_of
 from canopsis.ops.prove.alarm import SYSTEM, Alarm, Count, Fields, Step
+from canopsis.ops.prove.operator_actions import ACTS, author_of, message_of, value_of
 
 OFF, ONGOING, CANCELLED = 0, 1, 4
 

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from typing import Any, TypeVar
 from urllib.parse import quote
 
-from canopsis.ops.apiclient import PREFIX, Api
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.client.pagination import pages, parts
 from canopsis.ops.prove.alarm import Alarm, Count, Fields, Mark, Snooze, Step, Ticket
-from canopsis.ops.walk import pages, parts
 
 _PAGE = 200
 

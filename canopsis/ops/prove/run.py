@@ -13,14 +13,15 @@ from operator import add
 from random import Random
 
 from canopsis.errors import SiteError
-from canopsis.ops.apiclient import Api
-from canopsis.ops.prove import bulk, compare, observe, plan, strikes
+from canopsis.ops.client.apiclient import Api
+from canopsis.ops.prove import bulk, compare, observe, plan
+from canopsis.ops.prove import outages as strikes
 from canopsis.ops.prove.bulk import Asked
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.explain import Delays
+from canopsis.ops.prove.outages import Strike, Volley
 from canopsis.ops.prove.plan import Event, Request, Script
 from canopsis.ops.prove.sender import Sender, Tally, caller
-from canopsis.ops.prove.strikes import Strike, Volley
 from canopsis.ops.wait import until
 
 LANES = 4

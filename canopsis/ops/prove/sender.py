@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from canopsis.errors import SiteError
-from canopsis.ops.apiclient import PREFIX, Answer, Api
+from canopsis.ops.client.apiclient import PREFIX, Answer, Api
 from canopsis.ops.prove import bulk
 from canopsis.ops.prove.bulk import Asked, Caller
 from canopsis.ops.prove.plan import Bulk, Event, Request, Script, Turn

@@ -8,7 +8,7 @@ import pytest
 from scratch_host import HYPCONTROL, LISTEN, SUPERVISORD, Host
 from servers import free_port
 
-from canopsis.ops import daemon, orphans
+from canopsis.ops.host import daemon, orphans
 from canopsis.ops.prefix import Prefix
 
 

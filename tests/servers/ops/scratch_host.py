@@ -10,9 +10,9 @@ import textwrap
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from canopsis.ops import daemon, orphans, processes
+from canopsis.ops.host import daemon, orphans, processes
+from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.supervisor import Supervisor
 from canopsis.ops.wait import until
 
 _TEMPLATE = Path(__file__).parents[3] / "roles" / "supervisor" / "templates" / "supervisord.conf.j2"

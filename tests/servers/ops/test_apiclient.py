@@ -11,11 +11,11 @@ import pytest
 from http_server import reply, serving, speaking
 
 from canopsis.errors import SiteError
-from canopsis.ops import probes
-from canopsis.ops.apiclient import Api
-from canopsis.ops.config import ClientSettings
+from canopsis.ops.client.apiclient import Api
+from canopsis.ops.configuration.files import ClientSettings
+from canopsis.ops.host import probes
+from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.programs import ProgramFile
 
 
 def echo(request: BaseHTTPRequestHandler):

@@ -18,7 +18,7 @@ from full_site import KEY, Site, lay, prepare
 from scratch_host import SUPERVISORD, Host
 from servers import HOST, eventually
 
-from canopsis.ops import daemon, processes
+from canopsis.ops.host import daemon, processes
 from canopsis.ops.prefix import Prefix
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher

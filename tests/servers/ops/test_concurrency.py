@@ -12,7 +12,7 @@ from scratch_host import SERVICES, Host
 from servers import free_port
 
 from canopsis.errors import SiteError
-from canopsis.ops import daemon, processes, services, supervisor
+from canopsis.ops.host import daemon, processes, services, supervisor
 from canopsis.ops.wait import until
 
 pytestmark = pytest.mark.long

@@ -12,7 +12,8 @@ from scratch_host import LISTEN, SERVICES, WAIT, Host
 from servers import free_port
 
 from canopsis.errors import ConfigError
-from canopsis.ops import daemon, orphans, programs, services, site
+from canopsis.ops.host import daemon, orphans, programs, services
+from canopsis.ops.host import hypcontrol as site
 from canopsis.ops.wait import until
 
 STAMP = """

@@ -8,9 +8,9 @@ import pytest
 from scratch_host import SERVICES, Host
 from servers import eventually
 
-from canopsis.cli import status
-from canopsis.ops import daemon, keeper, processes
-from canopsis.ops.supervisor import Supervisor
+from canopsis.cli.admin import status
+from canopsis.ops.host import daemon, keeper, processes
+from canopsis.ops.host.supervisor import Supervisor
 
 pytestmark = pytest.mark.long
 

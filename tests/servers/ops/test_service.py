@@ -14,8 +14,8 @@ from scratch_host import LISTEN, WAIT
 from servers import free_port
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops import daemon, processes, services
-from canopsis.ops.supervisor import Supervisor
+from canopsis.ops.host import daemon, processes, services
+from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.wait import until
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client.apiclient import Answer
 
 Respond = Callable[["Asked"], Answer]
 

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from cli_fakes import Asked, FakeApi
 
-from canopsis.ops import apiclient
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client import apiclient
+from canopsis.ops.client.apiclient import Answer
 from canopsis.store import rules
 from canopsis.store.access import audit, users
 from canopsis.store.access.audit import Entry

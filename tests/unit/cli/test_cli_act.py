@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from cli_fakes import Asked, FakeApi
 
-from canopsis.cli import act
-from canopsis.ops.apiclient import Answer
+from canopsis.cli.daily import act
+from canopsis.ops.client.apiclient import Answer
 
 TASK = {"task_id": "t1", "total": 2, "pending": 0, "applied": 2, "failed": 0, "failures": []}
 

@@ -11,10 +11,11 @@ from typing import Any
 import pytest
 from cli_fakes import Asked
 
-from canopsis.cli import alarms, api, dead_letters
+from canopsis.cli.daily import alarms, api, dead_letters
 from canopsis.errors import InputError, SiteError
-from canopsis.ops import apiclient, config
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client import apiclient
+from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.configuration import files
 
 ALARM: dict[str, Any] = {
     "_id": "a1",
@@ -104,7 +105,7 @@ class TestAnswer:
             Answer(200, "OK", b"<html>").json()
 
     def test_data(self, api, prefix):
-        client = apiclient.Api(config.client(prefix))
+        client = apiclient.Api(files.client(prefix))
         api.answer([1, 2])
         assert client.data("GET", "/x") == [1, 2]
         api.refuse(404, "there is no alarm x")

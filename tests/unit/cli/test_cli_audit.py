@@ -7,8 +7,8 @@ import json
 import pytest
 from cli_fakes import Asked
 
-from canopsis.cli import audit, role
-from canopsis.ops.apiclient import Answer
+from canopsis.cli.access import audit, role
+from canopsis.ops.client.apiclient import Answer
 
 ENTRY = {
     "_id": "e1",

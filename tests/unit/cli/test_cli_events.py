@@ -12,9 +12,10 @@ from typing import Any
 import pytest
 from cli_fakes import Asked, FakeApi
 
-from canopsis.cli import check, send_event
+from canopsis.cli import send_event
+from canopsis.cli.daily import check
 from canopsis.core.events.normalise import normalise
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client.apiclient import Answer
 
 MINIMAL = {"connector": "send-event", "connector_name": socket.gethostname(), "event_type": "check"}
 

@@ -9,12 +9,12 @@ from collections.abc import Sequence
 import pytest
 from prove_fakes import FakeSite, doubled
 
-from canopsis.cli import prove
+from canopsis.cli.admin import prove
 from canopsis.core.health import Problem
 from canopsis.ops.health import Report
-from canopsis.ops.prove import strikes
+from canopsis.ops.prove import outages
 from canopsis.ops.prove.explain import Delays
-from canopsis.ops.prove.strikes import Command, Strike
+from canopsis.ops.prove.outages import Command, Strike
 
 SMALL = ("--rounds", "2", "--events", "40", "--entities", "4", "--rate", "9999", "--freeze", "0.5", "--patience", "0.5")
 
@@ -31,7 +31,7 @@ def fake(prefix, monkeypatch, struck):
     site = FakeSite()
 
     def of_programs(kinds: Sequence[str], _supervisor: object) -> list[Strike]:
-        strikes.refuse_unknown(kinds)
+        outages.refuse_unknown(kinds)
         return [Command("cut", f"echo begin >>{struck}", f"echo end >>{struck}")]
 
     monkeypatch.setattr(prove.strikes, "of_programs", of_programs)

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from cli_fakes import Asked
 
-from canopsis.cli import rules
+from canopsis.cli.daily import rules
 from canopsis.core.rules.kinds import kinds
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client.apiclient import Answer
 
 RULE: dict[str, Any] = {"id": "r", "type": "drop", "pattern": {"component": "web"}, "description": "too loud"}
 SHOWN = RULE | {

@@ -11,9 +11,9 @@ from ops_scratch import write
 
 from canopsis.cli import hypcontrol, service
 from canopsis.errors import SiteError
-from canopsis.ops import daemon, services
+from canopsis.ops.host import daemon, services
+from canopsis.ops.host.services import Outcome, State
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.services import Outcome, State
 
 HOST = ("mongodb", "rabbitmq-server", "collectd", "webserver")
 

@@ -9,11 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from canopsis.cli import check, send_event
+from canopsis.cli import send_event
+from canopsis.cli.daily import check
 from canopsis.core.retry_after import seconds_to_wait
 from canopsis.errors import SiteAwayError
-from canopsis.ops import spool
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client import spool
+from canopsis.ops.client.apiclient import Answer
 from canopsis.ops.wait import until
 
 TAKEN = Answer(202, "Accepted", b"{}")
@@ -61,7 +62,7 @@ def sent(api, field="component"):
     ],
 )
 def test_a_command_tries_again_when_it_is_told_to(api, monkeypatch, first, options, requests):
-    monkeypatch.setattr("canopsis.ops.sending._PAUSE", 0.01)
+    monkeypatch.setattr("canopsis.ops.client.sending._PAUSE", 0.01)
     api.respond = lambda asked: TAKEN if len(api.asked) > 1 else first or away(asked)
     assert check.main([*options, "--", "true"]) == (0 if requests == 2 else 1)
     assert api.asked == [api.asked[0]] * requests

@@ -10,10 +10,10 @@ from typing import Any
 from urllib.parse import unquote
 
 from canopsis.errors import SiteError
-from canopsis.ops.apiclient import Answer
-from canopsis.ops.prove.acts import ACTS
+from canopsis.ops.client.apiclient import Answer
 from canopsis.ops.prove.alarm import APPLIED, Alarm, Step
 from canopsis.ops.prove.model import Entity
+from canopsis.ops.prove.operator_actions import ACTS
 
 NOW = 1_800_000_000.0
 """When the API of a site in memory makes events."""

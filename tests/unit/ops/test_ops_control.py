@@ -8,8 +8,8 @@ import pytest
 from ops_scratch import write
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops import daemon, orphans, services
-from canopsis.ops.supervisor import Program, Reread
+from canopsis.ops.host import daemon, orphans, services
+from canopsis.ops.host.supervisor import Program, Reread
 
 
 @dataclass

@@ -13,9 +13,9 @@ import pytest
 from ops_scratch import write
 
 from canopsis.errors import SiteError
-from canopsis.ops import daemon, orphans, processes
+from canopsis.ops.host import daemon, orphans, processes
+from canopsis.ops.host.processes import Process
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.processes import Process
 
 
 def process(pid: int, *command: str) -> Process:

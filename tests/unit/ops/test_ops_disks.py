@@ -2,19 +2,19 @@
 
 import shutil
 
-from canopsis.ops import disks
+from canopsis.ops import free_disk
 from canopsis.ops.prefix import Prefix
 
 
 def test_a_full_disk_is_named_once(tmp_path, monkeypatch):
     prefix = Prefix(tmp_path)
-    assert list(disks.problems(prefix)) == [], "nothing is there yet"
+    assert list(free_disk.problems(prefix)) == [], "nothing is there yet"
     for name in ("var/lib/mongodb", "var/log"):
         (tmp_path / name).mkdir(parents=True)
     usage = shutil.disk_usage(tmp_path)
-    monkeypatch.setattr(disks.shutil, "disk_usage", lambda _path: usage._replace(free=disks.FULL))
-    assert list(disks.problems(prefix)) == []
-    monkeypatch.setattr(disks.shutil, "disk_usage", lambda _path: usage._replace(free=3 << 20))
-    (found,) = disks.problems(prefix)
+    monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=free_disk.FULL))
+    assert list(free_disk.problems(prefix)) == []
+    monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=3 << 20))
+    (found,) = free_disk.problems(prefix)
     assert found.text().startswith(f"the disk of {tmp_path}/var/lib/mongodb: is full, 3 MB are free")
     assert f"{tmp_path}/var/backups" in found.todo

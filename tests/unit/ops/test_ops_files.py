@@ -4,9 +4,9 @@ import pytest
 import yaml
 
 from canopsis.errors import InputError
-from canopsis.ops import sheets, yaml12
-from canopsis.ops.reading import Unreadable, read_csv
-from canopsis.ops.texts import lines_of
+from canopsis.ops.formats import spreadsheets, yaml12
+from canopsis.ops.formats.encodings import lines_of
+from canopsis.ops.formats.event_files import Unreadable, read_csv
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
@@ -80,15 +80,15 @@ def test_c2_the_sum_of_a_column_is_no_host():
 
 
 def test_c2_a_sheet_is_a_table_by_its_first_column():
-    assert sheets.table(["host;team;phone\n", "web1; ops ;0471\n", "db1;;\n"]) == {
+    assert spreadsheets.table(["host;team;phone\n", "web1; ops ;0471\n", "db1;;\n"]) == {
         "web1": {"team": "ops", "phone": "0471"},
         "db1": {},
     }
     for lines in (["host\n", "web1\n"], ["host,team\n", "a,b\n", "a,c\n"], ["host,team\n", ",b\n"]):
         with pytest.raises(InputError, match="CSV"):
-            sheets.table(lines)
+            spreadsheets.table(lines)
 
 
 def test_c2_the_sum_of_a_column_is_no_key_of_a_table():
     with pytest.raises(InputError, match="CSV line 3: 'Total' is refused"):
-        sheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
+        spreadsheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])

@@ -8,7 +8,7 @@ import pytest
 from ops_scratch import write
 
 from canopsis.cli import service
-from canopsis.ops import foreign
+from canopsis.ops.host import system_service
 
 PROGRAM = "[program:{0}]\ncommand=/bin/{0}\n"
 
@@ -32,8 +32,8 @@ def system(tmp_path, prefix, monkeypatch):
     def become(path: str, argv: list[str]):
         raise Became(path, argv)
 
-    monkeypatch.setattr(foreign, "_SCRIPTS", scripts)
-    monkeypatch.setattr(foreign, "_UNITS", (tmp_path / "units",))
+    monkeypatch.setattr(system_service, "_SCRIPTS", scripts)
+    monkeypatch.setattr(system_service, "_UNITS", (tmp_path / "units",))
     monkeypatch.setattr(os, "execv", become)
     monkeypatch.setenv("PATH", os.pathsep.join(map(str, (own, prefix.path / "bin", usual))))
     monkeypatch.setenv("CANOPSIS_PREFIX", str(prefix.path))
@@ -58,24 +58,24 @@ def test_f6_a_unit_of_systemd_is_one_too(tmp_path):
     (tmp_path / "units").mkdir()
     (tmp_path / "units" / "ssh.service").touch()
     with pytest.raises(Became):
-        foreign.hand_on(["ssh", "status"])
+        system_service.hand_on(["ssh", "status"])
 
 
 @pytest.mark.parametrize("name", ["mongodb", "engine-worker", "amqp2engines"])
 def test_ours_comes_first(system, name):
     system(name)
-    foreign.hand_on([name, "status"])
+    system_service.hand_on([name, "status"])
 
 
 @pytest.mark.parametrize("argv", [[], ["--status-all"], ["nobody", "status"], ["../ssh", "status"]])
 def test_what_nobody_knows_stays_ours(system, argv):
     """It is refused with the names that there are."""
     system("ssh")
-    foreign.hand_on(argv)
+    system_service.hand_on(argv)
 
 
 def test_a_host_without_a_service_command(system, prefix, monkeypatch):
     system("ssh")
     monkeypatch.setenv("PATH", str(prefix.path / "bin"))
-    monkeypatch.setattr(foreign, "_USUAL", ())
-    foreign.hand_on(["ssh", "status"])
+    monkeypatch.setattr(system_service, "_USUAL", ())
+    system_service.hand_on(["ssh", "status"])

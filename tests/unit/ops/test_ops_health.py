@@ -9,10 +9,10 @@ import pytest
 
 from canopsis.core.health import Problem
 from canopsis.errors import SiteError
-from canopsis.ops import brokerctl, health
+from canopsis.ops import health, rabbitmqctl
 from canopsis.ops.health import Report
+from canopsis.ops.host.services import State
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.services import State
 
 
 def state(program: str, name: str = "RUNNING") -> State:
@@ -133,21 +133,21 @@ class TestBrokerctl:
         path.chmod(0o755)
 
     def test_a_host_without_a_broker_of_ours(self, prefix):
-        assert brokerctl.list_queues(prefix) == []
+        assert rabbitmqctl.list_queues(prefix) == []
 
     def test_its_answer(self, prefix, tmp_path):
         answer = [{"name": "q", "messages": 1}, "odd"]
         (tmp_path / "answer").write_text(json.dumps(answer))
         self.control(prefix, f'[ "$2 $3 $4" = "list_queues -p canopsis" ] && cat {tmp_path / "answer"}')
-        assert brokerctl.list_queues(prefix) == answer[:1]
+        assert rabbitmqctl.list_queues(prefix) == answer[:1]
         (tmp_path / "answer").write_text('{"error": 1}')
-        assert brokerctl.list_queues(prefix) == []
+        assert rabbitmqctl.list_queues(prefix) == []
 
     def test_a_broker_that_does_not_answer(self, prefix, monkeypatch):
         self.control(prefix, "echo nodedown >&2; exit 69")
         with pytest.raises(SiteError, match="cannot list the queues"):
-            brokerctl.list_queues(prefix)
+            rabbitmqctl.list_queues(prefix)
         self.control(prefix, "exec sleep 60")
-        monkeypatch.setattr(brokerctl, "_TIMEOUT", 0.1)
+        monkeypatch.setattr(rabbitmqctl, "_TIMEOUT", 0.1)
         with pytest.raises(SiteError, match=r"within 0\.1 s"):
-            brokerctl.list_queues(prefix)
+            rabbitmqctl.list_queues(prefix)

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from canopsis.errors import ConfigError
-from canopsis.ops import ini, kinds
-from canopsis.ops.model import CLIENT, File, Key, Section
+from canopsis.ops.configuration import ini, value_types
+from canopsis.ops.configuration.model import CLIENT, File, Key, Section
 
 MODEL = File(
     "sample.conf",
@@ -19,14 +19,14 @@ MODEL = File(
             "master",
             "First.",
             (
-                Key("hosts", kinds.hosts(), None, "Where."),
-                Key("size", kinds.integer(1, 9), "3", "How much."),
-                Key("password", kinds.word(), "x", "A secret.", secret=True),
+                Key("hosts", value_types.hosts(), None, "Where."),
+                Key("size", value_types.integer(1, 9), "3", "How much."),
+                Key("password", value_types.word(), "x", "A secret.", secret=True),
             ),
         ),
-        Section("extra", "Second.", (Key("on", kinds.boolean(), "true", "Whether."),), required=False),
-        Section("user", "Third.", (Key("name", kinds.word(), None, "Who."),), required=False),
-        Section("engine:", "Many.", (Key("next", kinds.names(), "", "What follows."),), required=False),
+        Section("extra", "Second.", (Key("on", value_types.boolean(), "true", "Whether."),), required=False),
+        Section("user", "Third.", (Key("name", value_types.word(), None, "Who."),), required=False),
+        Section("engine:", "Many.", (Key("next", value_types.names(), "", "What follows."),), required=False),
     ),
 )
 

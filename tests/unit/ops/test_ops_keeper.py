@@ -7,9 +7,9 @@ from collections.abc import Callable
 import pytest
 
 from canopsis.errors import SiteError
-from canopsis.ops import daemon, keeper, processes
+from canopsis.ops.host import daemon, keeper, processes
+from canopsis.ops.host.processes import Process
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.processes import Process
 
 NOBODY = 2**22 + 1
 """A process id beyond the largest there can be."""

@@ -10,12 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from canopsis.ops import pluginrun, processes
-from canopsis.ops.pluginrun import Ran
+from canopsis.ops import plugin_runner
+from canopsis.ops.host import processes
+from canopsis.ops.plugin_runner import Ran
 
 
 def run(code: str, timeout: float = 20.0) -> Ran:
-    return pluginrun.run([sys.executable, "-c", code], timeout)
+    return plugin_runner.run([sys.executable, "-c", code], timeout)
 
 
 @pytest.mark.parametrize("state", [0, 1, 2, 3])
@@ -37,9 +38,9 @@ def test_other_exits_are_unknown(code, output, note):
 
 def test_c25_a_broken_plugin_may_be_critical():
     for code in ("exit 5", "kill -9 $$"):
-        found = pluginrun.run(["sh", "-c", f"echo x; {code}"], 30.0, broken=2)
+        found = plugin_runner.run(["sh", "-c", f"echo x; {code}"], 30.0, broken=2)
         assert (found.state, bool(found.note)) == (2, True)
-    assert pluginrun.run(["sh", "-c", "echo x; exit 1"], 30.0, broken=2).state == 1
+    assert plugin_runner.run(["sh", "-c", "echo x; exit 1"], 30.0, broken=2).state == 1
 
 
 def test_a_plugin_that_prints_nothing_says_so():
@@ -64,20 +65,22 @@ def test_output_that_is_not_utf8():
     ],
 )
 def test_a_command_that_cannot_be_run(command, note):
-    assert pluginrun.run(command, 5) == Ran(3, "", note)
+    assert plugin_runner.run(command, 5) == Ran(3, "", note)
 
 
 def test_a_file_that_is_no_program(tmp_path):
     path = tmp_path / "check_x"
     path.write_bytes(b"\x00\x01nothing")
     path.chmod(0o755)
-    assert pluginrun.run([str(path)], 5).note == f"cannot run {path}: Exec format error"
+    assert plugin_runner.run([str(path)], 5).note == f"cannot run {path}: Exec format error"
 
 
 def test_what_a_plugin_leaves_behind_goes_on(tmp_path):
     mark = tmp_path / "pid"
     begin = time.monotonic()
-    assert pluginrun.run(["sh", "-c", f"sleep 1000 & echo $! > '{mark}'; echo begun; exit 1"], 60) == Ran(1, "begun")
+    assert plugin_runner.run(["sh", "-c", f"sleep 1000 & echo $! > '{mark}'; echo begun; exit 1"], 60) == Ran(
+        1, "begun"
+    )
     assert time.monotonic() - begin < 50
     os.kill(int(mark.read_text()), signal.SIGKILL)
 
@@ -86,14 +89,14 @@ def test_a_plugin_that_does_not_end_is_killed_with_all_it_started(tmp_path):
     mark = tmp_path / "pids"
     code = f"sleep 1000 & echo $$ $! > '{mark}'; echo so far; wait"
     begin = time.monotonic()
-    assert pluginrun.run(["sh", "-c", code], 2.5) == Ran(3, "so far", "it did not end in 2.5 s")
+    assert plugin_runner.run(["sh", "-c", code], 2.5) == Ran(3, "so far", "it did not end in 2.5 s")
     assert time.monotonic() - begin < 60
     for pid in mark.read_text().split():
         assert processes.await_end(int(pid), 20)
 
 
 def test_a_plugin_that_closes_its_output_and_stays_is_killed():
-    ran = pluginrun.run(["sh", "-c", "echo x; exec >&- 2>&-; exec sleep 1000"], 1.5)
+    ran = plugin_runner.run(["sh", "-c", "echo x; exec >&- 2>&-; exec sleep 1000"], 1.5)
     assert ran == Ran(3, "x", "it closed its output but did not end in 1.5 s")
 
 
@@ -102,7 +105,7 @@ def test_a_flood_is_cut(stream):
     ran = run(f"import sys\nwhile True: sys.{stream}.write('x' * 65536)")
     assert ran.state == 3
     assert ran.note == "it printed more than 1048576 bytes"
-    assert len(ran.output) == pluginrun.MAX_OUTPUT
+    assert len(ran.output) == plugin_runner.MAX_OUTPUT
 
 
 def test_it_reads_nothing_from_us():

@@ -10,10 +10,10 @@ import pytest
 from ops_scratch import write
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops import orphans, processes, programs
+from canopsis.ops.host import orphans, processes, programs
+from canopsis.ops.host.processes import Process
+from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.processes import Process
-from canopsis.ops.programs import ProgramFile
 
 NAMES = ("mongodb", "webserver", "webstream", "engine-cleaner", "engine-worker", "engine-worker-2")
 

@@ -12,9 +12,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.errors import SiteError
-from canopsis.ops import sending
-from canopsis.ops.apiclient import Answer
-from canopsis.ops.sending import Result, Sender, chunks
+from canopsis.ops.client import sending
+from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.sending import Result, Sender, chunks
 
 
 class FakeApi:

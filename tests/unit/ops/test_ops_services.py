@@ -10,11 +10,11 @@ import pytest
 from ops_scratch import write
 
 from canopsis.errors import ConfigError, SiteError
-from canopsis.ops import probes, services, site
-from canopsis.ops.programs import ProgramFile
-from canopsis.ops.services import Outcome, Watch
-from canopsis.ops.site import Result, Step
-from canopsis.ops.supervisor import Program
+from canopsis.ops.host import hypcontrol, probes, services
+from canopsis.ops.host.hypcontrol import Result, Step
+from canopsis.ops.host.programs import ProgramFile
+from canopsis.ops.host.services import Outcome, Watch
+from canopsis.ops.host.supervisor import Program
 
 RUNNING = Program("web", "web", "RUNNING", "pid 5, uptime 0:00:02", pid=5, start=100, now=102)
 SECTIONS = [("backend", ("mongodb", "rabbitmq-server")), ("middleware", ()), ("frontend", ("webserver",))]
@@ -143,26 +143,26 @@ class TestLogs:
 
 class TestPlan:
     def test_sections_in_order_without_empty_ones(self):
-        steps = site.plan(SECTIONS, KNOWN)
+        steps = hypcontrol.plan(SECTIONS, KNOWN)
         assert steps == [Step("backend", ("mongodb", "rabbitmq-server")), Step("frontend", ("webserver",))]
 
     def test_backwards(self):
-        steps = site.plan(SECTIONS, KNOWN)
-        assert site.backwards(steps) == [
+        steps = hypcontrol.plan(SECTIONS, KNOWN)
+        assert hypcontrol.backwards(steps) == [
             Step("frontend", ("webserver",)),
             Step("backend", ("rabbitmq-server", "mongodb")),
         ]
-        assert site.backwards(site.backwards(steps)) == steps
+        assert hypcontrol.backwards(hypcontrol.backwards(steps)) == steps
 
     def test_nothing_to_run(self):
         with pytest.raises(ConfigError, match=r"etc/hypcontrol.conf names no service: this host runs nothing"):
-            site.plan([("backend", ())], KNOWN)
+            hypcontrol.plan([("backend", ())], KNOWN)
 
     def test_an_unknown_service(self):
         with pytest.raises(
             ConfigError, match=r"\[backend\] services: mongod has no program file; .*did you mean mongodb\?"
         ):
-            site.plan([("backend", ("mongod",))], KNOWN)
+            hypcontrol.plan([("backend", ("mongod",))], KNOWN)
 
     def test_results_keep_their_order_and_errors_stay_with_their_service(self):
         def work(service: str) -> list[Outcome]:
@@ -170,7 +170,7 @@ class TestPlan:
                 raise SiteError("b is broken")
             return [Outcome(service, f"{service}: done", True)]
 
-        results = list(site.run(Step("backend", ("a", "b", "c")), work))
+        results = list(hypcontrol.run(Step("backend", ("a", "b", "c")), work))
         assert [result.service for result in results] == ["a", "b", "c"]
         assert results[1] == Result("b", error="b is broken")
         assert results[2].outcomes[0].text == "c: done"

@@ -16,8 +16,9 @@ from canopsis.api.resources import SERVICES
 from canopsis.engines.alarm import AlarmOptions
 from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError, SiteError
-from canopsis.ops import check, config, settings
-from canopsis.ops.model import AMQP, FILES, STORAGE
+from canopsis.ops import settings
+from canopsis.ops.configuration import check, files
+from canopsis.ops.configuration.model import AMQP, FILES, STORAGE
 from canopsis.runtime.settings import EngineSettings
 from canopsis.store.mongo.settings import Retention, StoreSettings
 from canopsis.transport.settings import AmqpSettings
@@ -54,7 +55,7 @@ def test_the_database_of_a_service(prefix):
 
 def test_secrets_are_not_in_the_text_of_settings(prefix):
     shown = repr((settings.amqp(prefix, "engines"), settings.storage(prefix, "engines")))
-    shown += repr((settings.webserver(prefix), config.client(prefix)))
+    shown += repr((settings.webserver(prefix), files.client(prefix)))
     assert not [secret for secret in SECRETS if secret in shown]
 
 
@@ -149,7 +150,7 @@ def test_what_a_process_is_told(prefix):
 
 
 def test_the_way_to_the_api(prefix):
-    client = config.client(prefix)
+    client = files.client(prefix)
     assert (client.urls, client.authkey, client.timeout) == (("http://127.0.0.1:8082",), "client-secret", 30)
     assert client.source == str(prefix.etc("client.conf"))
 
@@ -157,12 +158,12 @@ def test_the_way_to_the_api(prefix):
 def test_a_client_conf_of_somebody_else_names_its_owner(prefix, monkeypatch):
     monkeypatch.setattr(os, "access", lambda _path, _mode: False)
     with pytest.raises(SiteError, match=r"client.conf is for .* alone \(it holds a key\): run this as"):
-        config.client(prefix)
+        files.client(prefix)
 
 
 def test_the_sections_of_a_host_keep_their_order(prefix):
     write(prefix, "hypcontrol.conf", "[frontend]\nservices = webserver\n[backend]\nservices = mongodb\n")
-    assert config.sections_of_host(prefix) == [
+    assert files.sections_of_host(prefix) == [
         ("backend", ("mongodb",)),
         ("middleware", ()),
         ("frontend", ("webserver",)),
@@ -170,27 +171,27 @@ def test_the_sections_of_a_host_keep_their_order(prefix):
 
 
 def test_the_hosts_of_brokers(prefix):
-    assert config.amqp_hosts(prefix) == (("127.0.0.1", 8083), ("broker2", 8083))
+    assert files.amqp_hosts(prefix) == (("127.0.0.1", 8083), ("broker2", 8083))
 
 
 @pytest.mark.parametrize("name", FILES)
 def test_a_missing_file_names_what_writes_it(prefix, name):
     prefix.etc(name).unlink()
     with pytest.raises(ConfigError, match=f"etc/{name}: missing; site.yml writes it"):
-        config.load(prefix, FILES[name])
+        files.load(prefix, FILES[name])
 
 
 def test_files_by_name():
-    assert config.file_named("amqp.conf") is AMQP
+    assert files.file_named("amqp.conf") is AMQP
     with pytest.raises(ConfigError, match=r"store.conf: no such file; files: .*did you mean storage.conf\?"):
-        config.file_named("store.conf")
+        files.file_named("store.conf")
 
 
 def test_a_problem_in_one_file_does_not_stop_others(prefix):
     change(prefix, "storage.conf", "database = canopsis", "databas = x")
     with pytest.raises(ConfigError, match=r"etc/storage.conf \[master\] databas: unknown key"):
         settings.storage(prefix, "engines")
-    assert config.look(prefix, STORAGE).sections["master"]["replica_set"] == "canopsis"
+    assert files.look(prefix, STORAGE).sections["master"]["replica_set"] == "canopsis"
     assert settings.amqp(prefix, "engines").user == "engines"
 
 

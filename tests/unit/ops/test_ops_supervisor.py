@@ -12,8 +12,8 @@ import pytest
 from supervisor.xmlrpc import Faults
 
 from canopsis.errors import SiteError
-from canopsis.ops import supervisor as module
-from canopsis.ops.supervisor import DOWN, UP, Program, Reread, Supervisor
+from canopsis.ops.host import supervisor as module
+from canopsis.ops.host.supervisor import DOWN, UP, Program, Reread, Supervisor
 
 INFO: dict[str, Any] = {
     "name": "web",

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from canopsis.ops import daemon, probes
-from canopsis.ops.model import ENGINE, FILES, File, engine_options, keys_of, section_of
+from canopsis.ops.configuration.model import ENGINE, FILES, File, engine_options, keys_of, section_of
+from canopsis.ops.host import daemon, probes
+from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.programs import ProgramFile
 
 ROLES = Path(__file__).parents[3] / "roles"
 TEMPLATES = sorted(path for path in ROLES.glob("*/templates/*.conf.j2") if path.name.removesuffix(".j2") in FILES)

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 import pytest
 
 from canopsis.errors import SiteError
-from canopsis.ops.apiclient import Answer
-from canopsis.ops.walk import pages
+from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.pagination import pages
 
 
 class Listing:

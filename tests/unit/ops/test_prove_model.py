@@ -10,10 +10,10 @@ import pytest
 from prove_fakes import Event, check, event, told, with_steps
 
 from canopsis.ops.prove import compare, explain
-from canopsis.ops.prove.acts import ACTS
 from canopsis.ops.prove.alarm import Alarm, Count, Mark, Snooze, Step, Ticket
 from canopsis.ops.prove.explain import Delays
 from canopsis.ops.prove.model import Entity
+from canopsis.ops.prove.operator_actions import ACTS
 
 NAME = "component:a"
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from canopsis.errors import SiteError
-from canopsis.ops.apiclient import Answer
+from canopsis.ops.client.apiclient import Answer
 from canopsis.ops.prove import observe
 from canopsis.ops.prove.alarm import Count, Mark, Snooze, Ticket
 

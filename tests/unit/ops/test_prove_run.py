@@ -16,18 +16,18 @@ import pytest
 from prove_fakes import FakeSite, doubled, entity_of, with_steps
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.apiclient import Answer, Api
-from canopsis.ops.processes import PROC, await_end, end
-from canopsis.ops.prove import bulk, plan, report, run, strikes
-from canopsis.ops.prove.acts import ACTS
+from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.host.processes import PROC, await_end, end
+from canopsis.ops.host.supervisor import Program
+from canopsis.ops.prove import bulk, outages, plan, report, run
 from canopsis.ops.prove.bulk import Asked
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.model import Entity
+from canopsis.ops.prove.operator_actions import ACTS
+from canopsis.ops.prove.outages import Command, Freeze, Kill, Strike
 from canopsis.ops.prove.plan import Bulk, Script, Turn
 from canopsis.ops.prove.run import Options, Proof, Round, Site
 from canopsis.ops.prove.sender import CLOCKS_APART, Sender, caller
-from canopsis.ops.prove.strikes import Command, Freeze, Kill, Strike
-from canopsis.ops.supervisor import Program
 from canopsis.ops.wait import until
 
 NOW = 1_800_000_000.0
@@ -272,7 +272,7 @@ def victim():
         ["/bin/sh", "-c", script], stdout=subprocess.PIPE, text=True, start_new_session=True
     ) as found:
         yield found
-        end(strikes.tree_of(found.pid), signal.SIGKILL, 10)
+        end(outages.tree_of(found.pid), signal.SIGKILL, 10)
 
 
 def state_of(pid: int) -> str:
@@ -339,7 +339,7 @@ def test_a_command_strikes_and_another_takes_it_back(tmp_path):
 
 
 def names(kinds: str, **pids: int) -> list[str]:
-    return [each.name for each in strikes.of_programs(kinds.split(","), FakeSupervisor(**pids))]
+    return [each.name for each in outages.of_programs(kinds.split(","), FakeSupervisor(**pids))]
 
 
 def test_strikes_are_those_of_the_programs_of_this_host():
@@ -354,9 +354,9 @@ def test_strikes_are_those_of_the_programs_of_this_host():
 
 def test_each_strike_has_a_round_of_its_own_before_they_come_at_random():
     found: list[Strike] = [Command(name, "true", "true") for name in "abc"]
-    alone = [strikes.volleys(Random(1), found, number, 4.0) for number in range(3)]
+    alone = [outages.volleys(Random(1), found, number, 4.0) for number in range(3)]
     assert [[each.name for each in volley.strikes] for (volley,) in alone] == [["a"], ["b"], ["c"]]
-    later = [volley for number in range(3, 60) for volley in strikes.volleys(Random(number), found, number, 4.0)]
+    later = [volley for number in range(3, 60) for volley in outages.volleys(Random(number), found, number, 4.0)]
     assert {len(volley.strikes) for volley in later} == {1, 2}
     assert all(0 <= volley.lasting <= 4 for volley in later)
 

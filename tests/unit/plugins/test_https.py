@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 
-from canopsis.ops import probes
+from canopsis.ops.host import probes
+from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.programs import ProgramFile
 
 ModuleOf = Callable[[str], ModuleType]
 HOST = "127.0.0.1"

@@ -1,0 +1,1 @@
+"""Commands for users, keys, roles and the audit trail."""

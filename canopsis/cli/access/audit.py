@@ -1,0 +1,83 @@
+"""``canopsis audit``: who did what, when and from where."""
+
+from __future__ import annotations
+
+import argparse
+import itertools
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+from canopsis.cli.common import DONE, command, parser, say, show_json, table
+from canopsis.cli.daily.alarms import cut
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.client.pagination import pages
+from canopsis.ops.configuration import files
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis audit list                           the latest entries
+canopsis audit list --user alice --from 7d   what she did during the last week
+canopsis audit list --right users:update      who changed users
+canopsis audit export --from 2026-05-01T00:00:00Z --to 2026-06-01T00:00:00Z > may.jsonl
+"""
+
+HEADER = ("AT", "USER", "FROM", "RIGHT", "STATUS", "PATH", "REASON")
+
+_FILTERS = {
+    "user": "only what this user did",
+    "right": "only what took this right, as in alarms:act",
+    "path": "only what was done at this address",
+    "from": "only entries not before this: a date with its zone, or 7d for seven days ago",
+    "to": "only entries before this, said in the same way",
+}
+_PAGE = 200
+_WIDTH = 160
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis audit``; return its exit code."""
+    args = _parse(argv)
+    run: Callable[[Iterator[Mapping[str, Any]], argparse.Namespace], None] = args.run
+    query = {name: _asked(getattr(args, name)) for name in _FILTERS}
+    run(pages(Api(files.client(Prefix.find())), f"{PREFIX}/audit", query, _PAGE), args)
+    return DONE
+
+
+def _asked(given: str | None) -> str | None:
+    """Return a filter as the API takes it: there ``-7d`` is seven days ago, which would be an option here."""
+    return f"-{given}" if given and re.fullmatch(r"[0-9]+[smhd]", given) else given
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    parse = parser("canopsis audit", "List or export the audit trail.", EXAMPLES)
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="list|export")
+    listing = verbs.add_parser("list", help="the latest entries as a table")
+    listing.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
+    listing.add_argument("--json", action="store_true", help="print JSON")
+    export = verbs.add_parser("export", help="all entries, the latest first, one of JSON a line")
+    for verb, run in ((listing, _list), (export, _export)):
+        verb.set_defaults(run=run)
+        for name, told in _FILTERS.items():
+            verb.add_argument(f"--{name}", help=told)
+    return parse.parse_args(argv)
+
+
+def _list(entries: Iterator[Mapping[str, Any]], args: argparse.Namespace) -> None:
+    found = list(itertools.islice(entries, args.limit))
+    if args.json:
+        show_json(found)
+    else:
+        text = table(HEADER, map(_row, found)) if found else "no entry"
+        say("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
+
+
+def _row(entry: Mapping[str, Any]) -> tuple[str, ...]:
+    shown = (entry[name] for name in ("address", "right", "status", "path", "reason"))
+    return str(entry["at"])[:19], entry["user"] or "-", *(str(each or "-") for each in shown)
+
+
+def _export(entries: Iterator[Mapping[str, Any]], _args: argparse.Namespace) -> None:
+    for entry in entries:
+        show_json(entry, lines=True)

@@ -1,0 +1,84 @@
+"""``canopsis migrate``: the database in this release's shape."""
+
+from __future__ import annotations
+
+import logging
+import signal
+import threading
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from http import HTTPStatus
+
+from canopsis.cli.access.audit_trail import entry, operator
+from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say, show_json
+from canopsis.errors import StoreError
+from canopsis.ops import settings
+from canopsis.ops.prefix import Prefix
+from canopsis.store.access import audit
+from canopsis.store.mongo import client, migrations
+
+EXAMPLES = """
+canopsis migrate           collections, indexes, times to live, changes of documents; a second run changes nothing
+canopsis migrate --json    {"changed": false, "version": 1, "changes": []}
+"""
+
+_LOG = logging.getLogger(__name__)
+_RETRY_SECONDS = 2.0
+
+
+@command_that_goes_on
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis migrate``; return its exit code."""
+    parse = parser("canopsis migrate", "Update the database for this release.", EXAMPLES)
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    author = operator()
+    prefix = own_prefix()
+    with client.opened(settings.storage(prefix, "engines")) as db:
+        changes = _migrate(db, prefix, author)
+    if args.json:
+        show_json({"changed": bool(changes), "version": migrations.VERSION, "changes": changes})
+    else:
+        say("\n".join([*changes, "changed"]) if changes else f"unchanged (version {migrations.VERSION})")
+    return DONE
+
+
+def _migrate(db: client.Store, prefix: Prefix, author: str) -> list[str]:
+    changes = migrations.ensure(db, settings.retention(prefix))
+    if changes:
+        done = entry(author, "database:update")
+        done.status, done.after = int(HTTPStatus.OK), changes
+        audit.add(db, done)
+    return changes
+
+
+@contextmanager
+def catching_up(prefix: Prefix) -> Iterator[None]:
+    """Migrate the database of an earlier release in the background, as soon as it answers.
+
+    An update may be interrupted between its switch and its migration; the engines would then wait for ever.
+    """
+    stop = threading.Event()
+    # A thread inherits the mask: SIGTERM must reach the engines, which finish their batch.
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGTERM, signal.SIGINT))
+    threading.Thread(target=_catch_up, args=(prefix, stop), name="migration", daemon=True).start()
+    signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    try:
+        yield
+    finally:
+        stop.set()
+
+
+def _catch_up(prefix: Prefix, stop: threading.Event) -> None:
+    while not stop.wait(_RETRY_SECONDS):
+        behind = False
+        try:
+            with client.opened(settings.storage(prefix, "engines")) as db:
+                if behind := 0 < migrations.version(db) < migrations.VERSION:
+                    _migrate(db, prefix, operator())
+        except StoreError as error:
+            # The engines say it themselves when the database is away.
+            if behind:
+                _LOG.warning("the migration failed and is tried again: %s", error)
+        else:
+            return

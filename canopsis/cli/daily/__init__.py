@@ -1,0 +1,1 @@
+"""Commands for alarms, events and rules."""

@@ -1,0 +1,27 @@
+"""What the commands that send events share: how long they try, and where they keep what is left."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+
+from canopsis.cli.common import murmur
+from canopsis.ops.client.apiclient import Api
+from canopsis.ops.client.sending import PATIENCE, Sender
+from canopsis.ops.client.spool import Spool
+from canopsis.ops.configuration import files
+from canopsis.ops.prefix import Prefix
+
+
+def add_options(parse: argparse.ArgumentParser) -> None:
+    """Add the options that ``sender_of`` reads."""
+    retry = f"try so long while the site is away (default: {PATIENCE:g}, and only when it answers with Retry-After)"
+    parse.add_argument("--retry-for", type=float, metavar="SECONDS", help=retry)
+    spool = "keep in this folder what cannot be sent; the next run sends it first"
+    parse.add_argument("--spool", type=Path, metavar="DIR", help=spool)
+
+
+def sender_of(args: argparse.Namespace) -> Sender | Spool:
+    """Return what sends events to the site. Raises ConfigError, SiteError."""
+    sender = Sender(Api(files.client(Prefix.find())), args.retry_for)
+    return Spool(args.spool, sender, lambda text: murmur(f"warning: {text}")) if args.spool else sender

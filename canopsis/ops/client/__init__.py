@@ -1,0 +1,1 @@
+"""How commands call the API."""

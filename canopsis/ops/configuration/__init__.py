@@ -1,0 +1,1 @@
+"""The configuration files: their model, and how to read, check and explain them."""

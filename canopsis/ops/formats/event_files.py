@@ -1,0 +1,114 @@
+"""Events read from a text: JSON of any layout, a JSON object a line, lines of NSCA, or CSV with a header."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from itertools import chain
+from typing import Any
+
+from canopsis.core.event_types import FIELDS
+from canopsis.core.events.event import Event as Declared
+from canopsis.core.events.nsca import check_of, is_check
+from canopsis.errors import InputError
+from canopsis.ops.formats import spreadsheets
+
+Event = dict[str, Any]
+
+_FIELDS = frozenset({*Declared.__struct_fields__, *FIELDS, "event_type", "perf_data", "state_scale"})
+
+
+@dataclass(frozen=True, slots=True)
+class Unreadable:
+    """A place in the text that is no event. ``line`` counts from 1."""
+
+    line: int
+    reason: str
+
+
+Found = Event | Unreadable
+
+
+def read_json(lines: Iterable[str]) -> Iterator[Found]:
+    """Yield the events of a JSON object, an array, or one of these or of NSCA a line (given on as they come)."""
+    iterator = enumerate(lines, 1)
+    first = next(((number, line) for number, line in iterator if line.strip()), None)
+    if first is None:
+        return
+    if is_check(first[1]):
+        yield from (_of_nsca(number, line) for number, line in chain([first], iterator) if line.strip())
+        return
+    if _decode(first[1]) is None:
+        yield from _spread(first[1] + "".join(line for _, line in iterator))
+        return
+    yield from _of_line(*first)
+    for number, line in iterator:
+        if line.strip():
+            yield from _of_line(number, line)
+
+
+def _of_nsca(number: int, line: str) -> Found:
+    try:
+        return check_of(line)
+    except InputError as error:
+        return Unreadable(number, str(error))
+
+
+def read_csv(lines: Iterable[str]) -> Iterator[Found]:
+    """Yield an event a row; the header names the fields, an empty cell is a field that is absent.
+
+    ``tags`` holds several, separated by blanks. Raises InputError when there is no header.
+    """
+    allowed = "a line with names of fields, each once, component among them"
+    for row in spreadsheets.rows(lines, lambda names: "component" in map(_field, names), allowed):
+        yield Unreadable(row.line, row.problem) if row.problem else _of_row(row)
+
+
+def _of_row(row: spreadsheets.Row) -> Found:
+    event: Event = {_field(name): cell for name, cell in row.cells.items() if cell}
+    if spreadsheets.is_sum(str(event.get("component"))):
+        return Unreadable(row.line, f"{event['component']} looks like the sum of a column, not like a component")
+    if "tags" in event:
+        event["tags"] = event["tags"].split()
+    return event
+
+
+def _field(name: str) -> str:
+    """Return the field that a column is for, however its name is written; others keep their names."""
+    known = "_".join(name.lower().replace("-", " ").replace("_", " ").split())
+    return known if known in _FIELDS else name
+
+
+def _of_line(number: int, line: str) -> Iterator[Found]:
+    value = _decode(line)
+    items = value if isinstance(value, list) else [value]
+    for item in items:
+        yield item if isinstance(item, dict) else Unreadable(number, "not a JSON object, nor an array of them")
+
+
+def _spread(text: str) -> Iterator[Found]:
+    """Yield the events of one JSON value that spans lines, or of several one after the other."""
+    decoder, at = json.JSONDecoder(parse_constant=_refuse), 0
+    while at < len(text):
+        try:
+            value, at = decoder.raw_decode(text, at)
+        except (ValueError, RecursionError) as error:
+            yield Unreadable(text.count("\n", 0, at) + 1, f"not JSON: {error}")
+            return
+        line = text.count("\n", 0, at) + 1
+        for item in value if isinstance(value, list) else [value]:
+            yield item if isinstance(item, dict) else Unreadable(line, "not a JSON object, nor an array of them")
+        at += len(text[at:]) - len(text[at:].lstrip())
+
+
+def _decode(line: str) -> object:
+    """Return the JSON value that ``line`` is, or None."""
+    try:
+        return json.loads(line, parse_constant=_refuse)
+    except (ValueError, RecursionError):
+        return None
+
+
+def _refuse(name: str) -> object:
+    raise ValueError(f"{name} is not a number of JSON")
