@@ -15,7 +15,7 @@ import msgspec
 
 from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
-from canopsis.runtime.monitoring.source_counters import Counts, Kind
+from canopsis.runtime.monitoring.source_counters import CounterName, Counts
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Writes, no_writes
@@ -50,7 +50,7 @@ class Raw(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Message:
+class InternalMessage:
     """A raw message that did not come from the broker: one engine of a process wrote it to another."""
 
     body: bytes
@@ -104,7 +104,7 @@ class Dead:
     reason: str
     field: str = ""
     key: str = ""
-    origin: Raw = Message(b"")
+    origin: Raw = InternalMessage(b"")
 
     @classmethod
     def of(cls, raw: Raw, reason: str, at: str = "", *, body: bytes | None = None, index: int = 0) -> Dead:
@@ -139,7 +139,7 @@ class Effects:
     counts: Counts = field(default_factory=dict)
     envelope: Envelope = field(default_factory=Envelope)
 
-    def count(self, source: str, kind: Kind) -> None:
+    def count(self, source: str, kind: CounterName) -> None:
         """Count one event of ``source`` (``bysource.source_of``)."""
         key = (source, kind)
         self.counts[key] = self.counts.get(key, 0) + 1

@@ -18,7 +18,7 @@ from canopsis.runtime.contract import (
     Drop,
     Effects,
     Engine,
-    Message,
+    InternalMessage,
     Outgoing,
     Raw,
     encode,
@@ -162,9 +162,9 @@ def stages_of(
     return stages
 
 
-def as_messages(name: str, events: Sequence[Event]) -> list[Message]:
+def as_messages(name: str, events: Sequence[Event]) -> list[InternalMessage]:
     """Return ``events`` as messages for the engine ``name``, whose input is raw."""
-    return [Message(body, routing_key=queue_name(name)) for body in pack(map(encode, events))]
+    return [InternalMessage(body, routing_key=queue_name(name)) for body in pack(map(encode, events))]
 
 
 def _without_poison(stage: Stage, batch: Batch, ctx: Context) -> Effects:

@@ -91,7 +91,7 @@ Replaced = tuple[Document | None, Document]
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class RuleUpdate:
     """A rule to be stored: ``document`` is the rule itself, ``author`` who wants it so."""
 
     kind: str
@@ -144,7 +144,7 @@ def written(shown: Document) -> Document:
     return {name: value for name, value in shown.items() if name not in ADDED}
 
 
-def put(db: Store, change: Change, rev: int | None = None) -> Document | None:
+def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | None:
     """Store a rule, a new one or in place of another; ``rev`` is the revision that is replaced, 0 for none.
 
     Returns the rule as it is stored; None when it has another revision. Raises StoreError.
@@ -163,7 +163,7 @@ def put(db: Store, change: Change, rev: int | None = None) -> Document | None:
     return None if stored is None else get(db, change.kind, change.document["id"]) or _shown(stored, None)
 
 
-def put_all(db: Store, kind: str, changes: Sequence[Change]) -> list[Replaced]:
+def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[Replaced]:
     """Store rules of one kind, all or none of them; return what became of each. Raises StoreError."""
     done: list[Replaced] = []
 
@@ -185,7 +185,7 @@ def put_all(db: Store, kind: str, changes: Sequence[Change]) -> list[Replaced]:
     return done
 
 
-def _after(change: Change, old: Document | None) -> Document:
+def _after(change: RuleUpdate, old: Document | None) -> Document:
     """Return what is stored once ``change`` is done to ``old``, None for no rule."""
     facts = {"_id": _key(change.kind, change.document["id"]), "kind": change.kind, "id": change.document["id"]}
     dates = {"created": old["created"] if old else change.at, "updated": change.at}
@@ -249,12 +249,12 @@ class Stored(Generic[D]):
         """Return a rule that was sent with what it left out of the stored one. Raises StoreError."""
         return rule
 
-    def _change(self, db: Store, rule: D, author: str) -> Change:
+    def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:
         document = document_of(self.whole(db, rule))
         if isinstance(rule, Rule):
             # The list is sorted and searched by these: what is left out as usual would have no place in it.
             document |= {"priority": rule.priority, "enabled": rule.enabled}
-        return Change(self.kind, document, author)
+        return RuleUpdate(self.kind, document, author)
 
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:
         """See ``delete``."""
@@ -325,7 +325,7 @@ def adopt_first_form(db: Store) -> None:
         by_id[_id_of(old, by_id)] = old
     for priority, rule_id in _in_order(by_id):
         rule = _of_first_form(by_id[rule_id]) | {"id": rule_id, "priority": priority}
-        put(db, Change("event-filter", rule, "migration"))
+        put(db, RuleUpdate("event-filter", rule, "migration"))
 
 
 def fill_in_order(db: Store) -> None:

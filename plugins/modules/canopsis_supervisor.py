@@ -63,10 +63,11 @@ steps:
 """
 
 try:
+    from canopsis.ops.supervisor import DOWN, Supervisor
+
     from canopsis.errors import CanopsisError
     from canopsis.ops import daemon, services
     from canopsis.ops.prefix import Prefix
-    from canopsis.ops.supervisor import DOWN, Supervisor
 
     PROBLEM = ""
 except ImportError as error:

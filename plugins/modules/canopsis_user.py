@@ -47,11 +47,12 @@ try:
     from canopsis.cli.accounts import Accounts
     from canopsis.cli.trail import operator
     from canopsis.cli.user import wanted
+    from canopsis.store.users import User
+
     from canopsis.errors import CanopsisError, StoreError
     from canopsis.ops import settings
     from canopsis.ops.prefix import Prefix
     from canopsis.store import client, users
-    from canopsis.store.users import User
 
     PROBLEM = ""
 except ImportError as error:

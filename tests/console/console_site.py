@@ -12,7 +12,7 @@ from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, eventually, start_engi
 from web import DATABASE, FILES, Web, add_server_user, add_users, write_files
 
 from canopsis.api.backend.broker import AmqpBroker
-from canopsis.api.backend.interfaces import Message
+from canopsis.api.backend.interfaces import Publication
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS
@@ -57,7 +57,7 @@ class ConsoleSite:
     def send_raw(self, body: bytes):
         """Publish bytes as a source may that knows no better."""
         broker = AmqpBroker(self.broker.settings())
-        broker.publish([Message(EVENTS, "raw", body)])
+        broker.publish([Publication(EVENTS, "raw", body)])
 
     def alarms(self, query: str = "") -> int:
         """Return how many alarms are open."""

@@ -185,7 +185,7 @@ def test_d5_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
 
 def test_e3_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
     old = {"id": "ahead", "type": "drop", "pattern": {"component": {"$regex": "^web(?!test)"}}}
-    rules.put(site.db, rules.Change("event-filter", old))
+    rules.put(site.db, rules.RuleUpdate("event-filter", old))
     rules.mark_unusable(site.db)
     page = admin.page
     admin.open("screen=status")

@@ -22,7 +22,7 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.events import perfdata
 from canopsis.core.events.event import routing_key
 from canopsis.core.events.normalise import normalise
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 from canopsis.engines.chain import default_chain
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -244,7 +244,7 @@ def test_the_examples_of_events_are_good_ones():
     assert isinstance(event, Check)
     assert routing_key(event) == "nagios.poller1.check.resource.web1.disk /"
     assert event.entity_id == "resource:web1/disk %2F"
-    notes = Notes()
+    notes = Warnings()
     metrics = [item.metric for block in blocks("event-format.md", "text") for item in perfdata.parse(block, notes)]
     assert notes.texts() == []
     assert metrics == ["load1", "disk /var", "time"]

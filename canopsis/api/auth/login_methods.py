@@ -15,7 +15,7 @@ from canopsis.errors import RequestError
 
 
 @dataclass(frozen=True, slots=True)
-class Ways:
+class LoginMethods:
     """All ways, in the order of the settings. ``providers`` know by a request itself who asks.
 
     ``sessions`` are of those who logged in, None where nobody can.
@@ -45,14 +45,14 @@ class Ways:
         return self.sessions
 
 
-def made(parts: Parts) -> Ways:
+def made(parts: Parts) -> LoginMethods:
     """Return the ways that the settings name."""
     modules = [import_module(f"canopsis.api.auth.providers.{name}") for name in parts.settings.providers]
     logins = tuple(module.login(parts) for module in modules if hasattr(module, "login"))
     passwords = Logins(parts.database, _checkers(logins))
     sessions = Sessions(parts.database, parts.settings.secret, parts.settings.lifetime) if logins else None
     providers = tuple(_providers(parts, modules, passwords, sessions))
-    return Ways(providers, logins, passwords, sessions)
+    return LoginMethods(providers, logins, passwords, sessions)
 
 
 def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from canopsis.api.auth import Identity
 from canopsis.api.auth.cache import Lookups
 from canopsis.api.backend.interfaces import Database
-from canopsis.core.entities.scope import Perimeter, covers, within
+from canopsis.core.entities.scope import Scope, covers, within
 from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from canopsis.api.http.endpoints import Endpoint
 
 
-NOTHING = Perimeter((frozenset(),))
+NOTHING = Scope((frozenset(),))
 """The perimeter of who may not do something at all."""
 
 
@@ -30,7 +30,7 @@ class Roles:
         self.lowest = lowest
         self._own = Lookups(lambda _kind: database.ask(own_roles))
 
-    def perimeter(self, identity: Identity, right: str) -> Perimeter | None:
+    def perimeter(self, identity: Identity, right: str) -> Scope | None:
         """Return with which entities somebody may do something; None for all.
 
         Raises RequestError (403) for who may not do it, StoreError.
@@ -40,7 +40,7 @@ class Roles:
             raise self._refusal(identity, right)
         return found
 
-    def rights(self, identity: Identity) -> dict[str, Perimeter | None]:
+    def rights(self, identity: Identity) -> dict[str, Scope | None]:
         """Return what somebody may do, and with which entities; None for all. Raises StoreError."""
         found = {right: self._reach(identity, right) for right in sorted(self.lowest)}
         return {right: perimeter for right, perimeter in found.items() if perimeter != NOTHING}
@@ -63,21 +63,21 @@ class Roles:
         given = {right: _of_role(role) for right in self.lowest if role.may(right)}
         self._demand(identity, given, f"the role {role.id} gives")
 
-    def _demand(self, identity: Identity | None, wanted: Mapping[str, Perimeter | None], whose: str) -> None:
+    def _demand(self, identity: Identity | None, wanted: Mapping[str, Scope | None], whose: str) -> None:
         for right, perimeter in sorted(wanted.items()):
             if not covers(self._reach(identity, right) if identity else NOTHING, perimeter):
                 detail = f"{whose} {right} beyond what you may yourself: nobody gives what they do not have"
                 raise RequestError(403, detail, {"field": "roles", "value": right, "allowed": "what you may yourself"})
 
-    def _reach(self, identity: Identity, right: str) -> Perimeter | None:
+    def _reach(self, identity: Identity, right: str) -> Scope | None:
         """Return with which entities somebody may do something: NOTHING for who may not, None for all."""
         found = _together(self._of(identity.roles, right))
         limit = _together(self._of([identity.limit], right)) if identity.limit else None
         return NOTHING if NOTHING in (found, limit) else within(found, limit)
 
-    def _of(self, names: Iterable[str], right: str) -> list[Perimeter | None]:
+    def _of(self, names: Iterable[str], right: str) -> list[Scope | None]:
         """Return the perimeter of each role that has a right."""
-        found: list[Perimeter | None] = []
+        found: list[Scope | None] = []
         for name in names:
             if name in SHIPPED:
                 if SHIPPED.index(name) >= SHIPPED.index(self.lowest[right]):
@@ -117,11 +117,11 @@ def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
     return found
 
 
-def _of_role(role: Role) -> Perimeter | None:
-    return Perimeter((frozenset(role.perimeter),)) if role.perimeter else None
+def _of_role(role: Role) -> Scope | None:
+    return Scope((frozenset(role.perimeter),)) if role.perimeter else None
 
 
-def _together(found: Sequence[Perimeter | None]) -> Perimeter | None:
+def _together(found: Sequence[Scope | None]) -> Scope | None:
     """Return what is in one of some perimeters, each of one side."""
     sides = [each.sides[0] for each in found if each is not None]
-    return Perimeter((frozenset().union(*sides),)) if len(sides) == len(found) else None
+    return Scope((frozenset().union(*sides),)) if len(sides) == len(found) else None

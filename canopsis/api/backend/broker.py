@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from canopsis.api.backend.batcher import Task, Turns
 from canopsis.api.backend.circuit_breaker import Breaker
-from canopsis.api.backend.interfaces import Depth, Look, Message
+from canopsis.api.backend.interfaces import Depth, Look, Publication
 from canopsis.core.health import Server
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection, connect
@@ -48,7 +48,7 @@ class _Link:
     def is_open(self) -> bool:
         return self.connection.is_open and self.publisher.is_open
 
-    def publish(self, tasks: Sequence[Task[Sequence[Message]]]) -> None:
+    def publish(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
         """Send what the tasks want sent; return when the broker has it. Raises TransportError.
 
         A message that cannot be one is the error of its task.
@@ -64,7 +64,7 @@ class _Link:
                 task.error = error
         self.publisher.flush(CONFIRM_TIMEOUT)
 
-    def _send(self, messages: Sequence[Message]) -> None:
+    def _send(self, messages: Sequence[Publication]) -> None:
         for each in messages:
             self.publisher.send(
                 each.exchange,
@@ -140,7 +140,7 @@ class AmqpBroker:
         self._asking = threading.Lock()
         self._questions: _Link | None = None
 
-    def publish(self, messages: Sequence[Message]) -> None:
+    def publish(self, messages: Sequence[Publication]) -> None:
         """Send the messages; return when the broker has them all. Raises TransportError, InputError.
 
         What threads send at once is confirmed at once. A message may be sent twice when it, or another one of its turn,
@@ -148,7 +148,7 @@ class AmqpBroker:
         """
         self._publishing.do(messages)
 
-    def _serve(self, tasks: Sequence[Task[Sequence[Message]]]) -> None:
+    def _serve(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
         begin, is_kept = time.monotonic(), self._link is not None and self._link.is_open
         failure = self._try(tasks)
         if failure is None:
@@ -163,7 +163,7 @@ class AmqpBroker:
                 failure = self._try([task])
                 task.error = task.error or failure
 
-    def _try(self, tasks: Sequence[Task[Sequence[Message]]]) -> TransportError | None:
+    def _try(self, tasks: Sequence[Task[Sequence[Publication]]]) -> TransportError | None:
         """Publish; return what went wrong."""
         try:
             self._link = self._open(self._link)
@@ -240,5 +240,5 @@ def _close(link: _Link | None) -> None:
         link.close()
 
 
-def _bytes_of(messages: Sequence[Message]) -> int:
+def _bytes_of(messages: Sequence[Publication]) -> int:
     return sum(len(each.body) for each in messages)

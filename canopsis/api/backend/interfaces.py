@@ -14,7 +14,7 @@ T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
-class Message:
+class Publication:
     """A message for an exchange."""
 
     exchange: str
@@ -47,7 +47,7 @@ class Look:
 class Broker(Protocol):
     """The broker."""
 
-    def publish(self, messages: Sequence[Message]) -> None:
+    def publish(self, messages: Sequence[Publication]) -> None:
         """Send the messages; return when the broker has them all. Raises TransportError."""
         ...
 

@@ -9,9 +9,9 @@ from urllib.parse import unquote_to_bytes
 
 import msgspec
 
-from canopsis.api.backend.interfaces import Backend, Message
+from canopsis.api.backend.interfaces import Backend, Publication
 from canopsis.api.http.error_responses import members_of, unconfirmed
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.events import json_body
 from canopsis.core.events.event import Event, event_type, routing_key
@@ -96,7 +96,7 @@ def examine(
     raws: Sequence[dict[str, Any] | InvalidEvent],
     backend: Backend,
     wish: Wish = _PLAIN,
-    within: Perimeter | None = None,
+    within: Scope | None = None,
 ) -> Examined:
     """Return what is to be published, and what became of each event; in place of one may stand why there is none.
 
@@ -147,14 +147,14 @@ def _refused(index: int, error: InputError, whole: bool) -> dict[str, object]:
     return result | {"detail": str(error), **members_of(error)} if whole else result
 
 
-def messages(taken: Sequence[Taken]) -> Iterator[Message]:
+def messages(taken: Sequence[Taken]) -> Iterator[Publication]:
     """Yield the messages for the broker: one event by its routing key, several as arrays of about 1 MiB."""
     if len(taken) == 1:
-        yield Message(EVENTS, routing_key(taken[0].event), json_body.encode(taken[0].raw))
+        yield Publication(EVENTS, routing_key(taken[0].event), json_body.encode(taken[0].raw))
         return
     key = common_key([each.event for each in taken])
     for packed in pack(json_body.encode(each.raw) for each in taken):
-        yield Message(EVENTS, key, packed)
+        yield Publication(EVENTS, key, packed)
 
 
 def common_key(events: Iterable[Event]) -> str:

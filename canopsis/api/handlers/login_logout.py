@@ -71,12 +71,12 @@ ANSWERS = {
 )
 def login(call: Call) -> Response:
     """Begin a session."""
-    if not call.site.ways.take_passwords:
+    if not call.site.login_methods.take_passwords:
         raise RequestError(404, "logging in with a password is turned off in etc/webserver.conf, section [auth]")
     given: Login = call.body
     address = client_address(request, call.site.settings.trusted_proxies)
     with audit.login(call, given.username):
-        user = call.site.ways.passwords.check(given.username, given.password, address)
+        user = call.site.login_methods.passwords.check(given.username, given.password, address)
     return welcome(call, user)
 
 
@@ -98,7 +98,7 @@ def begun(call: Call, user: User, login: str = "") -> tuple[Identity, str]:
         if not user.enabled:
             raise RequestError(403, f"the account {user.name} is disabled")
         address = client_address(request, call.site.settings.trusted_proxies)
-        found = call.site.ways.session().begin(user, request, address, login)
+        found = call.site.login_methods.session().begin(user, request, address, login)
     audit.logged_in(call, user.name)
     return found
 
@@ -119,7 +119,7 @@ class Logout(msgspec.Struct, frozen=True):
 def logout(call: Call) -> Response:
     """End a session; without one there is nothing to do."""
     wish: Logout = call.query
-    sessions = call.site.ways.session()
+    sessions = call.site.login_methods.session()
     owner = sessions.identify(request)
     sessions.end(request, everywhere=wish.everywhere)
     if owner is not None:

@@ -45,7 +45,7 @@ class Way(msgspec.Struct):
 def ways(call: Call) -> Response:
     """Return what a page to log in has to offer."""
     found = []
-    for each in call.site.ways.logins:
+    for each in call.site.login_methods.logins:
         if isinstance(each, PasswordChecker):
             found.append(Way(each.source, "password", f"{PREFIX}/login"))
         else:
@@ -67,7 +67,7 @@ _NEXT = Parameter(
 )
 
 
-class Departure(msgspec.Struct, frozen=True):
+class LoginTarget(msgspec.Struct, frozen=True):
     """Where somebody wants to go."""
 
     next: Annotated[str, _NEXT] = "/"
@@ -81,7 +81,7 @@ _NONE = "There is no such way to log in."
     "/login/<provider>",
     "Lead a browser to a login server, and back to `next` once it is logged in.",
     role=None,
-    query=Departure,
+    query=LoginTarget,
     segments=_SEGMENTS,
     answers={303: "The page to log in at.", 404: _NONE, 503: "The login server does not answer."},
 )
@@ -165,7 +165,7 @@ def end(call: Call) -> Response:
     """End a session; without one there is nothing to do."""
     provider = _provider(call)
     login = _login(provider, provider.ended(call.body.message))
-    user = call.site.ways.session().end_login(login) if login else None
+    user = call.site.login_methods.session().end_login(login) if login else None
     if user is None:
         return one(Done("no session of this login is open"))
     audit.note(call, user, audit.LOGOUT)
@@ -178,7 +178,7 @@ def _login(provider: RedirectLogin, name: str) -> str:
 
 
 def _provider(call: Call) -> RedirectLogin:
-    name, known = call.path["provider"], call.site.ways.redirects
+    name, known = call.path["provider"], call.site.login_methods.redirects
     if name not in known:
         members = {"field": "provider", "value": name, "allowed": ", ".join(known) or "none is on"}
         raise RequestError(404, f"no way to log in is called {name}", members)

@@ -11,7 +11,7 @@ from urllib.parse import unquote_to_bytes
 import msgspec
 from werkzeug.datastructures import MultiDict
 
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import search
 from canopsis.core.parameters import Parameter, choice, integer, text, words
 from canopsis.errors import InputError
@@ -72,7 +72,7 @@ def read(
     given: MultiDict[str, str],
     now: float,
     weigh: Weigh = free,
-    within: Perimeter | None = None,
+    within: Scope | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
     """Return the query of a request, of the struct ``kind``; None where a call has none. ``within`` bounds a list.
 
@@ -119,7 +119,7 @@ def read_object(
     given: Mapping[str, object],
     now: float,
     weigh: Weigh = free,
-    within: Perimeter | None = None,
+    within: Scope | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
     """Return the query that a JSON object says: what ``read`` does for its fields as parameters.
 

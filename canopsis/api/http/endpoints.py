@@ -13,7 +13,7 @@ from flask import Blueprint, Response, current_app, request
 from canopsis.api import auth
 from canopsis.api.auth import Identity, Parts, Provider
 from canopsis.api.auth.csrf import demand_same_site
-from canopsis.api.auth.login_methods import Ways, made
+from canopsis.api.auth.login_methods import LoginMethods, made
 from canopsis.api.auth.permissions import Roles, lowest_of
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.auth.server_health import LoginServers
@@ -32,7 +32,7 @@ from canopsis.api.server import limits
 from canopsis.api.server.limits import Lease, Pool
 from canopsis.api.settings import WebSettings
 from canopsis.api.stream.streams import SPARE, Streams
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.core.parameters import Parameter
 from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.core.rules.role import Shipped, Verb
@@ -70,7 +70,7 @@ class Site:
 
     settings: WebSettings
     backend: Backend
-    ways: Ways
+    login_methods: LoginMethods
     roles: Roles
     readiness: Readiness
     endpoints: tuple[Endpoint, ...]
@@ -92,7 +92,7 @@ class Site:
     @property
     def providers(self) -> tuple[Provider, ...]:
         """What tells by a request who asks."""
-        return self.ways.providers
+        return self.login_methods.providers
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +110,7 @@ class Call:
     path: Mapping[str, str]
     content: Content
     weigh: Weigh = free
-    perimeter: Perimeter | None = None
+    perimeter: Scope | None = None
     changes: dict[str, Any] = field(default_factory=dict)
     """What the audit trail shall tell: ``before`` and ``after``, of a call that changes something."""
 
@@ -154,7 +154,7 @@ class Call:
 
 
 Handler = Callable[[Call], Response]
-Admitted = tuple[Identity | None, Perimeter | None]
+Admitted = tuple[Identity | None, Scope | None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -363,11 +363,11 @@ def attach(
     settings: WebSettings, backend: Backend, endpoints: Sequence[Endpoint], streams: Streams | None = None
 ) -> Site:
     """Return the site of an application, with the ways to log in that its settings name."""
-    ways = made(Parts(settings, backend.database, backend.now))
+    login_methods = made(Parts(settings, backend.database, backend.now))
     roles = Roles(backend.database, lowest_of(endpoints))
-    readiness = Readiness(backend, settings.chain, logins=LoginServers(ways.logins).known)
+    readiness = Readiness(backend, settings.chain, logins=LoginServers(login_methods.logins).known)
     backpressure = Backpressure(backend.database)
-    return Site(settings, backend, ways, roles, readiness, tuple(endpoints), backpressure, streams=streams)
+    return Site(settings, backend, login_methods, roles, readiness, tuple(endpoints), backpressure, streams=streams)
 
 
 def current_site() -> Site:

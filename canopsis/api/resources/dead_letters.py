@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 import msgspec
 from flask import Response
 
-from canopsis.api.backend.interfaces import Message
+from canopsis.api.backend.interfaces import Publication
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.endpoints import Call, Resource, Thing
 from canopsis.api.http.responses import one
@@ -121,7 +121,7 @@ def discard(call: Call) -> Response:
     return one(Marked(letter["_id"], "discarded"))
 
 
-def message_of(letter: Document, mended: bytes = b"") -> Message:
+def message_of(letter: Document, mended: bytes = b"") -> Publication:
     """Return the message that brings a dead letter, or ``mended`` in its place, to the door of the chain again.
 
     What the original had and a message cannot have (it came in bytes that are no text) is left out.
@@ -130,7 +130,7 @@ def message_of(letter: Document, mended: bytes = b"") -> Message:
     exchange, key = _origin(letter)
     if exchange == ALERTS:
         raise RequestError(409, "it was an alert, not an event: the alarm shows what it said; discard the letter")
-    return Message(
+    return Publication(
         # What was on its way between two engines goes through the door again: its event id is in it.
         exchange if exchange in DOORS else EVENTS,
         key if _is_short(key) else "",

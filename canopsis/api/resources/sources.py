@@ -28,7 +28,7 @@ _LOG = logging.getLogger(__name__)
 resource = Resource("sources", service="sources")
 
 
-class Kind(msgspec.Struct):
+class SourceInfo(msgspec.Struct):
     """A kind of source, and where its payloads go."""
 
     kind: str
@@ -50,10 +50,10 @@ class SourceQuery(msgspec.Struct, frozen=True):
 _SEGMENTS = {"kind": "Kind of source.", "name": "Which one of its kind: the `connector_name` of its events."}
 
 
-@resource.get("/sources", "List the kinds of sources that may send here.", answer=Kind, bounded=True)
+@resource.get("/sources", "List the kinds of sources that may send here.", answer=SourceInfo, bounded=True)
 def kinds(_call: Call) -> Response:
     """Return the kinds of sources."""
-    return many([Kind(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all()])
+    return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all()])
 
 
 for _name, _why in sources().broken.items():

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import msgspec
 
 from canopsis.api.http.responses import encode
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.store import alarms
 from canopsis.store.alarm_changes import News
 from canopsis.store.alarms import AlarmQuery
@@ -32,7 +32,7 @@ class View:
     ``perimeter`` has the entities that the client may see, None for all.
     """
 
-    def __init__(self, query: AlarmQuery, perimeter: Perimeter | None) -> None:
+    def __init__(self, query: AlarmQuery, perimeter: Scope | None) -> None:
         self.key = encode(alarms.condition(query)), perimeter
         self.perimeter = perimeter
         self._may_meet = alarms.may_meet(query)
@@ -47,7 +47,7 @@ Views = View | tuple[View, ...]
 """What one stream tells of: one list of alarms, or several."""
 
 
-class Change(NamedTuple):
+class ChangedAlarm(NamedTuple):
     """An alarm that changed before ``position``: its JSON, nothing when it is not there any more."""
 
     alarm_id: str
@@ -66,7 +66,7 @@ class Batch:
     Not ``whole``: more is missing than a message has, or than is remembered.
     """
 
-    def __init__(self, position: str, changes: Sequence[Change], *, whole: bool = True) -> None:
+    def __init__(self, position: str, changes: Sequence[ChangedAlarm], *, whole: bool = True) -> None:
         self.position = position
         self.whole = whole
         self._changes = changes
@@ -117,7 +117,7 @@ class History:
         self.ended = False
         self._since = since
         self._changed = threading.Condition()
-        self._changes: dict[str, Change] = {}
+        self._changes: dict[str, ChangedAlarm] = {}
         self._last = since
         self._size = 0
         self._batches: dict[str, Batch] = {}
@@ -129,7 +129,7 @@ class History:
             self.position = news.position
             for alarm_id, text in texts.items():
                 self._forget(alarm_id)
-                self._changes[alarm_id] = change = Change(alarm_id, news.position, text)
+                self._changes[alarm_id] = change = ChangedAlarm(alarm_id, news.position, text)
                 self._size += change.size
             while self._size > KEPT:
                 self._since = self._forget(next(iter(self._changes)))

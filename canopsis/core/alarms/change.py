@@ -24,7 +24,7 @@ MAX_MESSAGE = 1024
 DISPLAY_NAME = re.compile("[A-Z2-7]{4}-[A-Z2-7]{4}")
 """What :func:`display_name` returns."""
 
-Kind = Literal["opened", "changed", "seen", "repeat", "resolved"]
+ChangeType = Literal["opened", "changed", "seen", "repeat", "resolved"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Change:
     before: ``steps`` are those it made then, tell again).
     """
 
-    kind: Kind
+    kind: ChangeType
     alarm: Alarm
     steps: tuple[Step, ...]
     fields: frozenset[str]
@@ -124,7 +124,7 @@ class Draft:
             self.set(ack=None)
             self.step("ackremove", SYSTEM, state, "")
 
-    def change(self, kind: Kind = "changed") -> Change:
+    def change(self, kind: ChangeType = "changed") -> Change:
         """Return the change."""
         fields = self.fields
         steps = self.alarm.steps + self.steps if self.steps else self.alarm.steps

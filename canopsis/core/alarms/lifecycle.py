@@ -11,7 +11,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
-from canopsis.core.alarms.change import Change, Kind, LifecycleRules, alarm_id, is_ahead
+from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, is_ahead
 from canopsis.core.alarms.timers import next_wake
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check, is_same, opened
@@ -118,7 +118,7 @@ def is_quiet(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: floa
     return is_same(event, alarm) and not is_ahead(alarm, now) and event.event_id not in alarm.written_by
 
 
-def kind_of(steps: tuple[Step, ...], alarm: Alarm) -> Kind:
+def kind_of(steps: tuple[Step, ...], alarm: Alarm) -> ChangeType:
     """Return what ``steps`` of ``alarm`` amount to: ``opened``, ``resolved`` or ``changed``."""
     if any(alarm_id(alarm.entity_id, step.e) == alarm.id for step in steps):
         return "opened"

@@ -27,7 +27,7 @@ _REMEMBERED = 1000
 
 
 @dataclass(frozen=True, slots=True)
-class Perimeter:
+class Scope:
     """The entities that ``sides`` have in common: each holds what one of its patterns names."""
 
     sides: tuple[frozenset[str], ...]
@@ -51,14 +51,14 @@ def check(patterns: Sequence[str], field: str) -> None:
             raise InputError(f"{field}[{place}]", pattern, _ALLOWED)
 
 
-def within(one: Perimeter | None, other: Perimeter | None) -> Perimeter | None:
+def within(one: Scope | None, other: Scope | None) -> Scope | None:
     """Return what two perimeters have in common; None is everything."""
     if one is None or other is None:
         return one or other
-    return Perimeter(tuple(dict.fromkeys((*one.sides, *other.sides))))
+    return Scope(tuple(dict.fromkeys((*one.sides, *other.sides))))
 
 
-def covers(one: Perimeter | None, other: Perimeter | None) -> bool:
+def covers(one: Scope | None, other: Scope | None) -> bool:
     """Tell whether ``one`` has all that ``other`` has; None is everything. Several patterns for one: no."""
     if one is None or other is None:
         return one is None
@@ -67,7 +67,7 @@ def covers(one: Perimeter | None, other: Perimeter | None) -> bool:
 
 def _in_side(side: frozenset[str], patterns: frozenset[str]) -> bool:
     """Tell whether ``side`` names all that ``patterns`` do: a ``*`` is taken as a letter that only a ``*`` matches."""
-    names = Perimeter((side,))
+    names = Scope((side,))
     ids = (f"resource:{each}" if "/" in each else f"component:{each}" for each in patterns)
     return all(names.holds(each) for each in ids)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import has_control, whole
 from canopsis.errors import InvalidEvent, shorten
 
@@ -20,7 +20,7 @@ _OUT: Any = object()
 """Stands for a value that is left out."""
 
 
-def storable(value: dict[str, Any], notes: Notes) -> dict[str, Any]:
+def storable(value: dict[str, Any], notes: Warnings) -> dict[str, Any]:
     """Return what of ``value`` can be stored; it is ``value`` itself when that is all.
 
     Nested at most 20 deep; keys have no control characters; integers fit 64 bits; floats are finite; 1 MiB in all.
@@ -33,7 +33,7 @@ def storable(value: dict[str, Any], notes: Notes) -> dict[str, Any]:
     return value if sum(sizes.values()) <= MAX_EXTRA else _without_the_biggest(value, sizes, notes)
 
 
-def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], notes: Notes) -> dict[str, Any]:
+def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], notes: Warnings) -> dict[str, Any]:
     left, total = dict(value), sum(sizes.values())
     heaviest_last = sorted(sizes, key=sizes.__getitem__)
     while total > MAX_EXTRA:
@@ -84,7 +84,7 @@ def _measure_number(value: float, path: str) -> int:
     return 8
 
 
-def _mended_items(value: dict[Any, Any], path: str, depth: int, notes: Notes) -> list[tuple[str, Any]]:
+def _mended_items(value: dict[Any, Any], path: str, depth: int, notes: Warnings) -> list[tuple[str, Any]]:
     found = []
     for key, item in value.items():
         name = _mended_key(key, path or "extra", notes)
@@ -93,7 +93,7 @@ def _mended_items(value: dict[Any, Any], path: str, depth: int, notes: Notes) ->
     return found
 
 
-def _mended_key(key: object, path: str, notes: Notes) -> str | None:
+def _mended_key(key: object, path: str, notes: Warnings) -> str | None:
     if type(key) is not str:
         notes.add(path, key, "is left out", _KEYS)
         return None
@@ -103,7 +103,7 @@ def _mended_key(key: object, path: str, notes: Notes) -> str | None:
     return name
 
 
-def _mended(value: Any, path: str, depth: int, notes: Notes) -> Any:  # noqa: ANN401 - JSON
+def _mended(value: Any, path: str, depth: int, notes: Warnings) -> Any:  # noqa: ANN401 - JSON
     if type(value) is str:
         return whole_noted(path, value, notes)
     if value is None or type(value) is bool:
@@ -119,7 +119,7 @@ def _mended(value: Any, path: str, depth: int, notes: Notes) -> Any:  # noqa: AN
     return [item for item in items if item is not _OUT]
 
 
-def _mended_number(value: float, path: str, notes: Notes) -> object:
+def _mended_number(value: float, path: str, notes: Warnings) -> object:
     try:
         _measure_number(value, path)
     except InvalidEvent as error:
@@ -129,7 +129,7 @@ def _mended_number(value: float, path: str, notes: Notes) -> object:
     return value
 
 
-def whole_noted(path: str, text: str, notes: Notes) -> str:
+def whole_noted(path: str, text: str, notes: Warnings) -> str:
     """Return ``text`` with U+FFFD for what is not UTF-8, and note it."""
     found = whole(text)
     if found != text:

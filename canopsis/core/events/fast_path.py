@@ -9,7 +9,7 @@ import msgspec
 from canopsis.core.event_types.check import Check
 from canopsis.core.events import perfdata
 from canopsis.core.events.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 from canopsis.core.structs import prepare
 from canopsis.core.text import is_name
 
@@ -60,7 +60,7 @@ def _has_kept_values(event: Check, raw: dict[str, Any]) -> bool:
     text = raw.get("perf_data")
     if text is None or text == "":
         return len(event.perf_data_array) <= perfdata.MAX_ITEMS and all(map(perfdata.is_kept, event.perf_data_array))
-    notes = Notes()
+    notes = Warnings()
     listed, event.perf_data_array = event.perf_data_array, perfdata.parse(text, notes)
     return not listed and not notes.texts()
 

@@ -15,11 +15,11 @@ import msgspec
 
 from canopsis.core.alarms.status import STATES
 from canopsis.core.events.extra_fields import MAX_FLOAT, whole_noted
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
 from canopsis.errors import InvalidEvent, shorten
 
-FieldCheck = Callable[[Any, Notes], Any]
+FieldCheck = Callable[[Any, Warnings], Any]
 
 MAX_OUTPUT = 4096
 MAX_LONG_OUTPUT = 65536
@@ -65,13 +65,13 @@ MISSING = _Missing()
 def name_check(field: str) -> FieldCheck:
     """Return the check of the name ``field``: trimmed, composed; a whole number becomes its text."""
 
-    def check(value: object, notes: Notes) -> str:
+    def check(value: object, notes: Warnings) -> str:
         return value if is_name(value) else _name(field, value, notes)
 
     return check
 
 
-def _name(field: str, value: object, notes: Notes) -> str:
+def _name(field: str, value: object, notes: Warnings) -> str:
     text = _as_text(field, value, notes) if type(value) is int else value
     kept = name_of(text) if type(text) is str else ""
     if not kept:
@@ -80,7 +80,7 @@ def _name(field: str, value: object, notes: Notes) -> str:
     return kept
 
 
-def _resource(value: object, notes: Notes) -> str | None:
+def _resource(value: object, notes: Warnings) -> str | None:
     return None if value == "" else _RESOURCE(value, notes)
 
 
@@ -95,7 +95,7 @@ def text_check(field: str, limit: int) -> FieldCheck:
     Anything else becomes a text: a number its digits, a list its JSON.
     """
 
-    def check(value: object, notes: Notes) -> str:
+    def check(value: object, notes: Warnings) -> str:
         if type(value) is str and len(value) <= limit and value.isascii() and "\0" not in value:
             return value
         text = _as_text(field, value, notes)
@@ -106,7 +106,7 @@ def text_check(field: str, limit: int) -> FieldCheck:
     return check
 
 
-def _as_text(field: str, value: object, notes: Notes) -> str:
+def _as_text(field: str, value: object, notes: Warnings) -> str:
     if type(value) is str:
         return value
     notes.add(field, value, "is taken as a text")
@@ -119,13 +119,13 @@ def _as_text(field: str, value: object, notes: Notes) -> str:
 def label_check(field: str) -> FieldCheck:
     """Return the check of ``field``, a name that may be empty: one that cannot be a name is mended."""
 
-    def check(value: object, notes: Notes) -> str:
+    def check(value: object, notes: Warnings) -> str:
         return value if is_name(value) else "" if value == "" else _label(field, value, notes)
 
     return check
 
 
-def _label(field: str, value: object, notes: Notes) -> str:
+def _label(field: str, value: object, notes: Warnings) -> str:
     """Return ``value`` as a name, mended, or an empty text."""
     text = whole_noted(field, _as_text(field, value, notes), notes)
     kept = name_of(text)
@@ -137,7 +137,7 @@ def _label(field: str, value: object, notes: Notes) -> str:
     return kept
 
 
-def event_id(value: object, notes: Notes) -> str:
+def event_id(value: object, notes: Warnings) -> str:
     """Return the client's own id of an event; an empty one is none, and so is one of another form."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
@@ -147,7 +147,7 @@ def event_id(value: object, notes: Notes) -> str:
     return ""
 
 
-def alarm_id(value: object, _notes: Notes) -> str:
+def alarm_id(value: object, _notes: Warnings) -> str:
     """Return the id of an alarm; an empty one is none. A wrong one is refused: it would act on another alarm."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
@@ -157,14 +157,14 @@ def alarm_id(value: object, _notes: Notes) -> str:
 def computed_check(field: str) -> FieldCheck:
     """Return the check of ``field``, which we alone set: what came is left out."""
 
-    def check(value: object, notes: Notes) -> str:
+    def check(value: object, notes: Warnings) -> str:
         notes.add(field, value, "is left out")
         return ""
 
     return check
 
 
-def duration(value: object, _notes: Notes) -> float:
+def duration(value: object, _notes: Warnings) -> float:
     """Return a duration in seconds."""
     seconds = value
     if type(value) is str and _SECONDS.fullmatch(value.strip()):
@@ -174,7 +174,7 @@ def duration(value: object, _notes: Notes) -> float:
     raise InvalidEvent("duration", value, f"seconds, more than 0 and at most {MAX_DURATION} (a year)")
 
 
-def source_type(value: object, notes: Notes) -> str | None:
+def source_type(value: object, notes: Warnings) -> str | None:
     """Return ``component`` or ``resource``; for anything else None: it follows from the resource."""
     if type(value) is str and value in {"component", "resource"}:
         return value
@@ -182,7 +182,7 @@ def source_type(value: object, notes: Notes) -> str | None:
     return None
 
 
-def state(value: object, _notes: Notes) -> int:
+def state(value: object, _notes: Warnings) -> int:
     """Return a state 0..3, given as a number or as a digit."""
     found = _digit(value, 3)
     if found is None:
@@ -212,7 +212,7 @@ def is_scale(text: str) -> bool:
     return _scale(text) is not None
 
 
-def state_type(value: object, notes: Notes) -> int:
+def state_type(value: object, notes: Warnings) -> int:
     """Return a state type, 0 (soft) or 1 (hard); for anything else 1."""
     found = _STATE_TYPES.get(value.lower()) if type(value) is str else _digit(value, 1)
     if found is None:
@@ -232,7 +232,7 @@ def _digit(value: object, most: int) -> int | None:
     return None
 
 
-def timestamp(value: object, now: float, notes: Notes) -> tuple[float, float | None]:
+def timestamp(value: object, now: float, notes: Warnings) -> tuple[float, float | None]:
     """Return the time of an event in seconds, and what was sent instead where that was no time of an event.
 
     None, 0 and an empty text are ``now``, and so is what is ahead of it, or before 2000, or no time at all.
@@ -250,7 +250,7 @@ def timestamp(value: object, now: float, notes: Notes) -> tuple[float, float | N
     return now, None
 
 
-def _sent(seconds: float, now: float, notes: Notes) -> float | None:
+def _sent(seconds: float, now: float, notes: Warnings) -> float | None:
     """Return a time that was sent and cannot be kept, or None when it says nothing; note why."""
     if seconds == 0 or now < seconds <= now + AHEAD:
         return None
@@ -264,7 +264,7 @@ def _sent(seconds: float, now: float, notes: Notes) -> float | None:
     return seconds
 
 
-def alert_ends(value: object, notes: Notes) -> float | None:
+def alert_ends(value: object, notes: Warnings) -> float | None:
     """Return the time at which an alert ends, which may be yet to come; anything else is none."""
     seconds = float(value) if type(value) is str and _SECONDS.fullmatch(value.strip()) else value
     if (type(seconds) is int or type(seconds) is float) and EARLIEST <= seconds <= MAX_FLOAT:
@@ -273,7 +273,7 @@ def alert_ends(value: object, notes: Notes) -> float | None:
     return None
 
 
-def tags(value: object, notes: Notes) -> list[str]:
+def tags(value: object, notes: Warnings) -> list[str]:
     """Return tags, each once, in order; a text is one tag."""
     given = [value] if type(value) is str else value
     if type(given) is not list:
@@ -285,5 +285,5 @@ def tags(value: object, notes: Notes) -> list[str]:
     return [tag for tag in dict.fromkeys(kept) if tag]
 
 
-def _tag(value: object, index: int, notes: Notes) -> str:
+def _tag(value: object, index: int, notes: Warnings) -> str:
     return value if is_name(value) else _label(f"tags[{index}]", value, notes)

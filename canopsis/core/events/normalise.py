@@ -20,7 +20,7 @@ from canopsis.core.events.fast_path import plain_check
 from canopsis.core.events.fields import FieldCheck
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.perfdata import PerfData
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 from canopsis.errors import InvalidEvent
 
 _T = TypeVar("_T")
@@ -84,7 +84,7 @@ def normalise(raw: dict[str, Any], now: float) -> Event:
 def _looked_through(raw: dict[str, Any], kind: _Kind, now: float) -> Event:
     """Return the event, each field checked, and mended where that is possible. Raises InvalidEvent."""
     checks = kind.checks
-    notes = Notes()
+    notes = Warnings()
     known: dict[str, Any] = {}
     unknown: dict[str, Any] = {}
     for key, value in raw.items():
@@ -127,7 +127,7 @@ def _missing(kind: _Kind, known: Mapping[str, Any]) -> InvalidEvent:
     return InvalidEvent(missing[0], fields.MISSING, allowed, f"{', '.join(missing)}: missing; {allowed}")
 
 
-def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], notes: Notes) -> None:
+def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], notes: Warnings) -> None:
     """Settle in ``known`` what several fields say together."""
     resource = known.get("resource")
     source_type = known.get("source_type") or ("component" if resource is None else "resource")
@@ -153,7 +153,7 @@ def _merge(parsed: list[PerfData], listed: list[PerfData] | None) -> list[PerfDa
     return listed + [item for item in parsed if item.metric not in names]
 
 
-def _with_given(given: object, unknown: dict[str, Any], notes: Notes) -> dict[str, Any]:
+def _with_given(given: object, unknown: dict[str, Any], notes: Warnings) -> dict[str, Any]:
     """Return unknown keys beside those that are in ``extra`` already, as in an event that engines publish."""
     if given is None:
         return unknown

@@ -12,7 +12,7 @@ import msgspec
 
 from canopsis.core.events.extra_fields import MAX_FLOAT, whole_noted
 from canopsis.core.events.fields import MISSING
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import MAX_NAME, is_name, name_of
 from canopsis.errors import InvalidEvent
 
@@ -103,7 +103,7 @@ class Range:
         return self.contains(value) == self.inside
 
 
-def parse(text: object, notes: Notes) -> list[PerfData]:
+def parse(text: object, notes: Warnings) -> list[PerfData]:
     """Return the measured values of a performance data string; those that are ``U`` are left out.
 
     A comma is a decimal point when digits stand on both sides, else it separates. What cannot be
@@ -134,7 +134,7 @@ class _Patience:
     ``_words`` is where words that are no value begin, or -1.
     """
 
-    def __init__(self, text: str, notes: Notes) -> None:
+    def __init__(self, text: str, notes: Warnings) -> None:
         self._text = text
         self._notes = notes
         self._words = -1
@@ -331,7 +331,7 @@ def number_text(value: float) -> str:
     return text[:-2] if text.endswith(".0") else text
 
 
-def items_of(value: object, notes: Notes) -> list[PerfData]:
+def items_of(value: object, notes: Warnings) -> list[PerfData]:
     """Return the values of a ``perf_data_array``; never raises.
 
     Items whose value is null or empty are left out; those that cannot be read too, and are noted.
@@ -368,14 +368,14 @@ def _is_range(text: str) -> bool:
     return 0 < len(text) <= MAX_NAME and _range_text(text) == text
 
 
-def _read_item(raw: dict[str, Any], index: int, notes: Notes) -> list[PerfData]:
+def _read_item(raw: dict[str, Any], index: int, notes: Warnings) -> list[PerfData]:
     try:
         return [_item(raw, index)]
     except InvalidEvent:
         return _mended_item(raw, index, notes)
 
 
-def _mended_item(raw: dict[str, Any], index: int, notes: Notes) -> list[PerfData]:
+def _mended_item(raw: dict[str, Any], index: int, notes: Warnings) -> list[PerfData]:
     """Return what of an item can be read: nothing without its name and its value."""
     metric, value = raw.get("metric"), raw.get("value")
     if type(metric) is str:

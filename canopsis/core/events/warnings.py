@@ -13,7 +13,7 @@ LONGEST = 200
 _MAX_FIELD, _MAX_VALUE = 60, 60
 
 
-class Notes:
+class Warnings:
     """Collects the warnings of one event."""
 
     __slots__ = ("_more", "_texts")

@@ -21,7 +21,7 @@ MAX_PATH = 1000
 
 PATHS = "a path such as $.alerts[0].labels.host, $['a.b'], @.name or $.tags[*].name"
 
-Step = str | int | None
+Selector = str | int | None
 """The name of a member, the place in a list (below 0: from its end), or None for all of a list."""
 
 _STEP = re.compile(r"""\.([^.\[\]'"\s]+)|\[(?:(-?\d{1,9})|'([^']*)'|"([^"]*)"|(\*))\]""")
@@ -55,8 +55,8 @@ class Path:
         return _replaced(whole, self.steps, change)
 
 
-def _steps(text: str, where: str) -> tuple[Step, ...]:
-    found: list[Step] = []
+def _steps(text: str, where: str) -> tuple[Selector, ...]:
+    found: list[Selector] = []
     at = 1
     while at < len(text):
         step = _STEP.match(text, at)
@@ -70,7 +70,7 @@ def _steps(text: str, where: str) -> tuple[Step, ...]:
     return tuple(found)
 
 
-def _follow(value: Any, steps: Sequence[Step]) -> object:  # noqa: ANN401 - JSON is anything
+def _follow(value: Any, steps: Sequence[Selector]) -> object:  # noqa: ANN401 - JSON is anything
     for place, step in enumerate(steps):
         if step is None and isinstance(value, list):
             each = (_follow(item, steps[place + 1 :]) for item in value)
@@ -81,13 +81,13 @@ def _follow(value: Any, steps: Sequence[Step]) -> object:  # noqa: ANN401 - JSON
     return value
 
 
-def _leads(value: Any, step: Step) -> bool:  # noqa: ANN401 - JSON is anything
+def _leads(value: Any, step: Selector) -> bool:  # noqa: ANN401 - JSON is anything
     if isinstance(value, list):
         return isinstance(step, int) and -len(value) <= step < len(value)
     return isinstance(value, dict) and step in value
 
 
-def _replaced(value: Any, steps: Sequence[Step], change: Callable[[object], object]) -> object:  # noqa: ANN401 - JSON
+def _replaced(value: Any, steps: Sequence[Selector], change: Callable[[object], object]) -> object:  # noqa: ANN401 - JSON
     if not steps:
         return change(value)
     step, *rest = steps

@@ -18,7 +18,7 @@ from canopsis.api.settings import DEFAULT_PROVIDERS, PROVIDERS
 from canopsis.core.chain import WORKER
 from canopsis.engines.registry import registry
 from canopsis.ops.configuration import value_types
-from canopsis.ops.configuration.value_types import Kind
+from canopsis.ops.configuration.value_types import ValueType
 
 ENGINE = "engine:"
 """What the name of an engine's section begins with."""
@@ -32,7 +32,7 @@ class Key:
     """One key. ``default`` is text as in a file; None means that the key must be given."""
 
     name: str
-    kind: Kind
+    kind: ValueType
     default: str | None
     doc: str
     secret: bool = False
@@ -240,7 +240,7 @@ def _key_of(name: str, annotated: object, default: object) -> Key:
     return Key(name, kind, shown, meta.description or "", secret)
 
 
-def _kind_of(type_: Any, meta: msgspec.Meta) -> Kind:  # noqa: ANN401 - any type
+def _kind_of(type_: Any, meta: msgspec.Meta) -> ValueType:  # noqa: ANN401 - any type
     wanted = _named(meta)
     if wanted in _NAMED_KINDS:
         return _NAMED_KINDS[wanted]()
@@ -258,7 +258,7 @@ def _named(meta: msgspec.Meta) -> str:
     return str((meta.extra or {}).get("kind", ""))
 
 
-_NAMED_KINDS: dict[str, Callable[[], Kind]] = {
+_NAMED_KINDS: dict[str, Callable[[], ValueType]] = {
     each.__name__: each
     for each in (
         value_types.files,
@@ -270,7 +270,7 @@ _NAMED_KINDS: dict[str, Callable[[], Kind]] = {
         value_types.text,
     )
 }
-_PLAIN_KINDS: dict[object, Callable[[], Kind]] = {
+_PLAIN_KINDS: dict[object, Callable[[], ValueType]] = {
     bool: value_types.boolean,
     str: value_types.text,
     tuple[str, ...]: value_types.names,

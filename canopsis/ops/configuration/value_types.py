@@ -23,7 +23,7 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class ValueType:
     """One kind of value. ``read`` raises ValueError for a text that is not ``allowed``."""
 
     name: str
@@ -31,38 +31,38 @@ class Kind:
     read: Callable[[str], Any]
 
 
-def text(allowed: str = "one line of text") -> Kind:
+def text(allowed: str = "one line of text") -> ValueType:
     """Return the kind of any text, which may be empty."""
-    return Kind("text", allowed, str)
+    return ValueType("text", allowed, str)
 
 
-def word() -> Kind:
+def word() -> ValueType:
     """Return the kind of a text that is not empty."""
-    return Kind("text", "one line of text, not empty", _word)
+    return ValueType("text", "one line of text, not empty", _word)
 
 
-def token() -> Kind:
+def token() -> ValueType:
     """Return the kind of a secret that travels in an HTTP header."""
-    return Kind("text", "letters, digits and signs of ASCII without blanks", _token)
+    return ValueType("text", "letters, digits and signs of ASCII without blanks", _token)
 
 
-def boolean() -> Kind:
+def boolean() -> ValueType:
     """Return the kind of a switch."""
-    return Kind("switch", "true or false (also yes, no, on, off, 1, 0)", _boolean)
+    return ValueType("switch", "true or false (also yes, no, on, off, 1, 0)", _boolean)
 
 
-def integer(low: int, high: int) -> Kind:
+def integer(low: int, high: int) -> ValueType:
     """Return the kind of a whole number from ``low`` to ``high``."""
-    return Kind("number", f"a whole number from {low} to {high}", lambda value: _within(_whole(value), low, high))
+    return ValueType("number", f"a whole number from {low} to {high}", lambda value: _within(_whole(value), low, high))
 
 
-def duration(low: float, high: float) -> Kind:
+def duration(low: float, high: float) -> ValueType:
     """Return the kind of a time, read as seconds, from ``low`` to ``high`` seconds."""
     allowed = f"a time from {seconds(low)} to {seconds(high)}: seconds, or a number with s, m, h or d"
-    return Kind("time", allowed, lambda value: _within(_duration(value), low, high))
+    return ValueType("time", allowed, lambda value: _within(_duration(value), low, high))
 
 
-def choice(*names: str) -> Kind:
+def choice(*names: str) -> ValueType:
     """Return the kind of one of ``names``."""
 
     def read(value: str) -> str:
@@ -70,10 +70,10 @@ def choice(*names: str) -> Kind:
             raise ValueError(value)
         return value
 
-    return Kind("word", " or ".join(names), read)
+    return ValueType("word", " or ".join(names), read)
 
 
-def choices(*names: str) -> Kind:
+def choices(*names: str) -> ValueType:
     """Return the kind of a list whose items are among ``names``."""
     allowed = f"a list, separated by commas, of: {', '.join(names)}"
 
@@ -83,70 +83,74 @@ def choices(*names: str) -> Kind:
             raise ValueError(value)
         return items
 
-    return Kind("list", allowed, read)
+    return ValueType("list", allowed, read)
 
 
-def names() -> Kind:
+def names() -> ValueType:
     """Return the kind of a list of names, which may be empty."""
-    return Kind("list", "names of letters, digits, _ . and -, each once, separated by commas", _names)
+    return ValueType("list", "names of letters, digits, _ . and -, each once, separated by commas", _names)
 
 
-def name() -> Kind:
+def name() -> ValueType:
     """Return the kind of one name."""
-    return Kind("name", "a name of letters, digits, _ . and -", _name)
+    return ValueType("name", "a name of letters, digits, _ . and -", _name)
 
 
-def hosts() -> Kind:
+def hosts() -> ValueType:
     """Return the kind of a list of servers, read as (host, port) pairs."""
-    return Kind("hosts", "HOST:PORT, several separated by commas; an IPv6 address in [ ]", _hosts)
+    return ValueType("hosts", "HOST:PORT, several separated by commas; an IPv6 address in [ ]", _hosts)
 
 
-def networks() -> Kind:
+def networks() -> ValueType:
     """Return the kind of a list of IP addresses and networks, which may be empty."""
-    return Kind("networks", "IP addresses, or networks such as 10.0.0.0/8, separated by commas", _networks)
+    return ValueType("networks", "IP addresses, or networks such as 10.0.0.0/8, separated by commas", _networks)
 
 
-def files() -> Kind:
+def files() -> ValueType:
     """Return the kind of a list of files, which may be empty."""
-    return Kind("files", "absolute paths, separated by commas", _files)
+    return ValueType("files", "absolute paths, separated by commas", _files)
 
 
-def urls() -> Kind:
+def urls() -> ValueType:
     """Return the kind of a list of addresses of HTTP servers."""
     allowed = "http://HOST:PORT or https://HOST:PORT, with a path or without, no user and password"
-    return Kind("URLs", f"{allowed}; several separated by commas", _urls)
+    return ValueType("URLs", f"{allowed}; several separated by commas", _urls)
 
 
-def origins() -> Kind:
+def origins() -> ValueType:
     """Return the kind of a list of origins of web pages, as browsers send them, which may be empty."""
     allowed = "https://HOST or http://HOST in small letters, with :PORT where that is not the usual one; no path, no *"
-    return Kind("origins", f"{allowed}; several separated by commas", _origins)
+    return ValueType("origins", f"{allowed}; several separated by commas", _origins)
 
 
-def server() -> Kind:
+def server() -> ValueType:
     """Return the kind of the address of an HTTP server that secrets are sent to."""
-    return Kind("URL", "https://HOST with a port and a path or without; http:// for this host itself alone", _server)
+    return ValueType(
+        "URL", "https://HOST with a port and a path or without; http:// for this host itself alone", _server
+    )
 
 
-def directories() -> Kind:
+def directories() -> ValueType:
     """Return the kind of a list of LDAP servers."""
     allowed = "ldaps://HOST, or ldap://HOST, which is encrypted by start TLS unless it is this host itself"
-    return Kind("URLs", f"{allowed}; with :PORT or without; several separated by commas", _directories)
+    return ValueType("URLs", f"{allowed}; with :PORT or without; several separated by commas", _directories)
 
 
-def grants() -> Kind:
+def grants() -> ValueType:
     """Return the kind of a list that says which group gives which role, read as (group, role) pairs."""
-    return Kind("roles", "GROUP:ROLE, several separated by semicolons; a group is its name or its DN", _grants)
+    return ValueType("roles", "GROUP:ROLE, several separated by semicolons; a group is its name or its DN", _grants)
 
 
-def template() -> Kind:
+def template() -> ValueType:
     """Return the kind of a text in which ``{name}`` stands for a name; it may be empty."""
-    return Kind("text", "a text with {name} in it, or nothing", _template)
+    return ValueType("text", "a text with {name} in it, or nothing", _template)
 
 
-def origin() -> Kind:
+def origin() -> ValueType:
     """Return the kind of the address of a site as browsers see it, which may be empty."""
-    return Kind("origin", "https://HOST or http://HOST, with :PORT where that is not the usual one", _optional_origin)
+    return ValueType(
+        "origin", "https://HOST or http://HOST, with :PORT where that is not the usual one", _optional_origin
+    )
 
 
 def seconds(value: float) -> str:

@@ -20,7 +20,7 @@ Work = Callable[[str], list[Outcome]]
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class ServiceGroup:
     """Services that are handled in parallel. ``section`` is their section of ``hypcontrol.conf``."""
 
     section: str
@@ -36,9 +36,9 @@ class Result:
     error: str = ""
 
 
-def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) -> list[Step]:
+def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) -> list[ServiceGroup]:
     """Return the steps of a start. Raises ConfigError for a host without services, or with an unknown one."""
-    steps = [Step(name, tuple(names)) for name, names in sections if names]
+    steps = [ServiceGroup(name, tuple(names)) for name, names in sections if names]
     if not steps:
         raise ConfigError("etc/hypcontrol.conf names no service: this host runs nothing")
     for step in steps:
@@ -51,12 +51,12 @@ def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) ->
     return steps
 
 
-def backwards(steps: Sequence[Step]) -> list[Step]:
+def backwards(steps: Sequence[ServiceGroup]) -> list[ServiceGroup]:
     """Return the steps of a stop: everything in reverse."""
-    return [Step(step.section, tuple(reversed(step.services))) for step in reversed(steps)]
+    return [ServiceGroup(step.section, tuple(reversed(step.services))) for step in reversed(steps)]
 
 
-def steps_of_host(prefix: Prefix) -> list[Step]:
+def steps_of_host(prefix: Prefix) -> list[ServiceGroup]:
     """Return the steps of a start of this host. Raises ConfigError and SiteError."""
     return plan(files.sections_of_host(prefix), services.known(prefix))
 
@@ -77,7 +77,7 @@ def stop(prefix: Prefix, say: Say) -> bool:
     return all(good)
 
 
-def run(step: Step, work: Work) -> Iterator[Result]:
+def run(step: ServiceGroup, work: Work) -> Iterator[Result]:
     """Do ``work`` to the services of ``step`` in parallel; yield results in their order."""
     with ThreadPoolExecutor(max_workers=len(step.services)) as pool:
         yield from pool.map(partial(_result, work), step.services)
@@ -90,7 +90,7 @@ def _result(work: Work, service: str) -> Result:
         return Result(service, error=str(error))
 
 
-def _good(step: Step, work: Work, verb: str, say: Say) -> bool:
+def _good(step: ServiceGroup, work: Work, verb: str, say: Say) -> bool:
     say(f"{verb} {step.section}: {', '.join(step.services)}")
     good = True
     for result in run(step, work):

@@ -8,7 +8,7 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
 from canopsis.errors import InputError
-from canopsis.runtime.contract import Dead, Message, Outgoing
+from canopsis.runtime.contract import Dead, InternalMessage, Outgoing
 from canopsis.runtime.manifest import Input, Registry
 from canopsis.runtime.pipeline import Outcome, as_messages
 from canopsis.transport.codec import BATCH_BYTES, pack
@@ -44,7 +44,7 @@ class Outbox:
             try:
                 self._send(message)
             except InputError as error:
-                origin = Message(message.body, message.exchange, message.routing_key)
+                origin = InternalMessage(message.body, message.exchange, message.routing_key)
                 dead.append(("publisher", Dead(message.body, str(error), error.field, origin=origin)))
         if messages:
             self._publisher.flush()

@@ -9,7 +9,7 @@ from typing import Literal, get_args
 from canopsis.core.event_types.perf import Perf
 from canopsis.core.events.perfdata import PerfData
 from canopsis.runtime.monitoring.counters import Tally
-from canopsis.runtime.monitoring.source_counters import Kind
+from canopsis.runtime.monitoring.source_counters import CounterName
 
 Metric = Literal[
     "cps_evt_per_sec",
@@ -42,7 +42,7 @@ def perf_event(engine: str, host: str, instance: int, now: float, values: dict[M
     return _event(f"Engine_{engine}", host, instance, now, items)
 
 
-def source_event(source: str, host: str, instance: int, now: float, counts: Mapping[Kind, int]) -> Perf:
+def source_event(source: str, host: str, instance: int, now: float, counts: Mapping[CounterName, int]) -> Perf:
     """Return the event that carries what was counted of ``source`` by a process on ``host`` since it began."""
     items = [PerfData(metric=f"cps_{kind}", value=float(number)) for kind, number in counts.items()]
     return _event(f"source {source}", host, instance, now, items)

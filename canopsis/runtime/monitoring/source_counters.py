@@ -13,10 +13,10 @@ from canopsis.core.events.event import Event
 from canopsis.core.text import name_of
 from canopsis.store.mongo.operations import Document
 
-Kind = Literal["warnings", "refused", "late", "repeated"]
+CounterName = Literal["warnings", "refused", "late", "repeated"]
 """What is counted, in events. ``warnings``: something of it was left out or mended."""
 
-Counts = dict[tuple[str, Kind], int]
+Counts = dict[tuple[str, CounterName], int]
 
 MOST_SOURCES = 1000
 OTHER = "other"
@@ -52,7 +52,7 @@ def _cut(name: str) -> str:
     return name if len(encoded) <= _MAX_BYTES else encoded[: _MAX_BYTES - 3].decode("utf-8", "ignore") + "…"
 
 
-def add(counts: Counts, more: Mapping[tuple[str, Kind], int]) -> None:
+def add(counts: Counts, more: Mapping[tuple[str, CounterName], int]) -> None:
     """Add ``more`` to ``counts``."""
     for key, number in more.items():
         counts[key] = counts.get(key, 0) + number
@@ -63,10 +63,10 @@ class SourceCounts:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._counts: dict[str, dict[Kind, int]] = {}
-        self._told: dict[str, dict[Kind, int]] = {}
+        self._counts: dict[str, dict[CounterName, int]] = {}
+        self._told: dict[str, dict[CounterName, int]] = {}
 
-    def add(self, counts: Mapping[tuple[str, Kind], int]) -> None:
+    def add(self, counts: Mapping[tuple[str, CounterName], int]) -> None:
         """Count a batch in, once it is acknowledged."""
         with self._lock:
             for (source, kind), number in counts.items():
@@ -75,12 +75,12 @@ class SourceCounts:
                 own = self._counts.setdefault(name, {})
                 own[kind] = own.get(kind, 0) + number
 
-    def untold(self) -> dict[str, dict[Kind, int]]:
+    def untold(self) -> dict[str, dict[CounterName, int]]:
         """Return the counts of each source that differ from those that were told."""
         with self._lock:
             return {name: dict(counts) for name, counts in self._counts.items() if self._told.get(name) != counts}
 
-    def tell(self, counts: Mapping[str, dict[Kind, int]]) -> None:
+    def tell(self, counts: Mapping[str, dict[CounterName, int]]) -> None:
         """Note that ``counts``, as ``untold`` returned them, are published."""
         with self._lock:
             self._told |= counts

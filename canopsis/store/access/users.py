@@ -109,7 +109,7 @@ prepare(User)
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class UserUpdate:
     """What a user was, and is now; None where there is none."""
 
     before: User | None
@@ -132,7 +132,9 @@ def listing(db: Store) -> list[User]:
         return [read(found) for found in db[COLLECTION].find().sort("_id", ASCENDING)]
 
 
-def change(db: Store, name: str, wanted: Callable[[User | None], User | None], rev: int | None = None) -> Change | None:
+def change(
+    db: Store, name: str, wanted: Callable[[User | None], User | None], rev: int | None = None
+) -> UserUpdate | None:
     """Make of a user what ``wanted`` returns of them, None for nobody; ``rev`` is the revision that is changed.
 
     Returns None when they have another revision; 0 is that of nobody. Sessions that began with another password end;
@@ -141,7 +143,7 @@ def change(db: Store, name: str, wanted: Callable[[User | None], User | None], r
     Raises InputError when another user has one of the keys, and for the last enabled administrator; StoreError.
     """
 
-    def write(session: ClientSession) -> Change | None:
+    def write(session: ClientSession) -> UserUpdate | None:
         found = db[COLLECTION].find_one({"_id": name}, session=session)
         if rev is not None and rev != revision(found):
             return None
@@ -153,7 +155,7 @@ def change(db: Store, name: str, wanted: Callable[[User | None], User | None], r
             db[COLLECTION].delete_one({"_id": name}, session=session)
         else:
             _replace(db, found, new, session)
-        return Change(old, new)
+        return UserUpdate(old, new)
 
     with store_errors("writing users"), db.client.start_session() as session:
         try:

@@ -25,7 +25,7 @@ _LOCK = "migration"
 _LEASE_SECONDS = 30.0
 _TTL = "time_to_live"
 
-Step = Callable[[Store], None]
+Migration = Callable[[Store], None]
 
 COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     alarms.COLLECTION: alarms.INDEXES,
@@ -53,7 +53,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     event_log.PROGRESS: (),
 }
 
-STEPS: tuple[tuple[int, str, Step], ...] = (
+STEPS: tuple[tuple[int, str, Migration], ...] = (
     (2, "filter_rules become rules of the event filter", rules.adopt_first_form),
     (3, "open alarms say when they are to be looked at", alarms.set_wake_at),
     (5, "alarms have no index that events move", alarms.drop_moved_indexes),

@@ -13,7 +13,7 @@ import pymongo
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.core.matching.search import expression, within
 from canopsis.errors import InputError
 from canopsis.store.mongo import pages
@@ -65,7 +65,7 @@ class Paging:
     sort: str = ""
     weigh: Weigh = field(default=free, compare=False, repr=False)
     after: str = ""
-    within: Perimeter | None = None
+    within: Scope | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +131,7 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
     return replace(page, data=data, next=following)
 
 
-def reached(listing: Listing, condition: Condition, within: Perimeter | None) -> Condition:
+def reached(listing: Listing, condition: Condition, within: Scope | None) -> Condition:
     """Return ``condition`` for those documents alone that a perimeter reaches."""
     if within is None:
         return condition

@@ -14,7 +14,7 @@ from canopsis.api.auth.cache import FRESH
 from canopsis.core.rules.role import KIND, Role
 from canopsis.core.rules.rule import document_of
 from canopsis.store import rules
-from canopsis.store.rules import Change
+from canopsis.store.rules import RuleUpdate
 
 DELEGATE = Role(id="delegate", rights=["users:*", "roles:*", "alarms:read", "views:*"])
 """Who looks after users, and sees alarms."""
@@ -23,7 +23,7 @@ DELEGATE = Role(id="delegate", rights=["users:*", "roles:*", "alarms:read", "vie
 @pytest.fixture(scope="module", autouse=True)
 def roles(site_db):
     """Be there before the web server, which remembers for a few seconds which roles there were."""
-    rules.put(site_db, Change(KIND.name, document_of(DELEGATE)))
+    rules.put(site_db, RuleUpdate(KIND.name, document_of(DELEGATE)))
 
 
 @pytest.fixture(name="delegate", scope="module")

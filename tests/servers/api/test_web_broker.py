@@ -12,7 +12,7 @@ from servers import eventually, free_port
 from web import TAP, rights_of
 
 from canopsis.api.backend.broker import AmqpBroker
-from canopsis.api.backend.interfaces import Depth, Message
+from canopsis.api.backend.interfaces import Depth, Publication
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection
 from canopsis.transport.settings import AmqpSettings
@@ -29,8 +29,8 @@ _ALLOW = (
 ).replace("\\", "\\\\")
 
 
-def message(body: bytes = b"{}", exchange: str = EVENTS, key: str = KEY) -> Message:
-    return Message(exchange, key, body)
+def message(body: bytes = b"{}", exchange: str = EVENTS, key: str = KEY) -> Publication:
+    return Publication(exchange, key, body)
 
 
 @pytest.fixture
@@ -154,7 +154,7 @@ def test_what_is_wrong_with_a_message_is_told_also_when_the_connection_was_cut(b
 
 
 def test_headers_and_message_id_travel(rabbitmq, broker, tap):
-    broker.publish([Message(EVENTS, KEY, b"x", "text/plain", "m-1", {"source": "test", "n": 3})])
+    broker.publish([Publication(EVENTS, KEY, b"x", "text/plain", "m-1", {"source": "test", "n": 3})])
     [found] = tap.raw()
     assert found.properties["message_id"] == "m-1"
     assert found.content_type == "text/plain"

@@ -10,7 +10,7 @@ from servers import SHORT_CHAIN, RabbitMQ, eventually, start_engine
 from web import Web, write_files
 
 from canopsis.api.backend.broker import AmqpBroker
-from canopsis.api.backend.interfaces import Message
+from canopsis.api.backend.interfaces import Publication
 from canopsis.transport.topology import EVENTS
 
 
@@ -232,7 +232,7 @@ def test_entities_events_and_metrics_follow(web, component):
 def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
     broker = AmqpBroker(rabbitmq.settings())
     broken = f'{{"connector": "shell", "component": "{component}"'
-    broker.publish([Message(EVENTS, "a.b.check.component.c", broken.encode())])
+    broker.publish([Publication(EVENTS, "a.b.check.component.c", broken.encode())])
     broker.close()
 
     def letters() -> list[dict[str, Any]]:

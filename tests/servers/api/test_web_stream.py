@@ -21,7 +21,7 @@ from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.client import Store
-from canopsis.store.rules import Change
+from canopsis.store.rules import RuleUpdate
 
 THREADS = MOST + SPARE + 10
 """Of the process: ten streams more than one user may have."""
@@ -122,7 +122,7 @@ def add_user(db: Store, name: str, *roles: str, enabled: bool = True):
 
 def add_role(db: Store, name: str, *perimeter: str):
     """Make or change a role that may list the alarms of a perimeter."""
-    rules.put(db, Change(KIND.name, {"id": name, "rights": ["alarms:read"], "perimeter": list(perimeter)}))
+    rules.put(db, RuleUpdate(KIND.name, {"id": name, "rights": ["alarms:read"], "perimeter": list(perimeter)}))
 
 
 def opened_now(server: Web, role: str) -> int:

@@ -21,7 +21,7 @@ from canopsis.engines.chain import default_chain
 from canopsis.runtime.monitoring.own_metrics import METRICS
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store import alarms, metrics, rules
-from canopsis.store.rules import Change
+from canopsis.store.rules import RuleUpdate
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import COLLECTD
 
@@ -70,7 +70,7 @@ def test_events_become_alarms_entities_metrics_and_alerts(site, feed, alerts, gr
 def test_counters_balance_and_hand_on(site, feed, grouping):
     # No beats: their own events would keep the counters moving.
     site.configure(grouping(default_chain(partitions=4, beat_interval=3600)))
-    rules.put(site.db, Change(FILTER, {"id": "no-noise", "type": "drop", "pattern": {"component": "noise"}}))
+    rules.put(site.db, RuleUpdate(FILTER, {"id": "no-noise", "type": "drop", "pattern": {"component": "noise"}}))
     site.start()
     feed.events([check("noise", 2), check("a", 0), check("b", 7), check("c", 1)], size=4)
     feed.send([b"not json"])

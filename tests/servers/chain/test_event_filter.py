@@ -17,14 +17,14 @@ from whole_alarm import steps_of
 from canopsis.core.entities.entity import partition_of
 from canopsis.engines.chain import default_chain
 from canopsis.store import rules
-from canopsis.store.rules import Change
+from canopsis.store.rules import RuleUpdate
 
 PARTITIONS = 4
 IN_FORCE_SECONDS = 2.0
 
 
 def save(site: Site, name: str, kind: str, pattern: Any, **fields: Any):
-    assert rules.put(site.db, Change(FILTER, {"id": name, "type": kind, "pattern": pattern} | fields)) is not None
+    assert rules.put(site.db, RuleUpdate(FILTER, {"id": name, "type": kind, "pattern": pattern} | fields)) is not None
 
 
 def counts(site: Site, name: str) -> dict[str, Any]:

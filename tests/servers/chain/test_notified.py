@@ -20,7 +20,7 @@ from canopsis.engines import notification_sender
 from canopsis.engines.chain import default_chain
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
-from canopsis.store.rules import Change
+from canopsis.store.rules import RuleUpdate
 
 PATTERN = {"connector": "test"}
 
@@ -35,7 +35,7 @@ def receiver():
 def save(site: Site, url: str, name: str = "r", **fields: Any):
     settings = {"url": url, "timeout": 2} | fields.pop("settings", {})
     rule = {"id": name, "pattern": PATTERN, "on": ["opened", "resolve"], "notifier": "webhook", "settings": settings}
-    assert rules.put(site.db, Change(KIND.name, rule | fields)) is not None
+    assert rules.put(site.db, RuleUpdate(KIND.name, rule | fields)) is not None
 
 
 def stored(site: Site, **condition: Any) -> list[Document]:
@@ -77,14 +77,14 @@ def test_b3_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp
     smtp.start()
     request.addfinalizer(smtp.stop)
     rule = {"id": "m", "pattern": PATTERN, "on": ["opened"], "notifier": "mail", "settings": {"to": ["b@example.org"]}}
-    rules.put(site.db, Change(KIND.name, rule))
+    rules.put(site.db, RuleUpdate(KIND.name, rule))
     for process in ("cleaner", "worker", "sender"):
         site.run_in_thread(process)
     site.await_running()
     feed.events([check("web", 2)])
     eventually(lambda: stored(site, state="waiting", reason={"$regex": "mail server of the site"}))
     server = {"id": "default", "host": smtp.hostname, "port": smtp.port, "security": "none", "sender": "a@example.org"}
-    rules.put(site.db, Change("mail-server", server))
+    rules.put(site.db, RuleUpdate("mail-server", server))
     eventually(lambda: stored(site, state="sent"))
     assert [(mail["From"], mail["To"]) for mail in smtp.handler.mailbox] == [("a@example.org", "b@example.org")]
 

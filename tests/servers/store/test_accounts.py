@@ -35,7 +35,7 @@ def test_the_last_administrator_stays(store, after):
         users.change(store, "ann", lambda _old: after)
     assert users.get(store, "ann") == ANN
     users.save(store, User(name="bob", roles=["reader", "admin"]))
-    assert users.change(store, "ann", lambda _old: after) == users.Change(ANN, after)
+    assert users.change(store, "ann", lambda _old: after) == users.UserUpdate(ANN, after)
 
 
 def test_two_administrators_cannot_take_each_other_away(store):

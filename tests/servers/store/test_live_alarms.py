@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from typing import Any
 
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.operations import Document
@@ -74,7 +74,7 @@ def some_query(chance: random.Random) -> AlarmQuery:
     }
     given = {name: asked[name] for name in chance.sample(list(asked), chance.randrange(1, 4))}
     sides = [frozenset(chance.sample(PATTERNS, 2)) for _ in range(chance.randrange(3))]
-    within = Perimeter(tuple(sides)) if sides else None
+    within = Scope(tuple(sides)) if sides else None
     return AlarmQuery(show=chance.choice(["open", "resolved", "all"]), paging=Paging(within=within), **given)
 
 

@@ -14,7 +14,7 @@ from canopsis.core.rules.rule import parse
 from canopsis.store import rules
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
-from canopsis.store.rules import Change, RuleCount, RuleQuery
+from canopsis.store.rules import RuleCount, RuleQuery, RuleUpdate
 
 FILTER = "event-filter"
 KINDS = (FILTER, table.KIND.name)
@@ -25,14 +25,14 @@ def rule(name: str, **fields: Any) -> dict[str, Any]:
 
 
 def put(store: Store, name: str, **fields: Any) -> Any:
-    return rules.put(store, Change(FILTER, rule(name, **fields), "ann"))
+    return rules.put(store, RuleUpdate(FILTER, rule(name, **fields), "ann"))
 
 
 def test_a_rule_is_made_replaced_and_deleted_by_its_revision(store):
     first = put(store, "a")
     assert (first["rev"], first["author"]) == (1, "ann")
-    assert rules.put(store, Change(FILTER, rule("a"), "bob"), rev=0) is None
-    second = rules.put(store, Change(FILTER, rule("a", description="x"), "bob"), rev=1)
+    assert rules.put(store, RuleUpdate(FILTER, rule("a"), "bob"), rev=0) is None
+    second = rules.put(store, RuleUpdate(FILTER, rule("a", description="x"), "bob"), rev=1)
     assert second is not None
     assert (second["rev"], second["author"], second["created"] <= second["updated"]) == (2, "bob", True)
     found = rules.get(store, FILTER, "a")
@@ -48,7 +48,7 @@ def test_a_rule_is_made_replaced_and_deleted_by_its_revision(store):
 def test_several_rules_are_stored_at_once_and_seen_as_one_change(store):
     put(store, "b", description="old")
     before = rules.changed(store, KINDS, {})
-    done = rules.put_all(store, FILTER, [Change(FILTER, rule(name, description="new"), "bob") for name in "abb"])
+    done = rules.put_all(store, FILTER, [RuleUpdate(FILTER, rule(name, description="new"), "bob") for name in "abb"])
     assert [(old and old["rev"], new["rev"], new["author"]) for old, new in done] == [
         (None, 1, "bob"),
         (1, 2, "bob"),
@@ -63,7 +63,7 @@ def test_several_rules_are_stored_at_once_and_seen_as_one_change(store):
 def test_rules_are_listed_in_their_order(store):
     for name, priority in (("b", 2), ("a", 2), ("first", 1)):
         put(store, name, priority=priority)
-    rules.put(store, Change(table.KIND.name, {"id": "t", "rows": {}}))
+    rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))
     assert [each["id"] for each in rules.listing(store, FILTER, RuleQuery()).data] == ["first", "a", "b"]
     assert rules.listing(store, FILTER, RuleQuery(search="fir", type="drop", enabled=True)).total == 0
     assert rules.listing(store, FILTER, RuleQuery(search="fir", type="drop")).total == 1
@@ -80,7 +80,7 @@ def test_what_is_usual_has_its_place_in_the_order_too(store):
 def test_rules_of_an_earlier_release_take_their_place(store):
     put(store, "usual")
     put(store, "first", priority=7, enabled=False)
-    rules.put(store, Change(table.KIND.name, {"id": "t", "rows": {}}))
+    rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))
     for _ in range(2):
         rules.fill_in_order(store)
         found = rules.listing(store, FILTER, RuleQuery()).data
@@ -102,7 +102,7 @@ def test_rules_are_read_when_their_version_is_another(store):
     again = rules.changed(store, KINDS, found.versions)
     assert again is not None
     assert again.of_kind[FILTER] == []
-    refused = rules.put(store, Change(FILTER, rule("a")), rev=7)
+    refused = rules.put(store, RuleUpdate(FILTER, rule("a")), rev=7)
     assert refused is None
     assert rules.changed(store, KINDS, again.versions) is None
 
@@ -156,7 +156,7 @@ def test_rules_of_the_first_form_go_on_as_they_were(store, again):
     )
     store[migrations.META].update_one({"_id": "schema"}, {"$set": {"version": 1}})
     if again:
-        rules.put(store, Change(FILTER, rule("rest")))
+        rules.put(store, RuleUpdate(FILTER, rule("rest")))
     assert any("filter_rules" in change for change in migrations.ensure(store))
     assert store["filter_rules"].count_documents({}) == 3, "engines of that release still read them"
     found = {each["id"]: rules.written(each) for each in rules.listing(store, FILTER, RuleQuery()).data}
@@ -175,7 +175,7 @@ def test_e3_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(
     put(store, "good")
     put(store, "ahead", pattern=ahead)
     put(store, "off", pattern=ahead, enabled=False)
-    rules.put(store, Change("role", {"id": "odd", "rights": ["alarms:fly"]}))
+    rules.put(store, RuleUpdate("role", {"id": "odd", "rights": ["alarms:fly"]}))
     assert len(migrations.ensure(store)) == 3
     assert migrations.ensure(store) == []
     assert [(each.kind, each.id) for each in rules.unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]

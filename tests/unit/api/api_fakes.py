@@ -17,7 +17,7 @@ from werkzeug.test import TestResponse
 
 from canopsis.api.app import RESOURCES, build
 from canopsis.api.auth.permissions import own_roles
-from canopsis.api.backend.interfaces import Backend, Depth, Look, Message
+from canopsis.api.backend.interfaces import Backend, Depth, Look, Publication
 from canopsis.api.http.endpoints import EXTENSION, Resource, attach
 from canopsis.api.reference import openapi
 from canopsis.api.resources import SERVICES
@@ -51,14 +51,14 @@ class FakeBroker:
     """Keeps what is published; ``away`` makes it refuse."""
 
     away: str = ""
-    published: list[Message] = field(default_factory=list)
+    published: list[Publication] = field(default_factory=list)
     waiting: dict[str, int] = field(default_factory=dict)
     readers: dict[str, int] = field(default_factory=dict)
     blocked: str = ""
     missing: tuple[str, ...] = ()
     silent: dict[str, str] = field(default_factory=dict)
 
-    def publish(self, messages: Sequence[Message]):
+    def publish(self, messages: Sequence[Publication]):
         if self.away:
             raise TransportError(self.away)
         self.published += messages

@@ -16,7 +16,7 @@ from canopsis.api.settings import WebSettings
 from canopsis.api.stream import history
 from canopsis.api.stream.history import History, View
 from canopsis.api.stream.streams import Streams
-from canopsis.core.entities.scope import Perimeter
+from canopsis.core.entities.scope import Scope
 from canopsis.store.alarm_changes import News
 from canopsis.store.alarms import AlarmQuery
 
@@ -91,6 +91,6 @@ def test_what_is_gone_is_told_to_who_may_have_seen_it():
     known.add(News("2", {"a1": alarm(open=False), "deleted": None}))
     batch = known.after("1", 0)
     assert told(batch)["gone"] == ["a1", "deleted"]
-    assert told(batch, View(AlarmQuery(), Perimeter((frozenset({"web*"}),))))["gone"] == ["a1"]
-    assert told(batch, View(AlarmQuery(), Perimeter((frozenset({"db*"}),)))) == {}
+    assert told(batch, View(AlarmQuery(), Scope((frozenset({"web*"}),))))["gone"] == ["a1"]
+    assert told(batch, View(AlarmQuery(), Scope((frozenset({"db*"}),)))) == {}
     assert told(batch, View(AlarmQuery(component="db1"), None))["gone"] == ["deleted"]

@@ -83,11 +83,11 @@ def database(prefix, trail, monkeypatch):
         assert "engines" in repr(settings)
         yield kept
 
-    def change(db: dict[str, User], name: str, wanted: Callable[[User | None], User | None]) -> users.Change:
+    def change(db: dict[str, User], name: str, wanted: Callable[[User | None], User | None]) -> users.UserUpdate:
         old = db.pop(name, None)
         new = wanted(old)
         db |= {name: new} if new else {}
-        return users.Change(old, new)
+        return users.UserUpdate(old, new)
 
     monkeypatch.setattr(client, "opened", opened)
     monkeypatch.setattr(users, "get", lambda db, name: db.get(name))

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.core.events import extra_fields, fields
-from canopsis.core.events.warnings import LONGEST, MOST, Notes
+from canopsis.core.events.warnings import LONGEST, MOST, Warnings
 from canopsis.core.text import is_name, name_of, whole
 from canopsis.errors import InvalidEvent
 
@@ -28,7 +28,7 @@ CHECKS: dict[str, Any] = {
 
 
 def kept(check: Any, value: object) -> tuple[Any, list[str]]:
-    notes = Notes()
+    notes = Warnings()
     return check(value, notes), notes.texts()
 
 
@@ -75,7 +75,7 @@ def test_what_can_be_a_name(name):
 def test_b11_what_cannot_be_a_name(name):
     assert not is_name(name)
     with pytest.raises(InvalidEvent) as caught:
-        CHECKS["name"](name, Notes())
+        CHECKS["name"](name, Warnings())
     assert caught.value.field == "component"
 
 
@@ -216,7 +216,7 @@ def test_a_check_takes_or_refuses_anything(check, value):
 
 @pytest.mark.parametrize("ahead", [0, 0.5, 59.5, 60])
 def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
-    notes = Notes()
+    notes = Warnings()
     assert fields.timestamp(NOW + ahead, NOW, notes) == (NOW, None)
     assert notes.texts() == []
 
@@ -237,7 +237,7 @@ def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
     ],
 )
 def test_b8_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
-    notes = Notes()
+    notes = Warnings()
     assert fields.timestamp(sent, NOW, notes) == (NOW, float(sent))
     [warning] = notes.texts()
     assert why in warning
@@ -246,7 +246,7 @@ def test_b8_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
 
 @pytest.mark.parametrize("value", [None, "", 0, "0", 0.0, -0.0])
 def test_b6_a_time_that_is_not_known_is_that_of_receipt(value):
-    notes = Notes()
+    notes = Warnings()
     assert fields.timestamp(value, NOW, notes) == (NOW, None)
     assert notes.texts() == []
 
@@ -268,7 +268,7 @@ def test_b6_a_time_that_is_not_known_is_that_of_receipt(value):
     ],
 )
 def test_b8_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
-    notes = Notes()
+    notes = Warnings()
     assert fields.timestamp(value, NOW, notes) == (NOW, None)
     [warning] = notes.texts()
     assert "is no time: the time of receipt is taken; allowed: seconds since the epoch" in warning
@@ -276,14 +276,14 @@ def test_b8_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
 
 @given(anything)
 def test_any_time_is_taken(value):
-    seconds, sent = fields.timestamp(value, NOW, Notes())
+    seconds, sent = fields.timestamp(value, NOW, Warnings())
     assert fields.EARLIEST <= seconds <= NOW
     assert sent is None or seconds == NOW
 
 
 @given(st.floats(fields.EARLIEST, NOW))
 def test_a_time_in_between_is_kept_to_the_last_digit(value):
-    assert fields.timestamp(value, NOW, Notes()) == (value, None)
+    assert fields.timestamp(value, NOW, Warnings()) == (value, None)
 
 
 @pytest.mark.parametrize(
@@ -360,7 +360,7 @@ def test_b6_what_is_too_heavy_is_left_out_the_heaviest_first():
 
 
 def test_warnings_are_bounded():
-    notes = Notes()
+    notes = Warnings()
     for number in range(MOST + 5):
         notes.add("f" * 500, "v" * 500 + str(number), "is left out", "a" * 500)
     assert len(notes.texts()) == MOST + 1
@@ -373,6 +373,6 @@ def test_what_is_missing_is_shown_as_nothing():
 
 
 def test_an_end_of_an_alert_that_is_no_time_is_left_out_and_named():
-    notes = Notes()
+    notes = Warnings()
     assert fields.alert_ends("soon", notes) is None
     assert "alert_ends" in notes.texts()[0]

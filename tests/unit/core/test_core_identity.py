@@ -8,7 +8,7 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.events.duplicates import CONTENT_FIELDS, content_of, derived_id, stored_content
 from canopsis.core.events.event import to_document
 from canopsis.core.events.fields import event_id
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 
 EVENTS = [check(2, 0, "e1", "x", long_output="y"), check(0, 0, "e1"), *(act(kind, 0, "e1") for kind in TYPES[1:])]
 
@@ -46,7 +46,7 @@ def test_b4_an_id_that_is_derived_can_be_an_id():
     content = content_of(check(2, 0, "e1"))
     for name in ("e1", "x" * 64):
         own = derived_id(name, content)
-        assert event_id(own, Notes()) == own
+        assert event_id(own, Warnings()) == own
         assert own != name
         assert own == derived_id(name, content)
     assert derived_id("x" * 64, content) != derived_id("x" * 63 + "y", content)

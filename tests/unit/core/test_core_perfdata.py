@@ -11,13 +11,13 @@ from hypothesis import strategies as st
 
 from canopsis.core.events import perfdata
 from canopsis.core.events.perfdata import MAX_ITEMS, MAX_TEXT, PerfData, Range, number_text
-from canopsis.core.events.warnings import LONGEST, Notes
+from canopsis.core.events.warnings import LONGEST, Warnings
 from canopsis.errors import InvalidEvent
 
 
 def read(text: object) -> tuple[list[PerfData], list[str]]:
     """Return the values of a text, and what is said of the others."""
-    notes = Notes()
+    notes = Warnings()
     return perfdata.parse(text, notes), notes.texts()
 
 
@@ -29,7 +29,7 @@ def parse(text: object) -> list[PerfData]:
 
 
 def read_array(value: object) -> tuple[list[PerfData], list[str]]:
-    notes = Notes()
+    notes = Warnings()
     return perfdata.items_of(value, notes), notes.texts()
 
 

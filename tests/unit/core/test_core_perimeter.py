@@ -8,12 +8,12 @@ from hypothesis import strategies as some
 
 from canopsis.core.entities import scope
 from canopsis.core.entities.entity import connector_id, id_of
-from canopsis.core.entities.scope import Perimeter, covers, within
+from canopsis.core.entities.scope import Scope, covers, within
 from canopsis.core.rules.role import Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule
 
-WEB, DISKS = Perimeter((frozenset({"web*"}),)), Perimeter((frozenset({"*/disk"}),))
+WEB, DISKS = Scope((frozenset({"web*"}),)), Scope((frozenset({"*/disk"}),))
 
 
 @pytest.mark.parametrize(
@@ -27,7 +27,7 @@ WEB, DISKS = Perimeter((frozenset({"web*"}),)), Perimeter((frozenset({"*/disk"})
     ],
 )
 def test_a_pattern_names_whole_names(pattern, held, not_held):
-    found = Perimeter((frozenset({pattern}),))
+    found = Scope((frozenset({pattern}),))
     assert [each for each in [*held, *not_held] if found.holds(each)] == held
     # MongoDB asks by these.
     assert [each for each in [*held, *not_held] if all(re.search(wanted, each) for wanted in found.expressions)] == held
@@ -44,7 +44,7 @@ def test_what_two_have_in_common():
 NAMES = some.text("ab*", min_size=1, max_size=3)
 PATTERNS = some.one_of(NAMES, some.tuples(NAMES, NAMES).map("/".join))
 PERIMETERS = some.lists(some.frozensets(PATTERNS, min_size=1, max_size=2), min_size=1, max_size=2).map(
-    lambda sides: Perimeter(tuple(sides))
+    lambda sides: Scope(tuple(sides))
 )
 
 
@@ -63,7 +63,7 @@ def test_what_covers_another_holds_all_of_it(one, other, component, resource):
     [("web*", "web1", 1), ("web*", "web1*/disk", 1), ("web*/*", "web1", 0), ("web1", "web*", 0), ("*/disk", "a/*", 0)],
 )
 def test_which_patterns_cover_which(one, other, does):
-    assert covers(Perimeter((frozenset({one, "x"}),)), Perimeter((frozenset({other}),))) == does
+    assert covers(Scope((frozenset({one, "x"}),)), Scope((frozenset({other}),))) == does
 
 
 def test_what_is_a_perimeter_is_taken():

@@ -6,7 +6,7 @@ from hypothesis import given
 
 from canopsis.core.events.perfdata import parse
 from canopsis.core.events.plugin_output import PluginOutput, parse_output
-from canopsis.core.events.warnings import Notes
+from canopsis.core.events.warnings import Warnings
 
 
 @pytest.mark.parametrize(
@@ -36,7 +36,7 @@ def test_the_parts_of_an_output(text, output, long_output, perf_data):
 
 def test_the_perf_data_of_all_lines_is_one_string_that_can_be_parsed():
     parts = parse_output("DISK OK | /=2643MB;5948;5958;0;5968\nall is well | /boot=68MB;88;93;0;98\n/home=69357MB")
-    assert [(item.metric, item.value, item.unit) for item in parse(parts.perf_data, Notes())] == [
+    assert [(item.metric, item.value, item.unit) for item in parse(parts.perf_data, Warnings())] == [
         ("/", 2643, "MB"),
         ("/boot", 68, "MB"),
         ("/home", 69357, "MB"),

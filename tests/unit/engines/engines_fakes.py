@@ -13,7 +13,7 @@ from canopsis.core.events.duplicates import Content, content_of
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import StoreError
-from canopsis.runtime.contract import Message
+from canopsis.runtime.contract import InternalMessage
 from canopsis.store import alarm_steps, alarms, entities, notifications, rules
 from canopsis.store.history import event_log, legacy_log
 from canopsis.store.history.event_log import Progress
@@ -163,6 +163,6 @@ def event(component: str = "web", **fields: Any) -> Event:
     return normalise(raw | fields, NOW)
 
 
-def message(body: bytes, **fields: Any) -> Message:
+def message(body: bytes, **fields: Any) -> InternalMessage:
     """Return a raw message as the broker delivers it."""
-    return Message(body, **({"exchange": "canopsis.events", "routing_key": "a.key"} | fields))
+    return InternalMessage(body, **({"exchange": "canopsis.events", "routing_key": "a.key"} | fields))

@@ -11,13 +11,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.engines.cleaner_events import CleanerEvents
-from canopsis.runtime.contract import Batch, Effects, Message
+from canopsis.runtime.contract import Batch, Effects, InternalMessage
 
 GOOD: dict[str, Any] = {"connector": "c", "connector_name": "n", "component": "web", "state": 1, "timestamp": NOW - 5}
 STATELESS = {name: value for name, value in GOOD.items() if name != "timestamp"}
 
 
-def clean(*messages: Message, ctx: FakeContext | None = None) -> Effects:
+def clean(*messages: InternalMessage, ctx: FakeContext | None = None) -> Effects:
     effects = CleanerEvents().process(Batch(raw=messages), ctx or FakeContext())
     assert effects.incoming == len(effects.forward) + len(effects.drop) + len(effects.dead)
     return effects

@@ -16,7 +16,7 @@ from canopsis.engines.collectdgw import EXPIRY_SECONDS, NO_VALUE, CollectdGatewa
 from canopsis.engines.dead_letters import DeadLetters, reason_of
 from canopsis.engines.registry import registry
 from canopsis.errors import ConfigError
-from canopsis.runtime.contract import Batch, Effects, Message, encode
+from canopsis.runtime.contract import Batch, Effects, InternalMessage, encode
 from canopsis.sources.rates import FIRST
 
 
@@ -99,7 +99,7 @@ def death(**fields: Any) -> dict[str, Any]:
 
 
 def test_every_message_is_a_dead_letter_with_the_brokers_reason():
-    raw: list[Message] = [message(b"\x00 anything", headers=death(), message_id="m")]
+    raw: list[InternalMessage] = [message(b"\x00 anything", headers=death(), message_id="m")]
     effects = DeadLetters().process(Batch(raw=raw), FakeContext())
     (dead,) = effects.dead
     assert (dead.body, dead.origin, dead.key, effects.incoming) == (b"\x00 anything", raw[0], "m/0", 1)

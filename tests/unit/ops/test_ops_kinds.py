@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.ops.configuration import value_types
-from canopsis.ops.configuration.value_types import Kind
+from canopsis.ops.configuration.value_types import ValueType
 
-GOOD: list[tuple[Kind, str, object]] = [
+GOOD: list[tuple[ValueType, str, object]] = [
     (value_types.text(), "", ""),
     (value_types.text(), "a = b # c", "a = b # c"),
     (value_types.word(), "x", "x"),
@@ -57,7 +57,7 @@ GOOD: list[tuple[Kind, str, object]] = [
     (value_types.template(), "uid={name},dc=x", "uid={name},dc=x"),
 ]
 
-BAD: list[tuple[Kind, str]] = [
+BAD: list[tuple[ValueType, str]] = [
     (value_types.word(), ""),
     (value_types.token(), ""),
     (value_types.token(), "two words"),

@@ -11,7 +11,7 @@ from ops_scratch import write
 
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops.host import hypcontrol, probes, services
-from canopsis.ops.host.hypcontrol import Result, Step
+from canopsis.ops.host.hypcontrol import Result, ServiceGroup
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.host.services import Outcome, Watch
 from canopsis.ops.host.supervisor import Program
@@ -144,13 +144,16 @@ class TestLogs:
 class TestPlan:
     def test_sections_in_order_without_empty_ones(self):
         steps = hypcontrol.plan(SECTIONS, KNOWN)
-        assert steps == [Step("backend", ("mongodb", "rabbitmq-server")), Step("frontend", ("webserver",))]
+        assert steps == [
+            ServiceGroup("backend", ("mongodb", "rabbitmq-server")),
+            ServiceGroup("frontend", ("webserver",)),
+        ]
 
     def test_backwards(self):
         steps = hypcontrol.plan(SECTIONS, KNOWN)
         assert hypcontrol.backwards(steps) == [
-            Step("frontend", ("webserver",)),
-            Step("backend", ("rabbitmq-server", "mongodb")),
+            ServiceGroup("frontend", ("webserver",)),
+            ServiceGroup("backend", ("rabbitmq-server", "mongodb")),
         ]
         assert hypcontrol.backwards(hypcontrol.backwards(steps)) == steps
 
@@ -170,7 +173,7 @@ class TestPlan:
                 raise SiteError("b is broken")
             return [Outcome(service, f"{service}: done", True)]
 
-        results = list(hypcontrol.run(Step("backend", ("a", "b", "c")), work))
+        results = list(hypcontrol.run(ServiceGroup("backend", ("a", "b", "c")), work))
         assert [result.service for result in results] == ["a", "b", "c"]
         assert results[1] == Result("b", error="b is broken")
         assert results[2].outcomes[0].text == "c: done"

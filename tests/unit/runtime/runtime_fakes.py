@@ -13,7 +13,7 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 from canopsis.errors import StoreError
 from canopsis.runtime import write_retry
-from canopsis.runtime.contract import Batch, Context, Effects, Engine, Message, Outgoing
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, InternalMessage, Outgoing
 from canopsis.runtime.manifest import Input, Manifest, Registry
 from canopsis.runtime.partitions import fence
 from canopsis.store.coordination.fences import Claim
@@ -187,9 +187,9 @@ def delivery(queue: str, body: bytes, tag: int = 1) -> Delivery:
     return made
 
 
-def message(body: bytes, **fields: Any) -> Message:
+def message(body: bytes, **fields: Any) -> InternalMessage:
     """Return a raw message."""
-    return Message(body, **({"exchange": "canopsis.events", "routing_key": "a.key"} | fields))
+    return InternalMessage(body, **({"exchange": "canopsis.events", "routing_key": "a.key"} | fields))
 
 
 def registry_of(**inputs: Input) -> Registry:

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from runtime_fakes import NOW, as_stored
 
-from canopsis.runtime.contract import Dead, Message
+from canopsis.runtime.contract import Dead, InternalMessage
 from canopsis.runtime.messages import dead_letters
 
 anything = st.recursive(
@@ -15,7 +15,7 @@ anything = st.recursive(
     max_leaves=8,
 )
 raw_messages = st.builds(
-    Message,
+    InternalMessage,
     body=st.binary(max_size=60) | st.just(b"[" * 5000) | st.just(b'{"component": "a", "x": 1e999}'),
     exchange=st.text(max_size=9),
     routing_key=st.text(st.characters(), max_size=9),

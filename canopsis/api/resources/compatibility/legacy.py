@@ -132,7 +132,7 @@ class Search(msgspec.Struct, forbid_unknown_fields=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class RecordType:
     """What may be listed: whose right that takes, how it is asked for, and how it is shown."""
 
     subject: str
@@ -162,8 +162,8 @@ def _of_entity(given: dict[str, Any]) -> dict[str, Any]:
     return given if component is None else rest | {"entity_id": id_of(str(component), resource and str(resource))}
 
 
-def _entities(kind: str) -> Kind:
-    return Kind(
+def _entities(kind: str) -> RecordType:
+    return RecordType(
         "entities",
         EntityQuery,
         entities.listing,
@@ -172,13 +172,15 @@ def _entities(kind: str) -> Kind:
     )
 
 
-EVENTS = Kind("events", EventQuery, events.listing, lambda _call, found: [legacy_formats.event(each) for each in found])
+EVENTS = RecordType(
+    "events", EventQuery, events.listing, lambda _call, found: [legacy_formats.event(each) for each in found]
+)
 RECORDS = {"/rest/events": EVENTS, "/rest/events/event": EVENTS, "/rest/events_log/event": EVENTS}
 CONTEXT = {f"/context/{name}": _entities(name) for name in get_args(EntityType)}
-CONTEXT["/context/metric"] = Kind("metrics", MetricQuery, metrics.names, _metrics, _of_entity)
+CONTEXT["/context/metric"] = RecordType("metrics", MetricQuery, metrics.names, _metrics, _of_entity)
 
 
-def _declare(path: str, kind: Kind) -> None:
+def _declare(path: str, kind: RecordType) -> None:
     facts = {"subject": kind.subject, "verb": "read", "bounded": True, "answer": dict[str, Any]}
 
     def listing(call: Call) -> Response:

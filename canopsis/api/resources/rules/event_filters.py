@@ -39,7 +39,7 @@ class Trial(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     alone: Annotated[bool, msgspec.Meta(description="Leave the rules out that are stored.")] = False
 
 
-class Step(msgspec.Struct, omit_defaults=True):
+class RuleResult(msgspec.Struct, omit_defaults=True):
     """What one rule did with an event: which fields it changed, or why it failed."""
 
     rule: str
@@ -54,7 +54,7 @@ class Tried(msgspec.Struct, omit_defaults=True):
 
     outcome: Literal["forwarded", "moved", "dropped"]
     event: dict[str, Any]
-    trail: list[Step]
+    trail: list[RuleResult]
     reason: str = ""
 
 

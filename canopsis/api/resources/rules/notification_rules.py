@@ -32,7 +32,7 @@ resource = Resource("notification_rules", service="notification_rules")
 TEST = "test"
 
 
-class Kind(msgspec.Struct):
+class NotifierInfo(msgspec.Struct):
     """A kind of notifier, with the JSON schema of its settings."""
 
     kind: str
@@ -80,11 +80,11 @@ RULES = replace(crud_of(KIND, Masked(KIND.name, _shown, _restored)), parse=_pars
 RULES.declare(resource)
 
 
-@resource.get("/notifiers", "List the kinds of notifiers, and their settings.", answer=Kind, bounded=True)
+@resource.get("/notifiers", "List the kinds of notifiers, and their settings.", answer=NotifierInfo, bounded=True)
 def kinds(_call: Call) -> Response:
     """Return the kinds of notifiers."""
     found = notifiers().things.values()
-    return many([Kind(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
+    return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
 
 
 class RuleTrial(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
