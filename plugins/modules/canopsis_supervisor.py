@@ -65,6 +65,7 @@ steps:
 try:
     from canopsis.ops.supervisor import DOWN, Supervisor
 
+    # The names that every release knows: a host may not be updated yet.
     from canopsis.errors import CanopsisError
     from canopsis.ops import daemon, services
     from canopsis.ops.prefix import Prefix

@@ -44,6 +44,7 @@ steps:
 """
 
 try:
+    # The names that every release knows: a host may not be updated yet.
     from canopsis.cli.accounts import Accounts
     from canopsis.cli.trail import operator
     from canopsis.cli.user import wanted
