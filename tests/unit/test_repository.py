@@ -9,10 +9,13 @@ import os
 import re
 import statistics
 import tempfile
+from collections import Counter
 from collections.abc import Iterator
 from functools import cache
+from graphlib import TopologicalSorter
 from pathlib import Path
 
+import grimp
 import pytest
 
 from canopsis.core.alarms.alert import alert_body
@@ -90,6 +93,17 @@ def documents() -> list[Path]:
 
 def test_no_module_is_too_long():
     assert [shown(path) for path in modules(*CHECKED) if size(path) > LONGEST_MODULE] == []
+
+
+def test_no_folder_has_more_than_sixteen_modules():
+    folders = Counter(shown(path.parent) for path in modules("canopsis"))
+    assert {folder: count for folder, count in folders.items() if count > 16} == {}
+
+
+def test_there_is_no_circle_of_imports():
+    graph = grimp.build_graph("canopsis", cache_dir=None)
+    imported = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
+    assert set(TopologicalSorter(imported).static_order()) == graph.modules
 
 
 def test_functions_are_short():

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING
 
 from canopsis.api.auth import Identity
 from canopsis.api.auth.cache import Lookups
@@ -14,10 +13,6 @@ from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
-
-if TYPE_CHECKING:
-    from canopsis.api.http.endpoints import Endpoint
-
 
 NOTHING = Scope((frozenset(),))
 """The perimeter of who may not do something at all."""
@@ -105,15 +100,6 @@ def own_roles(db: Store) -> dict[str, Role]:
         except InvalidRule:
             continue
         found[role.id] = role
-    return found
-
-
-def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
-    """Return the lowest shipped role that has each right. Raises ValueError where two calls of one right differ."""
-    found: dict[str, Shipped] = {}
-    for each in endpoints:
-        if each.right and each.role and found.setdefault(each.right, each.role) != each.role:
-            raise ValueError(f"{each.method} {each.path}: {each.right} is of {found[each.right]} elsewhere")
     return found
 
 

@@ -10,7 +10,8 @@ from msgspec import Meta, convert
 
 from canopsis.api.handlers import event_intake
 from canopsis.api.http.body import body_of, text
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS

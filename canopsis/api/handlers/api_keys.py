@@ -12,8 +12,9 @@ from flask import Response, request
 from canopsis.api.auth import Identity
 from canopsis.api.auth.providers.authkey import LONGEST, digest, given_key, new_key
 from canopsis.api.http.body import body_of, text, word
+from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one, page_of
 from canopsis.core.events.fields import SCALES
 from canopsis.core.rules.rule import Time

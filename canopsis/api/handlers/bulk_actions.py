@@ -15,7 +15,8 @@ from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.alarm_actions import PARAMETERS, event_of, objection
 from canopsis.api.http import arguments
 from canopsis.api.http.body import body_of, read_struct, text
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import one
 from canopsis.core.alarms.lifecycle import APPLIED
 from canopsis.core.event_types import ACTIONS

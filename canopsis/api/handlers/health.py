@@ -7,7 +7,8 @@ from typing import Literal
 import msgspec
 from flask import Response
 
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import RETRY_AFTER
 from canopsis.api.http.responses import one
 from canopsis.errors import RequestError

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from msgspec import convert
 
-from canopsis.api.http.endpoints import Call
+from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.status import STATES
 from canopsis.core.matching import regex

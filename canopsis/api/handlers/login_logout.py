@@ -13,7 +13,8 @@ from canopsis.api.auth.proxies import client_address, scheme_of
 from canopsis.api.auth.sessions import set_cookie
 from canopsis.api.http import audit
 from canopsis.api.http.body import body_of, text
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.core.parameters import flag
 from canopsis.errors import RequestError

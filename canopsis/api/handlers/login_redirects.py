@@ -21,7 +21,8 @@ from canopsis.api.http import audit
 from canopsis.api.http.arguments import Foreign
 from canopsis.api.http.body import FORM, body_of
 from canopsis.api.http.body import text as field_text
-from canopsis.api.http.endpoints import PREFIX, Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import PREFIX, Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.parameters import Parameter, text
 from canopsis.errors import RequestError

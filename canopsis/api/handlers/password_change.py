@@ -12,7 +12,8 @@ from canopsis.api.auth.proxies import client_address
 from canopsis.api.auth.throttle import Throttle
 from canopsis.api.handlers.login_logout import Done
 from canopsis.api.http.body import body_of, text
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 from canopsis.store.access import users

@@ -10,8 +10,9 @@ from typing import Annotated, Any, TypeVar
 
 import msgspec
 
+from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.endpoints import Call, Thing
+from canopsis.api.http.endpoints import Thing
 from canopsis.core.rules.rule import Declared, DeclaredKind, demand_storable, parse
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store

@@ -15,7 +15,8 @@ from canopsis.api.handlers.alarm_actions import event_of, signed
 from canopsis.api.handlers.label_matchers import burning, matcher, time_text
 from canopsis.api.handlers.label_matchers import read as matcher_of
 from canopsis.api.http.body import body_of
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.core.alarms.alarm import Alarm, Snoozed
 from canopsis.core.event_types import ACTIONS

@@ -7,20 +7,18 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from flask import Response, request
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth.proxies import client_address
+from canopsis.api.http.call import Call
 from canopsis.api.http.masking import hide_keys
 from canopsis.api.settings import Network
 from canopsis.errors import InputError, RequestError, StoreError, bounded
 from canopsis.store.access import audit, users
 from canopsis.store.access.audit import Entry
-
-if TYPE_CHECKING:
-    from canopsis.api.http.endpoints import Call
 
 LOGIN, LOGOUT = "sessions:create", "sessions:delete"
 

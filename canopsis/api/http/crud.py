@@ -11,7 +11,8 @@ import msgspec
 from flask import Response, request
 
 from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.etags import demand, is_conditional, refusal, tagged
 from canopsis.api.http.responses import many, one, partly
 from canopsis.core.rules.role import Shipped

@@ -10,16 +10,13 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
 
 from flask import Response, request
 
+from canopsis.api.http.call import Call
 from canopsis.errors import InputError, RequestError, StoreError
 from canopsis.store.coordination import idempotency_keys
 from canopsis.store.coordination.idempotency_keys import Answer
-
-if TYPE_CHECKING:
-    from canopsis.api.http.endpoints import Call
 
 HEADER, REPLAYED = "Idempotency-Key", "Idempotency-Replayed"
 KEY = re.compile(r"[!-~]{1,255}")

@@ -10,7 +10,8 @@ from markupsafe import Markup
 
 from canopsis.api.auth.providers import authkey
 from canopsis.api.http import compression
-from canopsis.api.http.endpoints import Call, Resource, current_site
+from canopsis.api.http.call import Call, current_site
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import root_of
 from canopsis.api.reference.openapi import document, schemes_of
 

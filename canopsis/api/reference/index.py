@@ -10,7 +10,8 @@ import msgspec
 from flask import Response, request
 from werkzeug.exceptions import NotFound
 
-from canopsis.api.http.endpoints import PREFIX, Call, Endpoint, Resource, current_site
+from canopsis.api.http.call import Call, Endpoint, current_site
+from canopsis.api.http.endpoints import PREFIX, Resource
 from canopsis.api.http.error_responses import problem
 from canopsis.api.http.responses import many
 from canopsis.api.reference import html_page

@@ -13,7 +13,8 @@ from canopsis import __version__
 from canopsis.api.auth import Provider
 from canopsis.api.http import compression, idempotency
 from canopsis.api.http.body import Body
-from canopsis.api.http.endpoints import Call, Endpoint, Resource, current_site
+from canopsis.api.http.call import Call, Endpoint, current_site
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import MEDIA_TYPE
 from canopsis.api.reference.schemas import REF, Schema, Schemas, envelope
 from canopsis.api.server.protocol_errors import HEAD_LIMITS

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 
+from canopsis.api.http.call import Endpoint
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.declaration import EventType
@@ -14,9 +15,6 @@ from canopsis.core.events.fields import EVENT_ID, MAX_TAGS, SCALES
 from canopsis.core.events.perfdata import MAX_ITEMS, MAX_UNIT
 from canopsis.core.parameters import SCALE
 from canopsis.core.text import MAX_NAME
-
-if TYPE_CHECKING:
-    from canopsis.api.http.endpoints import Endpoint
 
 Schema = dict[str, Any]
 

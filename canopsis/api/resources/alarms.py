@@ -8,7 +8,8 @@ import msgspec
 from flask import Response
 
 from canopsis.api.handlers import alarm_actions, bulk_actions
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import part_of
 from canopsis.core import parameters
 from canopsis.core.alarms.alarm import Alarm, Step

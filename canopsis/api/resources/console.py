@@ -17,7 +17,8 @@ from flask import Response, render_template, request
 import canopsis
 from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.http import compression
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import root_of
 from canopsis.errors import RequestError
 

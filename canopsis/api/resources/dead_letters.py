@@ -10,7 +10,8 @@ from flask import Response
 
 from canopsis.api.backend.interfaces import Publication
 from canopsis.api.http.body import body_of, text
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 from canopsis.store import dead_letters

@@ -13,7 +13,8 @@ from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.event_intake import Examined, Wish
 from canopsis.api.http import idempotency
 from canopsis.api.http.body import FORM, JSON, MAX_BODY, Body
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import many, partly
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.normalise import elements_of

@@ -8,7 +8,8 @@ from urllib.parse import quote, unquote_to_bytes
 import msgspec
 from flask import Response, request
 
-from canopsis.api.http.endpoints import PREFIX, Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import PREFIX, Resource
 from canopsis.api.http.responses import many, page_of
 from canopsis.core import parameters
 from canopsis.errors import InputError, RequestError

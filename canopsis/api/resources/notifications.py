@@ -7,7 +7,8 @@ from typing import Any
 import msgspec
 from flask import Response
 
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 from canopsis.store import notifications

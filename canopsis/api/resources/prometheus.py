@@ -16,7 +16,8 @@ from prometheus_client.registry import Collector
 
 from canopsis import __version__
 from canopsis.api.backend.readiness import Counts
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.server.traffic import SHARED
 from canopsis.core import health
 from canopsis.core.alarms.status import STATES

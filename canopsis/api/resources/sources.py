@@ -13,7 +13,8 @@ from flask import Response
 from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.event_intake import Examined
 from canopsis.api.http.body import FORM, JSON, MAX_BODY, TEXT, Body
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.api.resources.events import ANSWERS, Result, answer_of
 from canopsis.core.event_types.check import Check

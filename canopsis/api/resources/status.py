@@ -11,7 +11,8 @@ from flask import Response
 from canopsis import __version__
 from canopsis.api.backend.interfaces import Look
 from canopsis.api.backend.readiness import instance_of
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.core import health
 from canopsis.store.mongo.operations import Document

@@ -9,8 +9,9 @@ from typing import Annotated, Any
 import msgspec
 
 from canopsis.api.http.body import WORD, WORDS, read_struct, text, word
+from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.core.rules.rule import demand_storable
 from canopsis.errors import InputError, RequestError
 from canopsis.ids import new_id

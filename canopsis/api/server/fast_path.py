@@ -15,7 +15,7 @@ from canopsis.api.auth.proxies import is_one_of
 from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.event_intake import Examined, Examiner
 from canopsis.api.http import error_responses
-from canopsis.api.http.endpoints import Site
+from canopsis.api.http.call import Site
 from canopsis.api.http.responses import listed
 from canopsis.api.server.posts import Post
 from canopsis.errors import InputError, RequestError, TransportError

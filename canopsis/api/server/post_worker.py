@@ -13,7 +13,7 @@ from gunicorn import SERVER, util
 from gunicorn.http.errors import ParseException
 
 from canopsis.api.handlers.event_intake import EXAMINER
-from canopsis.api.http.endpoints import Site
+from canopsis.api.http.call import Site
 from canopsis.api.server import limits
 from canopsis.api.server.access_log import Entry
 from canopsis.api.server.connection import Connection

@@ -16,7 +16,7 @@ from gunicorn.http.message import Request
 from gunicorn.http.unreader import IterUnreader
 
 from canopsis.api.http.body import SMALL_POST
-from canopsis.api.http.endpoints import Endpoint
+from canopsis.api.http.call import Endpoint
 from canopsis.api.server.connection import Connection, Input
 
 

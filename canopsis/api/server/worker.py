@@ -22,7 +22,7 @@ from typing import Any
 
 from gunicorn.workers.gthread import ThreadWorker
 
-from canopsis.api.http.endpoints import EXTENSION, Site
+from canopsis.api.http.call import EXTENSION, Site
 from canopsis.api.http.responses import ENDLESS
 from canopsis.api.server import protocol_errors
 from canopsis.api.server.connection import CLOSING, NEVER, Connection, Input, greediest

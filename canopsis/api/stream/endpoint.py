@@ -13,7 +13,8 @@ from werkzeug.datastructures import MultiDict
 from canopsis.api import auth
 from canopsis.api.auth.proxies import host_of, scheme_of
 from canopsis.api.http import arguments
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import endless
 from canopsis.api.stream.history import View, Views
 from canopsis.core import parameters

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 from zlib import crc32
 
-if TYPE_CHECKING:
-    from canopsis.core.events.event import Event
+from canopsis.core.events.event import Event
 
 EntityType = Literal["connector", "component", "resource"]
 

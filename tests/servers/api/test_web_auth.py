@@ -18,7 +18,7 @@ from web import PASSWORD, ROLES, WORKERS, Answer, Web, key_of
 from canopsis.api.app import RESOURCES
 from canopsis.api.auth.cache import FRESH
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.http.endpoints import Endpoint
+from canopsis.api.http.call import Endpoint
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo.client import Store

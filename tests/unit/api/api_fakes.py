@@ -18,7 +18,8 @@ from werkzeug.test import TestResponse
 from canopsis.api.app import RESOURCES, build
 from canopsis.api.auth.permissions import own_roles
 from canopsis.api.backend.interfaces import Backend, Depth, Look, Publication
-from canopsis.api.http.endpoints import EXTENSION, Resource, attach
+from canopsis.api.http.call import EXTENSION, attach
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.reference import openapi
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import WebSettings

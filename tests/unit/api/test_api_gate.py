@@ -8,7 +8,7 @@ import pytest
 from api_fakes import NOW, ROLES, Api, alarm, event, sha256
 
 from canopsis.api.app import RESOURCES
-from canopsis.api.http.endpoints import Endpoint
+from canopsis.api.http.call import Endpoint
 from canopsis.api.resources import SERVICES
 from canopsis.store import alarms
 from canopsis.store.access import users

@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 from api_fakes import Api, alarm, event, sha256
 
-from canopsis.api.auth.permissions import lowest_of
-from canopsis.api.http.endpoints import Endpoint
+from canopsis.api.http.call import Endpoint, lowest_of
 from canopsis.core.rules.role import Role
 from canopsis.store.access.users import AuthKey, User
 

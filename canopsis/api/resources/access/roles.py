@@ -8,7 +8,8 @@ import msgspec
 from flask import Response
 
 from canopsis.api.handlers.rules import crud_of
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
 from canopsis.store.mongo.operations import Document

@@ -8,8 +8,9 @@ from typing import Annotated
 import msgspec
 from flask import Response
 
+from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one, page_of
 from canopsis.core.parameters import text
 from canopsis.errors import RequestError

@@ -16,8 +16,9 @@ from canopsis.api.handlers import password_change
 from canopsis.api.handlers.password_change import new_password
 from canopsis.api.http import slashes
 from canopsis.api.http.body import read_struct, text
+from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.endpoints import Call, Resource, Thing
+from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError
 from canopsis.store.access import accounts, users

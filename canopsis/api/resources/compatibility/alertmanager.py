@@ -11,7 +11,8 @@ from flask import Response
 from canopsis import __version__
 from canopsis.api.handlers import silences
 from canopsis.api.handlers.label_matchers import burning, labels_of, matcher, read, time_text
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.parameters import flag, text

@@ -19,7 +19,8 @@ from canopsis.api.handlers import legacy_formats, login_logout
 from canopsis.api.handlers.login_logout import Done, Login, Logout, Me
 from canopsis.api.http import arguments
 from canopsis.api.http.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_struct
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one, page_of
 from canopsis.api.resources.events import EVENT
 from canopsis.core.entities.entity import EntityType, id_of

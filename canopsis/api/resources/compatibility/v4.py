@@ -15,7 +15,8 @@ from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.event_intake import Wish
 from canopsis.api.http.arguments import Foreign
 from canopsis.api.http.body import MAX_BODY, Body, object_in
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.api.resources.events import EVENTS, wish_of
 from canopsis.core.events.json_body import encode, loads

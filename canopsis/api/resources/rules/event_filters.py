@@ -9,7 +9,8 @@ from flask import Response
 
 from canopsis.api.handlers.rules import MOST_TRIED, Few, checked, crud_of, once_stored
 from canopsis.api.http.body import body_of
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.core.events.event import COMPUTED, Event
 from canopsis.core.events.normalise import normalise

@@ -9,7 +9,8 @@ from typing import Any
 from msgspec import structs
 
 from canopsis.api.handlers.rules import Masked, crud_of, once_stored, parsed
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.core.rules import notification
 from canopsis.core.rules.mail_server import DEFAULT, KIND, MailServer
 from canopsis.errors import InputError, bounded

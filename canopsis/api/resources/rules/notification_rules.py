@@ -13,7 +13,8 @@ from msgspec import structs
 
 from canopsis.api.handlers.rules import MOST_TRIED, Few, Masked, checked, crud_of, once_stored, parsed
 from canopsis.api.http.body import body_of
-from canopsis.api.http.endpoints import Call, Resource
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import facts_of

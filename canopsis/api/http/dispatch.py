@@ -1,0 +1,105 @@
+"""The way of a request to its handler: login, rights, limits, query and body."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from flask import Response, request
+
+from canopsis.api import auth
+from canopsis.api.auth import Identity
+from canopsis.api.auth.csrf import demand_same_site
+from canopsis.api.auth.proxies import client_address
+from canopsis.api.http import audit, idempotency
+from canopsis.api.http.arguments import check_encoding
+from canopsis.api.http.arguments import read as read_query
+from canopsis.api.http.body import Content, read
+from canopsis.api.http.call import Call, Endpoint, Site, current_site
+from canopsis.api.server.limits import Lease
+from canopsis.core.entities.scope import Scope
+from canopsis.errors import RequestError
+from canopsis.store.mongo.query import Weigh, free
+
+Admitted = tuple[Identity | None, Scope | None]
+
+_SMALL_ANSWER = 64 << 10
+_DOCUMENT_COST = 8
+"""Bytes of memory for a byte of a document that is read, decoded, and written as JSON."""
+
+
+def view_of(endpoint: Endpoint) -> Callable[..., Response]:
+    """Return the Flask view of an endpoint."""
+
+    def view(**path: str) -> Response:
+        site = current_site()
+        if endpoint.light:
+            _demand_service(endpoint, site)
+            return endpoint.handler(_call(endpoint, site, (None, None), path, None))
+        address = client_address(request, site.settings.trusted_proxies)
+        with site.slots.held(address):
+            identity, perimeter = _admit(endpoint, site)
+        if endpoint.takes_events:
+            site.backpressure.wait(request.content_length or 0)
+        holder = identity.name if identity else address
+        lease = Lease(site.memory, holder)
+        try:
+            call = _call(endpoint, site, (identity, perimeter), path, lease)
+            with site.slots.held(holder):
+                is_keyed = endpoint.is_keyed and idempotency.HEADER in request.headers
+                response = idempotency.once(call, _work) if is_keyed else _work(call)
+        finally:
+            lease.end()
+        return _leased(response, Lease(site.memory, holder))
+
+    return view
+
+
+def _work(call: Call) -> Response:
+    return audit.followed(call) if call.endpoint.leaves_entry else call.endpoint.handler(call)
+
+
+def _admit(endpoint: Endpoint, site: Site) -> Admitted:
+    """Return who asks, and with which entities they may do this. Raises RequestError (401, 403, 404), StoreError."""
+    identity = perimeter = None
+    if endpoint.role is not None:
+        identity = auth.identify(site.providers, request)
+        if endpoint.right:
+            perimeter = site.roles.perimeter(identity, endpoint.right)
+        if perimeter is not None and not endpoint.bounded:
+            detail = f"this is about every entity, and the roles of {identity.name} have a perimeter"
+            raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a perimeter"})
+        demand_same_site(request, identity, site.settings.trusted_proxies)
+    _demand_service(endpoint, site)
+    return identity, perimeter
+
+
+def _demand_service(endpoint: Endpoint, site: Site) -> None:
+    """Raise RequestError (404) when the web service of ``endpoint`` is off."""
+    if endpoint.service is not None and endpoint.service not in site.settings.services:
+        detail = f"the web service {endpoint.service} is turned off in etc/webserver.conf, section [webservices]"
+        raise RequestError(404, detail, {"field": "path", "value": request.path})
+
+
+def _call(endpoint: Endpoint, site: Site, admitted: Admitted, path: Mapping[str, str], lease: Lease | None) -> Call:
+    check_encoding(request.query_string)
+    weigh = _weigher(lease)
+    if endpoint.own_query:
+        query = None
+    else:
+        query = read_query(endpoint.query, request.args, site.backend.now(), weigh, admitted[1])
+    content = read(request, endpoint.body, lease) if endpoint.body and lease else Content()
+    return Call(site, endpoint, admitted[0], query, path, content, weigh, admitted[1])
+
+
+def _weigher(lease: Lease | None) -> Weigh:
+    """Return what takes the memory that bytes of documents of the database need. Raises RequestError (503)."""
+    return free if lease is None else lambda size: lease.grow(size * _DOCUMENT_COST)
+
+
+def _leased(response: Response, lease: Lease) -> Response:
+    """Return ``response``; while it is on its way, its bytes are accounted for."""
+    length = response.content_length or 0
+    if length > _SMALL_ANSWER:
+        lease.grow(length)
+        response.call_on_close(lease.end)
+    return response
