@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
-from conftest import Site
 from feeding import check
 from logged import logged
 from servers import eventually
@@ -41,7 +40,7 @@ def make(_options: object, partitions: int) -> Clumsy:
 CLUMSY: Registry = {**registry(), "perfdata": replace(registry()["perfdata"], make=make)}
 
 
-def start(site: Site):
+def start(site):
     for process in site.chain.settings.processes():
         site.run_in_thread(process, CLUMSY)
     site.await_running()

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 from chain_processes import one_process_each, one_process_for_all, with_options
-from conftest import Site
 from feeding import check
 from logged import logged
 from servers import eventually
@@ -39,7 +38,7 @@ GROUPINGS = pytest.mark.parametrize(
 )
 
 
-def open_alarm(site: Site, component: str) -> Alarm | None:
+def open_alarm(site, component: str) -> Alarm | None:
     return alarms.open_alarms(site.db, [f"component:{component}"]).get(f"component:{component}")
 
 

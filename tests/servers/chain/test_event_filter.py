@@ -6,7 +6,6 @@ import time
 from typing import Any
 
 import pytest
-from conftest import Site
 from feeding import check
 from logged import logged
 from servers import eventually
@@ -23,11 +22,11 @@ PARTITIONS = 4
 IN_FORCE_SECONDS = 2.0
 
 
-def save(site: Site, name: str, kind: str, pattern: Any, **fields: Any):
+def save(site, name: str, kind: str, pattern: Any, **fields: Any):
     assert rules.put(site.db, RuleUpdate(FILTER, {"id": name, "type": kind, "pattern": pattern} | fields)) is not None
 
 
-def counts(site: Site, name: str) -> dict[str, Any]:
+def counts(site, name: str) -> dict[str, Any]:
     found = rules.get(site.db, FILTER, name)
     assert found is not None
     told: dict[str, Any] = found["counts"]

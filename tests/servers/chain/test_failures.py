@@ -11,7 +11,6 @@ from uuid import uuid4
 
 import pytest
 from chain_processes import one_process_each
-from conftest import Site
 from feeding import Feed, check
 from servers import eventually
 from whole_alarm import steps_of
@@ -32,7 +31,7 @@ class Load:
     ``prefix`` stands before the names of the entities.
     """
 
-    def __init__(self, site: Site, prefix: str = ""):
+    def __init__(self, site, prefix: str = ""):
         self._prefix = prefix
         self._feed = Feed(site.broker.settings())
         self._stop = threading.Event()
@@ -70,7 +69,7 @@ class Load:
 
 
 @contextmanager
-def load_on(site: Site, prefix: str = "") -> Iterator[Load]:
+def load_on(site, prefix: str = "") -> Iterator[Load]:
     load = Load(site, prefix)
     load.start()
     try:
@@ -79,7 +78,7 @@ def load_on(site: Site, prefix: str = "") -> Iterator[Load]:
         load.finish()
 
 
-def check_everything(site: Site, load: Load):
+def check_everything(site, load: Load):
     """Every event is stored once, and each alarm has every change once and in order."""
     sent = load.finish()
     site.await_count(sent, 90, connector="test")
@@ -91,7 +90,7 @@ def check_everything(site: Site, load: Load):
         assert len({step["e"] for step in steps}) == len(steps)
 
 
-def said_last(site: Site, number: int) -> str:
+def said_last(site, number: int) -> str:
     found = site.db["alarms"].find_one({"entity_id": f"component:entity{number}", "open": True})
     return found["output"] if found else ""
 
@@ -153,7 +152,7 @@ def test_partitions_move_between_workers_in_order(site):
     assert fenced == 0, "an orderly hand-over needs no fence"
 
 
-def held(site: Site) -> list[list[int]]:
+def held(site) -> list[list[int]]:
     return [found["partitions"] for found in leases.instances(site.db, 9.0, "worker")]
 
 

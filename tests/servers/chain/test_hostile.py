@@ -8,7 +8,6 @@ import time
 from pathlib import Path
 from typing import Any
 
-from conftest import Site
 from feeding import check
 from hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, pair, send, short, with_headers
 from logged import logged
@@ -35,11 +34,11 @@ KINDS = {
 }
 
 
-def letters(site: Site) -> int:
+def letters(site) -> int:
     return sum(found["count"] for found in site.db["dead_letters"].find({}, {"count": 1}))
 
 
-def pids(site: Site) -> dict[str, int]:
+def pids(site) -> dict[str, int]:
     assert all(process.is_running() for process in site.chain.processes.values())
     return {name: process.pid for name, process in site.chain.processes.items()}
 

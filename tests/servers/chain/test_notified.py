@@ -8,7 +8,6 @@ import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.handlers import Mailbox
 from chain_processes import with_options
-from conftest import Site
 from feeding import check
 from logged import logged
 from receiver import Receiver
@@ -32,13 +31,13 @@ def receiver():
     made.close()
 
 
-def save(site: Site, url: str, name: str = "r", **fields: Any):
+def save(site, url: str, name: str = "r", **fields: Any):
     settings = {"url": url, "timeout": 2} | fields.pop("settings", {})
     rule = {"id": name, "pattern": PATTERN, "on": ["opened", "resolve"], "notifier": "webhook", "settings": settings}
     assert rules.put(site.db, RuleUpdate(KIND.name, rule | fields)) is not None
 
 
-def stored(site: Site, **condition: Any) -> list[Document]:
+def stored(site, **condition: Any) -> list[Document]:
     return list(site.db[notifications.COLLECTION].find(condition, sort=[("order", 1)]))
 
 

@@ -6,7 +6,6 @@ import json
 import time
 
 import pytest
-from conftest import Site
 from feeding import check
 from servers import eventually
 from whole_alarm import steps_of
@@ -26,7 +25,7 @@ from canopsis.store.mongo import write
 NOW = time.time()
 
 
-def lease(site: Site, number: int, host: str = "host1") -> Lease:
+def lease(site, number: int, host: str = "host1") -> Lease:
     return Lease(site.db, Instance("worker", host, number), 8, lambda: {"pid": number, "partitions": []})
 
 

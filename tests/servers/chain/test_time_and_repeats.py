@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 from chain_processes import with_options
-from conftest import Site
 from feeding import Event, check
 from logged import log, logged, made
 from servers import eventually
@@ -30,7 +29,7 @@ from canopsis.store.mongo.client import Store
 NOW = time.time()
 
 
-def restart_worker(site: Site):
+def restart_worker(site):
     """Kill the worker, start another one, wait until it holds the partitions."""
     site.chain.processes["worker"].kill()
     site.chain.processes["worker"].start()
@@ -43,7 +42,7 @@ def restart_worker(site: Site):
     eventually(holds, 60)
 
 
-def alarms_of(site: Site, component: str) -> list[dict[str, Any]]:
+def alarms_of(site, component: str) -> list[dict[str, Any]]:
     return list(site.db["alarms"].find({"component": component}).sort("created"))
 
 

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 import pytest
-from conftest import Site
 from hostile import HostilePublisher
 from hostile_messages import Message, Messages
 from share import BLOCK, FIRST, PATIENCE, SEED, TOLD, TOTAL
@@ -28,7 +27,7 @@ pytestmark = pytest.mark.long
 class Sender:
     """Sends messages; those that the broker may refuse one by one, with a new connection after each refusal."""
 
-    site: Site
+    site: object
     refused: int = 0
     _link: Connection | None = None
     _publisher: HostilePublisher | None = None
@@ -113,7 +112,7 @@ def test_every_message_is_answered_for(site, watch, progress):
     assert {name: watch.growth(name) for name in before if watch.growth(name) > FLAT} == {}
 
 
-def await_outcome(site: Site, account: Account, which: str):
+def await_outcome(site, account: Account, which: str):
     """Wait until every event sent so far is stored, a dead letter, or a repeat of one that is stored."""
 
     def missing() -> int:
@@ -126,7 +125,7 @@ def await_outcome(site: Site, account: Account, which: str):
     assert missing() == 0, f"{which}: so many events are not answered for, or more came of them than was sent"
 
 
-def tell(site: Site, account: Account, sender: Sender, watch: Watch, progress: Callable[[str], None]):
+def tell(site, account: Account, sender: Sender, watch: Watch, progress: Callable[[str], None]):
     """Say what became of all messages, and of the memory of all processes."""
     progress(f"amqp: {TOTAL} messages of seed {SEED} in {watch.seconds:.0f} s: {dict(account.kinds)}")
     passed = len(account.passing - site.have(sorted(account.passing)))

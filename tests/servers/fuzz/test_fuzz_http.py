@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 import pytest
-from conftest import Site
 from hostile_requests import Request, Requests
 from share import BLOCK, FIRST, PATIENCE, SEED, TOLD, TOTAL
 from watching import FLAT, Watch
@@ -91,7 +90,7 @@ def test_every_request_is_answered(site, watch, progress):
     assert {name: watch.growth(name) for name in before if watch.growth(name) > FLAT} == {}
 
 
-def answered(site: Site, request: Request) -> tuple[Request, Answer]:
+def answered(site, request: Request) -> tuple[Request, Answer]:
     """Send a request; a broken answer fails the test."""
     try:
         return request, ask(site.web.port, request)
@@ -99,7 +98,7 @@ def answered(site: Site, request: Request) -> tuple[Request, Answer]:
         raise AssertionError(f"request {request.number} ({request.kind}) of seed {SEED}: {error!r}") from error
 
 
-def await_stored(site: Site, account: Account):
+def await_stored(site, account: Account):
     """Wait until every event that was accepted is stored."""
     ids = sorted(account.accepted)
     wait.until(lambda: len(site.have(ids)) == len(ids) or not site.pids(), PATIENCE)
@@ -109,7 +108,7 @@ def await_stored(site: Site, account: Account):
     account.accepted.clear()
 
 
-def tell(site: Site, account: Account, watch: Watch, progress: Callable[[str], None]):
+def tell(site, account: Account, watch: Watch, progress: Callable[[str], None]):
     """Say what became of all requests, and of the memory of all processes."""
     statuses = {status or "closed": count for status, count in sorted(account.statuses.items())}
     progress(f"http: {TOTAL} requests of seed {SEED} in {watch.seconds:.0f} s: {statuses}")

@@ -10,7 +10,8 @@ pytestmark = pytest.mark.long
 
 TESTS = (
     *("-m", "not long", "tests/unit/core", "tests/unit/engines", "tests/unit/sources", "tests/unit/notifiers"),
-    *(f"tests/unit/api/test_api_{name}.py" for name in ("parameters", "reading", "roles")),
+    *(f"tests/unit/api/{name}.py" for name in ("http/test_api_parameters", "resources/test_api_reading")),
+    "tests/unit/api/auth/test_api_roles.py",
 )
 
 

@@ -18,7 +18,7 @@ from canopsis.core.rules.rule import document_of, parse
 from canopsis.errors import InvalidEvent, InvalidRule
 
 NOW = 1_800_000_000.0
-EXAMPLES = Path(__file__).parents[3] / "docs" / "mappers"
+EXAMPLES = Path(__file__).parents[4] / "docs" / "mappers"
 PAYLOAD: dict[str, Any] = {
     "host": "web1",
     "check": "disk",

@@ -88,7 +88,7 @@ def test_making_it_twice_gives_the_same():
     assert document(ENDPOINTS, {}) == document(ENDPOINTS, {})
 
 
-PAGE = (Path(__file__).parents[3] / "docs" / "api.md").read_text()
+PAGE = (Path(__file__).parents[4] / "docs" / "api.md").read_text()
 
 
 def test_the_page_names_no_call_that_is_not_there():

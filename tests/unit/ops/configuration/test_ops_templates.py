@@ -12,7 +12,7 @@ from canopsis.ops.host import daemon, probes
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
 
-ROLES = Path(__file__).parents[3] / "roles"
+ROLES = Path(__file__).parents[4] / "roles"
 TEMPLATES = sorted(path for path in ROLES.glob("*/templates/*.conf.j2") if path.name.removesuffix(".j2") in FILES)
 PROGRAMS = sorted(ROLES.glob("*/templates/program.conf.j2"))
 

@@ -20,7 +20,7 @@ from canopsis.api.server import traffic
 from canopsis.core.health import Process
 from canopsis.store.alarms import Standing
 
-DOCS = Path(__file__).parents[3] / "docs"
+DOCS = Path(__file__).parents[4] / "docs"
 LABELS = {figure.metric: figure.labels for figure in FIGURES}
 
 Samples = dict[tuple[str, ...], float]

@@ -11,7 +11,7 @@ from canopsis.errors import ConfigError
 from canopsis.ops.configuration import explain, files, ini
 from canopsis.ops.configuration.model import FILES, Key, engine_options
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 
 
 def test_the_reference_page_is_fresh():
