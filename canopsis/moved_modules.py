@@ -9,7 +9,6 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 
 _MOVES = (
-    ("api", "api.auth", "login_settings"),
     ("api", "api.backend", "breaker:circuit_breaker broker counting:rule_counts database ports:interfaces readiness"),
     ("api", "api.backend", "sharing:batcher"),
     ("api", "api.handlers", "account:login_logout actions:alarm_actions bulk:bulk_actions former:legacy_formats"),

@@ -15,8 +15,9 @@ from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.handlers import health, login_logout, login_redirects
-from canopsis.api.http import compression, cors, endpoints
+from canopsis.api.http import compression, cors
 from canopsis.api.http.body import drain
+from canopsis.api.http.call import EXTENSION, attach
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import install
 from canopsis.api.http.masking import hide_keys
@@ -86,7 +87,7 @@ def build(
     for resource in resources:
         app.register_blueprint(resource.blueprint)
     known = [endpoint for resource in resources for endpoint in resource.endpoints]
-    app.extensions[endpoints.EXTENSION] = endpoints.attach(web, backend, known, streams)
+    app.extensions[EXTENSION] = attach(web, backend, known, streams)
     cors.allow(app, web.allowed_origins, neighbours=streams is not None)
     app.after_request(_add_headers)
     app.after_request(compression.pack)

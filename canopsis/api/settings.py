@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from ipaddress import IPv4Network, IPv6Network
 from typing import TypeVar
 
-from canopsis.api.auth.login_settings import LOGIN_SETTINGS, LoginSettings
+from canopsis.api.login_settings import LOGIN_SETTINGS, LoginSettings
 from canopsis.api.resources import SERVICES
 from canopsis.core.health import Process
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from canopsis.api.auth.login_settings import COMING_BACK, LOGIN_SETTINGS
+from canopsis.api.login_settings import COMING_BACK, LOGIN_SETTINGS
 from canopsis.api.settings import WebSettings
 from canopsis.errors import ConfigError
 from canopsis.ops.configuration.files import load

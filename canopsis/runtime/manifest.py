@@ -8,14 +8,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from graphlib import CycleError, TopologicalSorter
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 from msgspec import Meta
 
 from canopsis.core.chain import WORKER
 from canopsis.errors import ConfigError
-from canopsis.runtime.contract import Engine
+
+if TYPE_CHECKING:
+    from canopsis.runtime.contract import Engine
 
 GROUP = "canopsis.engines"
 """The group of entry points under which a site's own package gives its engines: ``NAME = package.module:MANIFEST``."""

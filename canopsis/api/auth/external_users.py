@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from canopsis.api.auth.login_settings import LoginSettings
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.error_responses import Seldom
+from canopsis.api.login_settings import LoginSettings
 from canopsis.errors import LoginServerError, RequestError, shorten
 from canopsis.store.access import users
 from canopsis.store.access.users import User

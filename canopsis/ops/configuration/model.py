@@ -12,7 +12,7 @@ from typing import Any, Literal, get_args, get_origin, get_type_hints
 
 import msgspec
 
-from canopsis.api.auth.login_settings import LOGIN_SETTINGS
+from canopsis.api.login_settings import LOGIN_SETTINGS
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import DEFAULT_PROVIDERS, PROVIDERS
 from canopsis.core.chain import WORKER

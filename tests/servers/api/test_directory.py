@@ -9,11 +9,11 @@ from servers import HOST
 from slapd import ALIAS, GROUPS, PASSWORD, PEOPLE, SEARCHER, SUFFIX, Slapd, person
 
 from canopsis.api.auth.external_users import Accounts
-from canopsis.api.auth.login_settings import LdapSettings
 from canopsis.api.auth.logins import Logins
 from canopsis.api.auth.providers.ldap import Ldap
 from canopsis.api.auth.providers.ldap_connection import Directory
 from canopsis.api.backend.database import MongoDatabase
+from canopsis.api.login_settings import LdapSettings
 from canopsis.errors import LoginServerError
 from canopsis.store.access import users
 

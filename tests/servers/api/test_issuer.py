@@ -10,9 +10,9 @@ from joserfc.jwk import ECKey
 from login_servers import CLIENT, SECRET, Issuer
 
 from canopsis.api.auth.external_users import Accounts
-from canopsis.api.auth.login_settings import OidcSettings
 from canopsis.api.auth.providers.oidc import OpenIdConnect
 from canopsis.api.backend.database import MongoDatabase
+from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import RequestError
 from canopsis.store.access.users import User
 

@@ -11,7 +11,7 @@ from msgspec import structs
 from ops_scratch import SECRETS, change, write
 
 from canopsis.api import settings as api_settings
-from canopsis.api.auth.login_settings import LdapSettings
+from canopsis.api.login_settings import LdapSettings
 from canopsis.api.resources import SERVICES
 from canopsis.engines.alarm import AlarmOptions
 from canopsis.engines.chain import default_chain

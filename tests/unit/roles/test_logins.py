@@ -3,7 +3,7 @@
 import tables
 from test_clusters_of_others import OWN, written
 
-from canopsis.api.auth.login_settings import LdapSettings
+from canopsis.api.login_settings import LdapSettings
 from canopsis.api.settings import PROVIDERS
 from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix

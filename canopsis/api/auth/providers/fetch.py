@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from canopsis import __version__
-from canopsis.api.auth.login_settings import ServerSettings
+from canopsis.api.login_settings import ServerSettings
 from canopsis.core.addresses import keeps_secrets
 from canopsis.errors import DeliveryError, LoginServerError
 from canopsis.notifiers.deadline import ended_after

@@ -9,9 +9,9 @@ from werkzeug.wrappers import Request
 from canopsis.api.auth import Identity, Parts, Schemes, of_user, unauthorized
 from canopsis.api.auth.cache import Lookups
 from canopsis.api.auth.external_users import Accounts, Person
-from canopsis.api.auth.login_settings import HeaderSettings
 from canopsis.api.auth.logins import Logins
 from canopsis.api.auth.proxies import is_one_of
+from canopsis.api.login_settings import HeaderSettings
 from canopsis.api.settings import Network
 from canopsis.store.access.users import User
 

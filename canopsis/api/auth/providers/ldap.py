@@ -12,8 +12,8 @@ from ldap3.utils.dn import escape_rdn, parse_dn
 
 from canopsis.api.auth import Parts, PasswordChecker
 from canopsis.api.auth.external_users import Accounts, Asking, Person
-from canopsis.api.auth.login_settings import NAME, LdapSettings
 from canopsis.api.auth.providers.ldap_connection import Directory, Entry, Reader
+from canopsis.api.login_settings import NAME, LdapSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError
 from canopsis.store.access.users import User

@@ -13,7 +13,7 @@ import ldap3
 from ldap3.core.exceptions import LDAPExceptionError
 from ldap3.core.tls import Tls
 
-from canopsis.api.auth.login_settings import LdapSettings
+from canopsis.api.login_settings import LdapSettings
 from canopsis.core.addresses import keeps_secrets
 from canopsis.errors import LoginServerError, bounded
 

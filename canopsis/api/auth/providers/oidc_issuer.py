@@ -18,8 +18,8 @@ from joserfc.jws import JWSRegistry
 
 from canopsis.api.auth import unauthorized
 from canopsis.api.auth.external_users import texts
-from canopsis.api.auth.login_settings import OidcSettings
 from canopsis.api.auth.providers.fetch import fetch
+from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import LoginServerError, RequestError
 
 ALGORITHMS = ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA")

@@ -19,10 +19,10 @@ from werkzeug.wrappers import Request
 
 from canopsis.api.auth import passwords
 from canopsis.api.auth.cache import FRESH, STALE, Lookups
-from canopsis.api.auth.login_settings import HeaderSettings
 from canopsis.api.auth.proxies import client_address, scheme_of
 from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.auth.throttle import Throttle
+from canopsis.api.login_settings import HeaderSettings
 from canopsis.errors import InputError, RequestError, StoreError
 from canopsis.store.access.users import User
 

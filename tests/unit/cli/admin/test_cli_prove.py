@@ -34,7 +34,7 @@ def fake(prefix, monkeypatch, struck):
         outages.refuse_unknown(kinds)
         return [Command("cut", f"echo begin >>{struck}", f"echo end >>{struck}")]
 
-    monkeypatch.setattr(prove.strikes, "of_programs", of_programs)
+    monkeypatch.setattr(prove.outages, "of_programs", of_programs)
     monkeypatch.setattr(prove, "Api", lambda _settings: site)
     monkeypatch.setattr(prove, "look", lambda _prefix: Report([]))
     handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP)}
@@ -67,7 +67,7 @@ def test_what_is_wrong_ends_with_1_and_is_named(fake, capsys):
 
 
 def test_a_strike_that_fails_ends_with_2(fake, monkeypatch, capsys):
-    monkeypatch.setattr(prove.strikes, "of_programs", lambda *_: [Command("cut", "exit 7", "true")])
+    monkeypatch.setattr(prove.outages, "of_programs", lambda *_: [Command("cut", "exit 7", "true")])
     assert prove.main([*SMALL, "--yes"]) == 2
     assert "the proof was given up: cut: ended with 7" in capsys.readouterr().err
     assert all(entity.alarms[-1].state == 0 for entity in fake.entities.values() if entity.alarms)
