@@ -192,10 +192,10 @@ def anchors(document: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
-def test_every_page_is_in_the_index():
-    docs = ROOT / "docs"
-    named = {(docs / target.partition("#")[0]).resolve() for target in LINK.findall((docs / "index.md").read_text())}
-    assert [shown(page) for page in sorted(docs.rglob("*.md")) if page.name != "index.md" and page not in named] == []
+def test_every_page_is_in_the_table_of_the_readme():
+    table = (ROOT / "README.md").read_text().partition("| I want to |")[2]
+    named = {ROOT / target for target in LINK.findall(table)}
+    assert [shown(page) for page in sorted((ROOT / "docs").rglob("*.md")) if page not in named] == []
 
 
 def test_the_two_commands_of_the_readme_can_be_run():
@@ -242,7 +242,7 @@ def test_the_metadata_asks_for_the_pinned_versions():
 def test_the_documentation_lists_every_dependency():
     metadata = configparser.ConfigParser()
     metadata.read(ROOT / "setup.cfg")
-    text = (ROOT / "docs" / "dependencies.md").read_text().lower()
+    text = (ROOT / "docs" / "extending.md").read_text().lower()
     names = [line.partition("==")[0].lower() for line in metadata["options"]["install_requires"].splitlines() if line]
     assert [name for name in names if f"`{name}`" not in text] == []
 
@@ -277,6 +277,6 @@ def test_the_documented_fields_of_an_alert_are_those_it_has():
 
 
 def test_the_documented_engines_are_those_of_the_default_chain():
-    text = (ROOT / "docs" / "architecture.md").read_text()
+    text = (ROOT / "docs" / "how-it-works.md").read_text()
     documented = dict(re.findall(r"^\| `(\w+)` \| (cleaner|worker|sender) \|", text, re.MULTILINE))
     assert documented == {engine.name: engine.process for engine in default_chain().engines}

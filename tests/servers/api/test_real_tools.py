@@ -1,4 +1,4 @@
-"""What docs/connect.md says to paste is pasted into the real programs of Debian, and their events come."""
+"""The examples of docs/connect-a-tool.md send events from Debian's real Nagios and Icinga."""
 
 import re
 import shutil
@@ -110,7 +110,7 @@ def name_of(flag):
 
 def pasted(section, web):
     """Return what a section of the page has to paste, for this web server."""
-    page = (ROOT / "docs/connect.md").read_text()
+    page = (ROOT / "docs/connect-a-tool.md").read_text()
     (text,) = [each for each in page.split("\n## ") if each.startswith(section)]
     own = text.replace("http://web1:8082", f"http://127.0.0.1:{web.port}").replace("KEY", key_of("operator"))
     return re.findall(r"```\w*\n(.*?)```", own, re.DOTALL)

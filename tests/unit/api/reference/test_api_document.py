@@ -92,8 +92,12 @@ PAGE = (Path(__file__).parents[4] / "docs" / "api.md").read_text()
 
 
 def test_the_page_names_no_call_that_is_not_there():
-    shown = set(re.findall(r"^### `(\w+) (\S+)`$", PAGE, re.MULTILINE))
-    assert shown <= {(endpoint.method, endpoint.shown_path) for endpoint in ENDPOINTS}
+    named = re.findall(r"`([A-Z]+ /[^`?]*)", PAGE)
+    run = [f"{verb.upper()} /api/v1/{path}" for verb, path in re.findall(r"(?m)^(get|post) '?([^\s?']+)", PAGE)]
+    assert named
+    assert run
+    routes = "|".join(re.sub(r"\{\w+\}", "[^/]+", f"{each.method} {each.shown_path}") for each in ENDPOINTS)
+    assert [call for call in named + run if not re.fullmatch(routes, call)] == []
 
 
 def test_the_page_tells_what_each_status_means():
