@@ -1,12 +1,12 @@
-# Amazon CloudWatch alarms, over a topic of SNS with an HTTPS subscription. What SNS says stands as JSON in a text.
+# Amazon CloudWatch alarms, through an SNS topic with an HTTPS subscription. SNS wraps the alarm's JSON in a string.
 ---
 kind: mapper
 id: aws-cloudwatch
-description: Alarms of Amazon CloudWatch over SNS
+description: Amazon CloudWatch alarms over SNS
 pattern: {Type: Notification, Message: {$regex: '"NewStateValue"'}}
 decode: [$.Message]
 fields:
-  # An alarm of several metrics (metric math) has the dimensions of each of them.
+  # A metric math alarm has dimensions for each of its metrics.
   component:
     from:
       - $.Message.Trigger.Dimensions[0].value
@@ -21,7 +21,7 @@ fields:
   extra.alarm: $.Message.AlarmArn
   extra.topic: $.TopicArn
 tests:
-  - name: an alarm burns
+  - name: an alarm fires
     payload:
       Type: Notification
       MessageId: 5c1f2a90-1f1d-5e0a-8d5b-0d1a2f0c9b11
@@ -37,7 +37,7 @@ tests:
     events:
       - {component: i-0123456789abcdef0, resource: CPU high, state: 2, output: Threshold Crossed,
          timestamp: 1777629600, tags: ['region:EU (Ireland)', 'account:123456789012']}
-  - name: a composite alarm has no trigger, and is out
+  - name: a composite alarm without a trigger recovers
     payload:
       Type: Notification
       Message: >-
@@ -49,16 +49,16 @@ tests:
       Type: Notification
       Message: '{"AlarmName": "Shop", "AWSAccountId": "1", "NewStateValue": "INSUFFICIENT_DATA", "Region": "EU"}'
     events: [{state: 3}]
-  - name: what only looks like an alarm is refused
+  - name: a message that is not an alarm is rejected
     payload: {Type: Notification, Message: 'a text with "NewStateValue" in it'}
     refused: component
 ---
 kind: mapper
 id: aws-cloudwatch-raw
-description: Alarms of Amazon CloudWatch over a subscription with raw message delivery
+description: Amazon CloudWatch alarms over a subscription with raw message delivery
 pattern: {AlarmName: {$exists: true}, NewStateValue: {$exists: true}}
 fields:
-  # An alarm of several metrics (metric math) has the dimensions of each of them.
+  # A metric math alarm has dimensions for each of its metrics.
   component:
     from:
       - $.Trigger.Dimensions[0].value
@@ -89,7 +89,7 @@ tests:
 ---
 kind: mapper
 id: aws-sns-subscription
-description: SNS wants to know whether we want its messages; whoever sees the alarm opens the address once
+description: SNS asks you to confirm the subscription; open the URL in the alarm once
 pattern: {Type: {$in: [SubscriptionConfirmation, UnsubscribeConfirmation]}}
 fields:
   component: sns

@@ -2,15 +2,15 @@
 ---
 kind: mapper
 id: uptime-kuma
-description: Uptime Kuma says that a monitor is up or down
+description: An Uptime Kuma monitor is up or down
 pattern: {heartbeat.status: {$exists: true}, monitor.name: {$exists: true}}
 fields:
-  # Monitors that wait for a push have an address without a host.
+  # The URL of a push monitor has no host.
   component: {from: [$.monitor.hostname, "{% if monitor.url != 'https://' %}{{ monitor.url }}{% endif %}", $.monitor.name]}
   resource: $.monitor.name
   state: {from: $.heartbeat.status, map: {'0': 2, '1': 0, '2': 1, '3': 0}, default: 3}
   output: {from: [$.heartbeat.msg, $.msg], default: ''}
-  # Without a zone, and in UTC.
+  # Uptime Kuma sends UTC without a time zone.
   timestamp: {from: '{{ heartbeat.time }}Z', as: time}
   perf_data: '{% if heartbeat.ping is number %}ping={{ heartbeat.ping }}ms{% endif %}'
   tags: $.monitor.tags[*].name
@@ -43,18 +43,18 @@ tests:
       monitor: {name: shop, url: 'https://shop.example.com', hostname: null}
       msg: '[shop] [Down]'
     events: [{component: 'https://shop.example.com', state: 2, output: '[shop] [Down]'}]
-  - name: a monitor that waits for a push has no address
+  - name: a push monitor has no URL
     payload:
       heartbeat: {status: 0, time: '2026-05-01 10:00:00', msg: No heartbeat in the time window}
       monitor: {name: nightly backup, url: 'https://', hostname: null, type: push}
     events: [{component: nightly backup, resource: nightly backup, state: 2}]
-  - name: the button Test sends no heartbeat
+  - name: the Test button sends no heartbeat
     payload: {heartbeat: null, monitor: null, msg: Test}
     refused: payload
 ---
 kind: mapper
 id: uptime-kuma-test
-description: The button Test of Uptime Kuma
+description: Uptime Kuma's Test button
 pattern: {heartbeat: null, monitor: null, msg: {$regex: ' Testing$'}}
 fields:
   component: uptime-kuma
@@ -67,7 +67,7 @@ tests:
 ---
 kind: mapper
 id: uptime-kuma-expiry
-description: Uptime Kuma says that a certificate or a domain will expire, and never that it was renewed - cancel the alarm then
+description: A certificate or domain will expire; Uptime Kuma does not report the renewal, so cancel the alarm yourself
 pattern: {heartbeat: null, monitor: null, msg: {$regex: '^\[.*\]\[.*\] .* will expire in '}}
 fields:
   component: "{{ msg|split('][')|last|split('] ')|first }}"
@@ -83,7 +83,7 @@ tests:
 ---
 kind: mapper
 id: uptime-kuma-other
-description: Whatever else Uptime Kuma says without a monitor is for somebody to read
+description: Any other Uptime Kuma message without a monitor opens a warning
 priority: 200
 pattern: {heartbeat: null, monitor: null, msg: {$exists: true}}
 fields: {component: uptime-kuma, resource: message, state: 1, output: $.msg}

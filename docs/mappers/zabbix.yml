@@ -1,16 +1,18 @@
-# Zabbix: a media type Webhook whose script posts its parameters as JSON. The parameters are the names below with the macros
-# {HOST.HOST}, {TRIGGER.ID}, {TRIGGER.NAME.ORIG}, {EVENT.NAME}, {EVENT.OPDATA}, {EVENT.VALUE}, {EVENT.NSEVERITY},
-# {EVENT.ID}, {EVENT.TAGSJSON}; send recoveries too. {TRIGGER.NAME} has live values in it: its recovery has another name.
+# Zabbix: create a media type Webhook with these parameters, and send recoveries too.
+#   host {HOST.HOST}             trigger_id {TRIGGER.ID}    trigger_name {TRIGGER.NAME.ORIG}
+#   event_name {EVENT.NAME}      opdata {EVENT.OPDATA}      event_value {EVENT.VALUE}
+#   event_tags {EVENT.TAGSJSON}  event_id {EVENT.ID}        event_nseverity {EVENT.NSEVERITY}
+# Do not use {TRIGGER.NAME}: it contains live values, so the recovery would have a different name.
 ---
 kind: mapper
 id: zabbix
-description: Problems of Zabbix, and that they are over
+description: Zabbix problems and their recoveries
 pattern: {event_value: {$exists: true}, trigger_id: {$exists: true}, host: {$ne: '{HOST.HOST}'}}
 decode: [$.event_tags]
 fields:
   component: $.host
   resource: '{{ trigger_name }} ({{ trigger_id }})'
-  # The severity stays what it was when the problem is over: then the value says it.
+  # A recovery keeps the problem's severity, so check event_value first.
   state:
     from: '{% if event_value|int == 0 %}over{% else %}{{ event_nseverity }}{% endif %}'
     map: {over: 0, '0': 1, '1': 1, '2': 1, '3': 1, '4': 2, '5': 2}
@@ -41,7 +43,7 @@ tests:
 ---
 kind: mapper
 id: zabbix-test
-description: The button Test of Zabbix sends the names of its macros
+description: Zabbix's Test button sends unexpanded macros
 pattern: {host: '{HOST.HOST}'}
 fields: {component: zabbix, resource: test, state: 0, output: The button Test of Zabbix}
 tests:
