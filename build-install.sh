@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The build system: lays Canopsis and the servers it needs in one folder, and, without a verb, builds, deploys and
-# starts the local site. docs/packages.md says more.
+# starts the local site. docs/install.md says more.
 set -euo pipefail
 shopt -s inherit_errexit
 umask 022

@@ -2,7 +2,7 @@
 # Purpose    The whole site, on one host or many. Run it again to repair, update or grow: only what differs is changed,
 #            only what changed restarts, one host after the other where it runs already.
 # Usage      ansible-playbook -i INVENTORY site.yml [--limit HOST] [--check --diff]
-# Variables  those of the roles, see docs/roles.md. A group mongodb or rabbitmq without hosts is passed over; then
+# Variables  those of the roles, see docs/multiple-hosts.md. A group mongodb or rabbitmq without hosts is passed over; then
 #            canopsis_mongodb_url or canopsis_amqp_url says which cluster is used instead.
 # Never      removes a member of a cluster or deletes data.
 - name: Preflight

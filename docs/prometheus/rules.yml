@@ -14,19 +14,19 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.server }} does not answer or takes no work: no event is accepted."
+          summary: "{{ $labels.server }} is down or refuses work, so Canopsis accepts no events."
       - alert: CanopsisDown
         expr: max(canopsis_problems{severity="down"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Canopsis is down. What is wrong, and what to do: canopsis status"
+          summary: "Canopsis is down. For the cause and the fix, run: canopsis status"
       - alert: CanopsisDegraded
         expr: max(canopsis_problems{severity="degraded"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Canopsis is degraded. What is wrong, and what to do: canopsis status"
+          summary: "Canopsis is degraded. For the cause and the fix, run: canopsis status"
       - alert: CanopsisPartitionsUnread
         expr: max by (process) (canopsis_partitions_unread) > 0
         for: 2m

@@ -278,7 +278,7 @@ def test_a_missing_file_is_repaired(small):
 
 def make_own_wheel(folder: Path):
     """Make a wheel with the engine that the documentation shows."""
-    page = (CHECKOUT / "docs/extending-more.md").read_text().split("## Options and memory of an engine")[1]
+    page = (CHECKOUT / "docs/extending.md").read_text().split("## Options and memory of an engine")[1]
     code = page.split("```python\n")[1].split("```")[0]
     make_wheel(folder, "ours", "1.0", code, needs="canopsis", points="[canopsis.engines]\ntally = ours:MANIFEST\n")
 

@@ -1,4 +1,4 @@
-"""What must be: the plain reading of docs/prove.md, "What must be". Nothing here is shared with the engines.
+"""The rules of docs/how-it-works.md, "Expected results". Nothing here is shared with the engines.
 
 An event acts on its entity in the order of sending, once by its id.
 """

@@ -1,4 +1,4 @@
-"""What operators do to an open alarm, each by the type of its event. Plain readings of docs/prove.md."""
+"""What operators do to an open alarm, each by the type of its event. See docs/how-it-works.md."""
 
 from __future__ import annotations
 

@@ -29,16 +29,16 @@ next = {next}
 """
 
 
-def shown(page: str, title: str) -> str:
+def shown(title: str) -> str:
     """Return the module that a page of the documentation shows under ``title``."""
-    return (ROOT / "docs" / page).read_text().split(f"## {title}\n")[1].split("```python\n")[1].split("```")[0]
+    return (ROOT / "docs/extending.md").read_text().split(f"## {title}\n")[1].split("```python\n")[1].split("```")[0]
 
 
 @pytest.fixture
 def package(tmp_path):
     """A site's own package, installed: the modules that the documentation shows, and metadata, are on the path."""
-    (tmp_path / "ours.py").write_text(shown("extending-more.md", "Options and memory of an engine") + "\nNOTHING = 3\n")
-    (tmp_path / "quarantine.py").write_text(shown("extending.md", "Add an engine"))
+    (tmp_path / "ours.py").write_text(shown("Options and memory of an engine") + "\nNOTHING = 3\n")
+    (tmp_path / "quarantine.py").write_text(shown("Add an engine"))
     info = tmp_path / "ours-1.0.dist-info"
     info.mkdir()
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: ours\nVersion: 1.0\n")

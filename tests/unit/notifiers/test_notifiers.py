@@ -93,7 +93,7 @@ def test_what_cannot_be_is_refused(kind, given, field, allowed):
 @pytest.fixture
 def package(tmp_path, monkeypatch):
     """A site's own package, installed: the module that the documentation shows, and metadata, are on the path."""
-    page = (ROOT / "docs" / "extending-more.md").read_text().split("## Add a notifier")[1]
+    page = (ROOT / "docs" / "extending.md").read_text().split("## Add a notifier")[1]
     (tmp_path / "own_notifier.py").write_text(page.split("```python\n")[1].split("```")[0])
     info = tmp_path / "own_notifier-1.0.dist-info"
     info.mkdir()

@@ -184,7 +184,8 @@ def tags(node: Any) -> Iterator[str]:
 def test_the_documented_tags_are_those_that_are_there():
     files = [*sorted((ROOT / "playbooks").glob("*.yml")), *sorted((ROOT / "roles").glob("*/tasks/*.yml"))]
     used = {tag for path in files for tag in tags(yaml.safe_load(path.read_text()))}
-    documented = re.findall(r"(?m)^\| `([a-z_]+)` \|", (ROOT / "docs/tags.md").read_text())
+    section = (ROOT / "docs/multiple-hosts.md").read_text().split("## Roles and tags")[1].split("\n## ")[0]
+    documented = re.findall(r"(?m)^\| `([a-z_]+)` \|", section)
     assert sorted(used) == sorted(documented)
 
 

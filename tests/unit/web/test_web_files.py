@@ -53,7 +53,7 @@ def test_what_a_search_suggests_is_translated(catalogue, kind):
 
 
 def test_the_libraries_are_those_that_the_documentation_names():
-    documented = (WEB.parents[1] / "docs" / "dependencies.md").read_text()
+    documented = (WEB.parents[1] / "docs" / "extending.md").read_text()
     files = [path for path in sorted((WEB / "vendor").iterdir()) if path.suffix in (".js", ".css")]
     assert files
     for path in files:

@@ -101,7 +101,7 @@ class TestShipped:
     """What stands in ``docs/prometheus`` names metrics that there are."""
 
     def test_the_page_tells_each_metric(self):
-        text = (DOCS / "prometheus.md").read_text()
+        text = (DOCS / "monitoring-canopsis.md").read_text()
         for figure in FIGURES:
             labels = ", ".join(f"`{each}`" for each in figure.labels)
             assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.tells} |" in text
