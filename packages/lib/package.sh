@@ -197,7 +197,7 @@ check_package() {
 # True when the version in use cannot be followed by this one.
 must_stay() {
     [[ $(installed_of "$NAME") ]] && stays || return 1
-    warn "$NAME stays at $(installed_of "$NAME"): $VERSION cannot go on with what is stored here. docs/backup-and-upgrade.md says how to go on"
+    warn "$NAME stays at $(installed_of "$NAME"): $VERSION cannot use the stored data. See docs/backup-and-upgrade.md"
 }
 
 install_package() {
