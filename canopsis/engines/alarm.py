@@ -13,7 +13,8 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import alert_body, alert_routing_key
 from canopsis.core.alarms.change import Change, LifecycleRules
-from canopsis.core.alarms.lifecycle import ACTING, UNTOLD, apply, is_late, is_quiet, outcome_of
+from canopsis.core.alarms.late_checks import is_late
+from canopsis.core.alarms.lifecycle import ACTING, UNTOLD, apply, is_quiet, outcome_of
 from canopsis.core.alarms.timers import next_wake, woken
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check

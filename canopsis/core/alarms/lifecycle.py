@@ -2,7 +2,7 @@
 
 A check that is not OK opens an alarm. Back to OK it stays open, with status off, until it is
 resolved; a check that is not OK again before that reopens it (a ``statusinc`` step). A late check
-(older than the newest one of its entity) changes nothing, nor does a soft one unless the rules say so.
+(``late_checks.py``) changes nothing, nor does a soft one unless the rules say so.
 Operators act on an open alarm only: an action that has nothing to act on is no change.
 """
 
@@ -12,6 +12,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, is_ahead
+from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.alarms.timers import next_wake
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check, is_same, opened
@@ -40,7 +41,7 @@ def apply(
     made = made_by(event.event_id, alarm)
     if alarm is not None and made:
         return Change("repeat", alarm, made, frozenset())
-    if type(event) is Check and not counts(event, rules, now, newest, alarm):
+    if type(event) is Check and (is_late(event.timestamp, newest, now, alarm) or is_soft(event, rules)):
         return None
     if isinstance(event, Action) and alarm is not None and event.alarm_id not in ("", alarm.id):
         return None
@@ -88,18 +89,6 @@ def outcome_of(event: Action, alarm: Alarm | None, change: Change | None) -> str
 def made_by(event_id: str, alarm: Alarm | None) -> tuple[Step, ...]:
     """Return the steps that an event made, of those that the alarm has."""
     return tuple([step for step in alarm.steps if step.e == event_id]) if alarm is not None and event_id else ()
-
-
-def counts(event: Check, rules: LifecycleRules, now: float, newest: float | None, alarm: Alarm | None) -> bool:
-    """Tell whether a check may do anything: not when it is late, and soft ones only where the rules say so."""
-    if alarm is not None and is_late(event.timestamp, alarm.last_event, now):
-        return False
-    return not is_late(event.timestamp, newest, now) and not is_soft(event, rules)
-
-
-def is_late(timestamp: float, newest: float | None, now: float) -> bool:
-    """Tell whether a check is older than the ``newest`` one, whose time counts unless it is yet to come."""
-    return newest is not None and timestamp < newest <= now
 
 
 def is_soft(event: Check, rules: LifecycleRules) -> bool:

@@ -1,0 +1,18 @@
+"""Late checks: a check that is older than the newest check of its entity does not change the alarm.
+
+The alarm engine still forwards it with ``late`` set, so the event log keeps it.
+"""
+
+from __future__ import annotations
+
+from canopsis.core.alarms.alarm import Alarm
+
+
+def is_late(timestamp: float, newest: float | None, now: float, alarm: Alarm | None = None) -> bool:
+    """Tell whether a check is older than the ``newest`` check, or than the last one that ``alarm`` has seen.
+
+    A time after ``now`` came from a clock that was ahead. It makes no check late, or the alarm would be stuck.
+    """
+    if alarm is not None and timestamp < alarm.last_event <= now:
+        return True
+    return newest is not None and timestamp < newest <= now
