@@ -63,7 +63,7 @@ def _sort(raw: Raw, index: int, mapped: Mapped, alone: bool, effects: Effects) -
     elif mapped.event is not None:
         effects.forward.append(mapped.event)
     else:
-        effects.drop.append(Drop(mapped.source, NO_VALUE, "; ".join(mapped.notes) or FIRST))
+        effects.drop.append(Drop(mapped.source, NO_VALUE, "; ".join(mapped.warnings) or FIRST))
 
 
 MANIFEST = Manifest(

@@ -59,13 +59,13 @@ class ValueList:
 class Mapped:
     """What became of one list of values, or of one line that is none.
 
-    ``event`` is None when no value is left; ``notes`` say why values are missing, each with its
+    ``event`` is None when no value is left; ``warnings`` say why values are missing, each with its
     metric; ``error`` says what is wrong, and then there is nothing else. ``source`` is what it came from.
     """
 
     source: str
     event: Event | None = None
-    notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
     error: InvalidEvent | None = None
 
 
@@ -238,14 +238,14 @@ def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Co
         # Twice: a refused list must leave no trace in the counters.
         normalise(_event(item, []), now)
         _check_time(item.time, now)
-        measured, notes = _measure(item, sources, counters)
+        measured, warnings = _measure(item, sources, counters)
         event = normalise(_event(item, measured), now) if measured else None
         if event is not None and len(event.perf_data_array) < len(measured):
             field, _, why = event.warnings[0].partition(": ")
             raise InvalidEvent(field, item.values, why)
     except InvalidEvent as error:
         return Mapped(source, error=error)
-    return Mapped(source, event, tuple(notes))
+    return Mapped(source, event, tuple(warnings))
 
 
 def _check_time(time: float, now: float) -> None:
@@ -289,15 +289,15 @@ def _measure(
     item: ValueList, sources: tuple[DataSource, ...], counters: Counters
 ) -> tuple[list[dict[str, Any]], list[str]]:
     measured: list[dict[str, Any]] = []
-    notes: list[str] = []
+    warnings: list[str] = []
     for source, value in zip(sources, item.values, strict=True):
         metric = _metric(item, source, len(sources) > 1)
         found = _measured(item, source, value, counters)
         if isinstance(found, str):
-            notes.append(f"{metric}: {found}")
+            warnings.append(f"{metric}: {found}")
         else:
             measured.append({"metric": metric, "value": found, "unit": _unit(item.type), **_bounds(source)})
-    return measured, notes
+    return measured, warnings
 
 
 def _measured(item: ValueList, source: DataSource, value: Value, counters: Counters) -> float | str:

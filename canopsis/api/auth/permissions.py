@@ -1,4 +1,4 @@
-"""What somebody may do: the rights of their roles, and the perimeter that each gives."""
+"""What somebody may do: the rights of their roles, and the scope that each gives."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 
 NOTHING = Scope((frozenset(),))
-"""The perimeter of who may not do something at all."""
+"""The scope of who may not do something at all."""
 
 
 class Roles:
@@ -38,7 +38,7 @@ class Roles:
     def rights(self, identity: Identity) -> dict[str, Scope | None]:
         """Return what somebody may do, and with which entities; None for all. Raises StoreError."""
         found = {right: self._reach(identity, right) for right in sorted(self.lowest)}
-        return {right: perimeter for right, perimeter in found.items() if perimeter != NOTHING}
+        return {right: scope for right, scope in found.items() if scope != NOTHING}
 
     def demand_known(self, names: Mapping[str, str]) -> None:
         """Raise InputError for a role that there is not; ``names`` are by the field that each stands in."""
@@ -59,8 +59,8 @@ class Roles:
         self._demand(identity, given, f"the role {role.id} gives")
 
     def _demand(self, identity: Identity | None, wanted: Mapping[str, Scope | None], whose: str) -> None:
-        for right, perimeter in sorted(wanted.items()):
-            if not covers(self._reach(identity, right) if identity else NOTHING, perimeter):
+        for right, scope in sorted(wanted.items()):
+            if not covers(self._reach(identity, right) if identity else NOTHING, scope):
                 detail = f"{whose} {right} beyond what you may yourself: nobody gives what they do not have"
                 raise RequestError(403, detail, {"field": "roles", "value": right, "allowed": "what you may yourself"})
 
@@ -71,7 +71,7 @@ class Roles:
         return NOTHING if NOTHING in (found, limit) else within(found, limit)
 
     def _of(self, names: Iterable[str], right: str) -> list[Scope | None]:
-        """Return the perimeter of each role that has a right."""
+        """Return the scope of each role that has a right."""
         found: list[Scope | None] = []
         for name in names:
             if name in SHIPPED:
@@ -108,6 +108,6 @@ def _of_role(role: Role) -> Scope | None:
 
 
 def _together(found: Sequence[Scope | None]) -> Scope | None:
-    """Return what is in one of some perimeters, each of one side."""
+    """Return what is in one of some scopes, each of one side."""
     sides = [each.sides[0] for each in found if each is not None]
     return Scope((frozenset().union(*sides),)) if len(sides) == len(found) else None

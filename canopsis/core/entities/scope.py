@@ -1,4 +1,4 @@
-"""Perimeters: which entities somebody may see and act on, named by patterns.
+"""Scopes: which entities somebody may see and act on, named by patterns.
 
 A pattern is ``COMPONENT`` or ``COMPONENT/RESOURCE``; ``*`` in it is any text within a name. ``web*`` is every component
 whose name begins with web, with all of its resources; ``db1/backup*`` some resources of one component. A ``/`` that is
@@ -16,7 +16,7 @@ from canopsis.core.matching import regex
 from canopsis.errors import InputError
 
 MOST = 100
-"""Patterns of one perimeter."""
+"""Patterns of one scope."""
 
 MAX_PATTERN = 256
 
@@ -43,7 +43,7 @@ class Scope:
 
 
 def check(patterns: Sequence[str], field: str) -> None:
-    """Raise InputError naming ``field`` for what is no perimeter."""
+    """Raise InputError naming ``field`` for what is no scope."""
     if len(patterns) > MOST:
         raise InputError(field, f"{len(patterns)} patterns", f"at most {MOST}")
     for place, pattern in enumerate(patterns):
@@ -52,7 +52,7 @@ def check(patterns: Sequence[str], field: str) -> None:
 
 
 def within(one: Scope | None, other: Scope | None) -> Scope | None:
-    """Return what two perimeters have in common; None is everything."""
+    """Return what two scopes have in common; None is everything."""
     if one is None or other is None:
         return one or other
     return Scope(tuple(dict.fromkeys((*one.sides, *other.sides))))

@@ -20,7 +20,7 @@ _OUT: Any = object()
 """Stands for a value that is left out."""
 
 
-def storable(value: dict[str, Any], notes: Warnings) -> dict[str, Any]:
+def storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
     """Return what of ``value`` can be stored; it is ``value`` itself when that is all.
 
     Nested at most 20 deep; keys have no control characters; integers fit 64 bits; floats are finite; 1 MiB in all.
@@ -28,12 +28,12 @@ def storable(value: dict[str, Any], notes: Warnings) -> dict[str, Any]:
     try:
         sizes = _sizes(value)
     except InvalidEvent:
-        value = {key: item for key, item in _mended_items(value, "", 0, notes) if item is not _OUT}
+        value = {key: item for key, item in _mended_items(value, "", 0, warnings) if item is not _OUT}
         sizes = _sizes(value)
-    return value if sum(sizes.values()) <= MAX_EXTRA else _without_the_biggest(value, sizes, notes)
+    return value if sum(sizes.values()) <= MAX_EXTRA else _without_the_biggest(value, sizes, warnings)
 
 
-def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], notes: Warnings) -> dict[str, Any]:
+def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], warnings: Warnings) -> dict[str, Any]:
     left, total = dict(value), sum(sizes.values())
     heaviest_last = sorted(sizes, key=sizes.__getitem__)
     while total > MAX_EXTRA:
@@ -41,7 +41,7 @@ def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], notes: Wa
         total -= sizes[key]
         del left[key]
         allowed = f"{MAX_EXTRA} bytes of fields beside the known ones; it has {sizes[key]}"
-        notes.add(key, value[key], "is left out", allowed)
+        warnings.add(key, value[key], "is left out", allowed)
     return left
 
 
@@ -84,54 +84,54 @@ def _measure_number(value: float, path: str) -> int:
     return 8
 
 
-def _mended_items(value: dict[Any, Any], path: str, depth: int, notes: Warnings) -> list[tuple[str, Any]]:
+def _mended_items(value: dict[Any, Any], path: str, depth: int, warnings: Warnings) -> list[tuple[str, Any]]:
     found = []
     for key, item in value.items():
-        name = _mended_key(key, path or "extra", notes)
+        name = _mended_key(key, path or "extra", warnings)
         if name is not None:
-            found.append((name, _mended(item, f"{path}.{name}" if path else name, depth + 1, notes)))
+            found.append((name, _mended(item, f"{path}.{name}" if path else name, depth + 1, warnings)))
     return found
 
 
-def _mended_key(key: object, path: str, notes: Warnings) -> str | None:
+def _mended_key(key: object, path: str, warnings: Warnings) -> str | None:
     if type(key) is not str:
-        notes.add(path, key, "is left out", _KEYS)
+        warnings.add(path, key, "is left out", _KEYS)
         return None
     name = "".join(letter if letter.isprintable() or not has_control(letter) else "\ufffd" for letter in whole(key))
     if name != key:
-        notes.add(path, key, "has U+FFFD for what cannot be stored", _KEYS)
+        warnings.add(path, key, "has U+FFFD for what cannot be stored", _KEYS)
     return name
 
 
-def _mended(value: Any, path: str, depth: int, notes: Warnings) -> Any:  # noqa: ANN401 - JSON
+def _mended(value: Any, path: str, depth: int, warnings: Warnings) -> Any:  # noqa: ANN401 - JSON
     if type(value) is str:
-        return whole_noted(path, value, notes)
+        return whole_or_warn(path, value, warnings)
     if value is None or type(value) is bool:
         return value
     if type(value) is int or type(value) is float:
-        return _mended_number(value, path, notes)
+        return _mended_number(value, path, warnings)
     if type(value) not in {dict, list} or depth >= MAX_DEPTH:
-        notes.add(path, value, "is left out", _DEEP)
+        warnings.add(path, value, "is left out", _DEEP)
         return _OUT
     if type(value) is dict:
-        return {key: item for key, item in _mended_items(value, path, depth, notes) if item is not _OUT}
-    items = (_mended(item, f"{path}[{index}]", depth + 1, notes) for index, item in enumerate(value))
+        return {key: item for key, item in _mended_items(value, path, depth, warnings) if item is not _OUT}
+    items = (_mended(item, f"{path}[{index}]", depth + 1, warnings) for index, item in enumerate(value))
     return [item for item in items if item is not _OUT]
 
 
-def _mended_number(value: float, path: str, notes: Warnings) -> object:
+def _mended_number(value: float, path: str, warnings: Warnings) -> object:
     try:
         _measure_number(value, path)
     except InvalidEvent as error:
         text = shorten(value)
-        notes.add(path, value, "is kept as a text", error.allowed)
+        warnings.add(path, value, "is kept as a text", error.allowed)
         return text
     return value
 
 
-def whole_noted(path: str, text: str, notes: Warnings) -> str:
+def whole_or_warn(path: str, text: str, warnings: Warnings) -> str:
     """Return ``text`` with U+FFFD for what is not UTF-8, and note it."""
     found = whole(text)
     if found != text:
-        notes.add(path, text, "is not UTF-8 everywhere: U+FFFD stands for what is not")
+        warnings.add(path, text, "is not UTF-8 everywhere: U+FFFD stands for what is not")
     return found

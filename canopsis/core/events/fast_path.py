@@ -60,9 +60,9 @@ def _has_kept_values(event: Check, raw: dict[str, Any]) -> bool:
     text = raw.get("perf_data")
     if text is None or text == "":
         return len(event.perf_data_array) <= perfdata.MAX_ITEMS and all(map(perfdata.is_kept, event.perf_data_array))
-    notes = Warnings()
-    listed, event.perf_data_array = event.perf_data_array, perfdata.parse(text, notes)
-    return not listed and not notes.texts()
+    warnings = Warnings()
+    listed, event.perf_data_array = event.perf_data_array, perfdata.parse(text, warnings)
+    return not listed and not warnings.texts()
 
 
 def _is_resource(event: Check) -> bool:

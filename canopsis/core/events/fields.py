@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.alarms.status import STATES
-from canopsis.core.events.extra_fields import MAX_FLOAT, whole_noted
+from canopsis.core.events.extra_fields import MAX_FLOAT, whole_or_warn
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
 from canopsis.errors import InvalidEvent, shorten
@@ -65,23 +65,23 @@ MISSING = _Missing()
 def name_check(field: str) -> FieldCheck:
     """Return the check of the name ``field``: trimmed, composed; a whole number becomes its text."""
 
-    def check(value: object, notes: Warnings) -> str:
-        return value if is_name(value) else _name(field, value, notes)
+    def check(value: object, warnings: Warnings) -> str:
+        return value if is_name(value) else _name(field, value, warnings)
 
     return check
 
 
-def _name(field: str, value: object, notes: Warnings) -> str:
-    text = _as_text(field, value, notes) if type(value) is int else value
+def _name(field: str, value: object, warnings: Warnings) -> str:
+    text = _as_text(field, value, warnings) if type(value) is int else value
     kept = name_of(text) if type(text) is str else ""
     if not kept:
         raise InvalidEvent(field, value, NAMES)
-    whole_noted(field, str(text), notes)
+    whole_or_warn(field, str(text), warnings)
     return kept
 
 
-def _resource(value: object, notes: Warnings) -> str | None:
-    return None if value == "" else _RESOURCE(value, notes)
+def _resource(value: object, warnings: Warnings) -> str | None:
+    return None if value == "" else _RESOURCE(value, warnings)
 
 
 _RESOURCE = name_check("resource")
@@ -95,21 +95,21 @@ def text_check(field: str, limit: int) -> FieldCheck:
     Anything else becomes a text: a number its digits, a list its JSON.
     """
 
-    def check(value: object, notes: Warnings) -> str:
+    def check(value: object, warnings: Warnings) -> str:
         if type(value) is str and len(value) <= limit and value.isascii() and "\0" not in value:
             return value
-        text = _as_text(field, value, notes)
+        text = _as_text(field, value, warnings)
         if len(text) > limit:
             text = text[: limit - 1] + "…"
-        return whole_noted(field, text, notes).replace("\0", "\ufffd")
+        return whole_or_warn(field, text, warnings).replace("\0", "\ufffd")
 
     return check
 
 
-def _as_text(field: str, value: object, notes: Warnings) -> str:
+def _as_text(field: str, value: object, warnings: Warnings) -> str:
     if type(value) is str:
         return value
-    notes.add(field, value, "is taken as a text")
+    warnings.add(field, value, "is taken as a text")
     try:
         return shorten(value) if type(value) in {int, float} else msgspec.json.encode(value).decode()
     except (msgspec.MsgspecError, TypeError, ValueError, OverflowError, RecursionError):
@@ -119,35 +119,35 @@ def _as_text(field: str, value: object, notes: Warnings) -> str:
 def label_check(field: str) -> FieldCheck:
     """Return the check of ``field``, a name that may be empty: one that cannot be a name is mended."""
 
-    def check(value: object, notes: Warnings) -> str:
-        return value if is_name(value) else "" if value == "" else _label(field, value, notes)
+    def check(value: object, warnings: Warnings) -> str:
+        return value if is_name(value) else "" if value == "" else _label(field, value, warnings)
 
     return check
 
 
-def _label(field: str, value: object, notes: Warnings) -> str:
+def _label(field: str, value: object, warnings: Warnings) -> str:
     """Return ``value`` as a name, mended, or an empty text."""
-    text = whole_noted(field, _as_text(field, value, notes), notes)
+    text = whole_or_warn(field, _as_text(field, value, warnings), warnings)
     kept = name_of(text)
     if kept or not text.strip():
         return kept
     seen = "".join(letter if letter.isprintable() else " " for letter in text[:MAX_NAME])
     kept = name_of(seen if len(text) <= MAX_NAME else seen[:-1] + "…")
-    notes.add(field, text, "is mended" if kept else "is left out", NAMES)
+    warnings.add(field, text, "is mended" if kept else "is left out", NAMES)
     return kept
 
 
-def event_id(value: object, notes: Warnings) -> str:
+def event_id(value: object, warnings: Warnings) -> str:
     """Return the client's own id of an event; an empty one is none, and so is one of another form."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
     if type(value) is int and 0 <= value < 1 << 63:
-        return _as_text("event_id", value, notes)
-    notes.add("event_id", value, "is replaced by a new one", EVENT_IDS)
+        return _as_text("event_id", value, warnings)
+    warnings.add("event_id", value, "is replaced by a new one", EVENT_IDS)
     return ""
 
 
-def alarm_id(value: object, _notes: Warnings) -> str:
+def alarm_id(value: object, _warnings: Warnings) -> str:
     """Return the id of an alarm; an empty one is none. A wrong one is refused: it would act on another alarm."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
@@ -157,14 +157,14 @@ def alarm_id(value: object, _notes: Warnings) -> str:
 def computed_check(field: str) -> FieldCheck:
     """Return the check of ``field``, which we alone set: what came is left out."""
 
-    def check(value: object, notes: Warnings) -> str:
-        notes.add(field, value, "is left out")
+    def check(value: object, warnings: Warnings) -> str:
+        warnings.add(field, value, "is left out")
         return ""
 
     return check
 
 
-def duration(value: object, _notes: Warnings) -> float:
+def duration(value: object, _warnings: Warnings) -> float:
     """Return a duration in seconds."""
     seconds = value
     if type(value) is str and _SECONDS.fullmatch(value.strip()):
@@ -174,15 +174,15 @@ def duration(value: object, _notes: Warnings) -> float:
     raise InvalidEvent("duration", value, f"seconds, more than 0 and at most {MAX_DURATION} (a year)")
 
 
-def source_type(value: object, notes: Warnings) -> str | None:
+def source_type(value: object, warnings: Warnings) -> str | None:
     """Return ``component`` or ``resource``; for anything else None: it follows from the resource."""
     if type(value) is str and value in {"component", "resource"}:
         return value
-    notes.add("source_type", value, "is left out", "component or resource")
+    warnings.add("source_type", value, "is left out", "component or resource")
     return None
 
 
-def state(value: object, _notes: Warnings) -> int:
+def state(value: object, _warnings: Warnings) -> int:
     """Return a state 0..3, given as a number or as a digit."""
     found = _digit(value, 3)
     if found is None:
@@ -212,11 +212,11 @@ def is_scale(text: str) -> bool:
     return _scale(text) is not None
 
 
-def state_type(value: object, notes: Warnings) -> int:
+def state_type(value: object, warnings: Warnings) -> int:
     """Return a state type, 0 (soft) or 1 (hard); for anything else 1."""
     found = _STATE_TYPES.get(value.lower()) if type(value) is str else _digit(value, 1)
     if found is None:
-        notes.add("state_type", value, "is taken as 1 (hard)", "0 (soft) or 1 (hard)")
+        warnings.add("state_type", value, "is taken as 1 (hard)", "0 (soft) or 1 (hard)")
         return 1
     return found
 
@@ -232,7 +232,7 @@ def _digit(value: object, most: int) -> int | None:
     return None
 
 
-def timestamp(value: object, now: float, notes: Warnings) -> tuple[float, float | None]:
+def timestamp(value: object, now: float, warnings: Warnings) -> tuple[float, float | None]:
     """Return the time of an event in seconds, and what was sent instead where that was no time of an event.
 
     None, 0 and an empty text are ``now``, and so is what is ahead of it, or before 2000, or no time at all.
@@ -245,12 +245,12 @@ def timestamp(value: object, now: float, notes: Warnings) -> tuple[float, float 
     if (type(seconds) is int or type(seconds) is float) and -MAX_FLOAT <= seconds <= MAX_FLOAT:
         if EARLIEST <= seconds <= now:
             return float(seconds), None
-        return now, _sent(float(seconds), now, notes)
-    notes.add("timestamp", value, "is no time: the time of receipt is taken", _TIMES)
+        return now, _sent(float(seconds), now, warnings)
+    warnings.add("timestamp", value, "is no time: the time of receipt is taken", _TIMES)
     return now, None
 
 
-def _sent(seconds: float, now: float, notes: Warnings) -> float | None:
+def _sent(seconds: float, now: float, warnings: Warnings) -> float | None:
     """Return a time that was sent and cannot be kept, or None when it says nothing; note why."""
     if seconds == 0 or now < seconds <= now + AHEAD:
         return None
@@ -260,30 +260,30 @@ def _sent(seconds: float, now: float, notes: Warnings) -> float | None:
     elif seconds < EARLIEST:
         why = "is before 2000"
     allowed = f"seconds since the epoch (UTC); a clock may be {AHEAD:.0f} s ahead"
-    notes.add("timestamp", seconds, f"{why}: the time of receipt is taken", allowed)
+    warnings.add("timestamp", seconds, f"{why}: the time of receipt is taken", allowed)
     return seconds
 
 
-def alert_ends(value: object, notes: Warnings) -> float | None:
+def alert_ends(value: object, warnings: Warnings) -> float | None:
     """Return the time at which an alert ends, which may be yet to come; anything else is none."""
     seconds = float(value) if type(value) is str and _SECONDS.fullmatch(value.strip()) else value
     if (type(seconds) is int or type(seconds) is float) and EARLIEST <= seconds <= MAX_FLOAT:
         return float(seconds)
-    notes.add("alert_ends", value, "is left out", "seconds since the epoch (UTC)")
+    warnings.add("alert_ends", value, "is left out", "seconds since the epoch (UTC)")
     return None
 
 
-def tags(value: object, notes: Warnings) -> list[str]:
+def tags(value: object, warnings: Warnings) -> list[str]:
     """Return tags, each once, in order; a text is one tag."""
     given = [value] if type(value) is str else value
     if type(given) is not list:
-        notes.add("tags", value, "is left out", f"a list of at most {MAX_TAGS} texts")
+        warnings.add("tags", value, "is left out", f"a list of at most {MAX_TAGS} texts")
         return []
     if len(given) > MAX_TAGS:
-        notes.add("tags", f"{len(given)} tags", f"are too many: the first {MAX_TAGS} are kept")
-    kept = [_tag(tag, index, notes) for index, tag in enumerate(given[:MAX_TAGS])]
+        warnings.add("tags", f"{len(given)} tags", f"are too many: the first {MAX_TAGS} are kept")
+    kept = [_tag(tag, index, warnings) for index, tag in enumerate(given[:MAX_TAGS])]
     return [tag for tag in dict.fromkeys(kept) if tag]
 
 
-def _tag(value: object, index: int, notes: Warnings) -> str:
-    return value if is_name(value) else _label(f"tags[{index}]", value, notes)
+def _tag(value: object, index: int, warnings: Warnings) -> str:
+    return value if is_name(value) else _label(f"tags[{index}]", value, warnings)

@@ -84,7 +84,7 @@ def normalise(raw: dict[str, Any], now: float) -> Event:
 def _looked_through(raw: dict[str, Any], kind: _Kind, now: float) -> Event:
     """Return the event, each field checked, and mended where that is possible. Raises InvalidEvent."""
     checks = kind.checks
-    notes = Warnings()
+    warnings = Warnings()
     known: dict[str, Any] = {}
     unknown: dict[str, Any] = {}
     for key, value in raw.items():
@@ -93,13 +93,13 @@ def _looked_through(raw: dict[str, Any], kind: _Kind, now: float) -> Event:
             if key not in _ELSEWHERE:
                 unknown[key] = value
         elif value is not None:
-            known[key] = check(value, notes)
+            known[key] = check(value, warnings)
     for name in kind.required:
         if known.get(name, "") == "":
             raise _missing(kind, known)
-    _complete(known, raw, unknown, notes)
-    at, sent = fields.timestamp(raw.get("timestamp"), now, notes)
-    return kind.struct(timestamp=at, sent_timestamp=sent, warnings=notes.texts(), **known)
+    _complete(known, raw, unknown, warnings)
+    at, sent = fields.timestamp(raw.get("timestamp"), now, warnings)
+    return kind.struct(timestamp=at, sent_timestamp=sent, warnings=warnings.texts(), **known)
 
 
 def _addressed(event: Event) -> Event:
@@ -127,7 +127,7 @@ def _missing(kind: _Kind, known: Mapping[str, Any]) -> InvalidEvent:
     return InvalidEvent(missing[0], fields.MISSING, allowed, f"{', '.join(missing)}: missing; {allowed}")
 
 
-def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], notes: Warnings) -> None:
+def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], warnings: Warnings) -> None:
     """Settle in ``known`` what several fields say together."""
     resource = known.get("resource")
     source_type = known.get("source_type") or ("component" if resource is None else "resource")
@@ -139,7 +139,7 @@ def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any
     if "perf_data" in known:
         known["perf_data_array"] = _merge(known.pop("perf_data"), known.get("perf_data_array"))
     if unknown or raw.get("extra") is not None:
-        known["extra"] = extra_fields.storable(_with_given(raw.get("extra"), unknown, notes), notes)
+        known["extra"] = extra_fields.storable(_with_given(raw.get("extra"), unknown, warnings), warnings)
     scale = raw.get("state_scale")
     if scale is not None and "state" in known:
         known["state"] = fields.rescaled(known["state"], scale)
@@ -153,12 +153,12 @@ def _merge(parsed: list[PerfData], listed: list[PerfData] | None) -> list[PerfDa
     return listed + [item for item in parsed if item.metric not in names]
 
 
-def _with_given(given: object, unknown: dict[str, Any], notes: Warnings) -> dict[str, Any]:
+def _with_given(given: object, unknown: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
     """Return unknown keys beside those that are in ``extra`` already, as in an event that engines publish."""
     if given is None:
         return unknown
     if type(given) is not dict:
-        notes.add("extra", given, "is left out", "an object")
+        warnings.add("extra", given, "is left out", "an object")
         return unknown
     return given | unknown
 

@@ -10,7 +10,7 @@ from typing import Any, Literal
 
 import msgspec
 
-from canopsis.core.events.extra_fields import MAX_FLOAT, whole_noted
+from canopsis.core.events.extra_fields import MAX_FLOAT, whole_or_warn
 from canopsis.core.events.fields import MISSING
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import MAX_NAME, is_name, name_of
@@ -103,26 +103,26 @@ class Range:
         return self.contains(value) == self.inside
 
 
-def parse(text: object, notes: Warnings) -> list[PerfData]:
+def parse(text: object, warnings: Warnings) -> list[PerfData]:
     """Return the measured values of a performance data string; those that are ``U`` are left out.
 
     A comma is a decimal point when digits stand on both sides, else it separates. What cannot be
     read is left out and noted, one by one; never raises. Takes time in proportion to the text.
     """
     if type(text) is not str:
-        notes.add("perf_data", text, "is left out", f"a text: {_SYNTAX}")
+        warnings.add("perf_data", text, "is left out", f"a text: {_SYNTAX}")
         return []
     if len(text) > MAX_TEXT:
-        notes.add("perf_data", f"{len(text)} characters", f"are too many: the first {MAX_TEXT} are read")
+        warnings.add("perf_data", f"{len(text)} characters", f"are too many: the first {MAX_TEXT} are read")
         text = text[:MAX_TEXT].rpartition(" ")[0]
-    text = whole_noted("perf_data", text, notes)
+    text = whole_or_warn("perf_data", text, warnings)
     items: list[PerfData] = []
     at = _after_gap(text, 0)
     while at < len(text):
         found = _NAGIOS_ITEM.match(text, at)
         item = _nagios_item(found) if found is not None else None
         if found is None or item is None or len(items) == MAX_ITEMS:
-            return items + _Patience(text, notes).items(at, MAX_ITEMS - len(items))
+            return items + _Patience(text, warnings).items(at, MAX_ITEMS - len(items))
         items.append(item)
         at = _after_gap(text, found.end())
     return items
@@ -134,9 +134,9 @@ class _Patience:
     ``_words`` is where words that are no value begin, or -1.
     """
 
-    def __init__(self, text: str, notes: Warnings) -> None:
+    def __init__(self, text: str, warnings: Warnings) -> None:
         self._text = text
-        self._notes = notes
+        self._warnings = warnings
         self._words = -1
 
     def items(self, at: int, most: int) -> list[PerfData]:
@@ -145,7 +145,9 @@ class _Patience:
         items: list[PerfData] = []
         while at < len(text):
             if len(items) == most:
-                self._notes.add("perf_data", text[at : at + 80], "and what follows is left out", f"{MAX_ITEMS} values")
+                self._warnings.add(
+                    "perf_data", text[at : at + 80], "and what follows is left out", f"{MAX_ITEMS} values"
+                )
                 return items
             found = _NAGIOS_ITEM.match(text, at)
             end, item = self._item(found) if found else self._unclear(at)
@@ -190,7 +192,7 @@ class _Patience:
         if found.end() - start <= MAX_NAME and _PLAIN_WORDS.fullmatch(self._text, start, found.start()):
             joined = name_of(self._text[start : found.end() - 1])
             if joined:
-                self._notes.add("perf_data", joined, "is taken as one label", "labels with blanks in quotes")
+                self._warnings.add("perf_data", joined, "is taken as one label", "labels with blanks in quotes")
                 return joined
         self._leave_out_words(start, found.start())
         return name_of(bare)
@@ -199,7 +201,7 @@ class _Patience:
         number, *rest = segment.split(";")
         found = _VALUE.fullmatch(number)
         if found is None or len(found["unit"] or "") > MAX_UNIT:
-            self._notes.add("perf_data", f"{metric}={segment}", "is left out", _SYNTAX)
+            self._warnings.add("perf_data", f"{metric}={segment}", "is left out", _SYNTAX)
             return None
         if found["value"] is None:
             return None
@@ -208,11 +210,11 @@ class _Patience:
         if bare and unit is None:
             metric, unit = _split(metric)
         if not _is_finite(value):
-            self._notes.add(f"perf_data {metric} value", found["value"], "is left out", "a finite number")
+            self._warnings.add(f"perf_data {metric} value", found["value"], "is left out", "a finite number")
             return None
         parts = [self._part(metric, name, text, unit) for name, text in zip(_PARTS, rest, strict=False)]
         if any(rest[len(_PARTS) :]):
-            self._notes.add(f"perf_data {metric}", segment, "has more parts than are read", _SYNTAX)
+            self._warnings.add(f"perf_data {metric}", segment, "has more parts than are read", _SYNTAX)
         low, high = (None if part is None else _number(part) for part in [*parts, None, None, None, None][2:4])
         warn, crit = [*parts, None, None][:2]
         return PerfData(metric, value, unit, warn, crit, low, high)
@@ -227,7 +229,7 @@ class _Patience:
             kept = _range_text(text) if text else None
             good = kept is not None or not text
         if not good:
-            self._notes.add(f"perf_data {metric} {name}", text, "is left out", _RANGES)
+            self._warnings.add(f"perf_data {metric} {name}", text, "is left out", _RANGES)
         return kept or None
 
     def _end_words(self, end: int) -> None:
@@ -239,7 +241,7 @@ class _Patience:
             self._leave_out(start, end)
 
     def _leave_out(self, start: int, end: int) -> None:
-        self._notes.add("perf_data", self._text[start : min(end, start + 80)].rstrip(), "is left out", _SYNTAX)
+        self._warnings.add("perf_data", self._text[start : min(end, start + 80)].rstrip(), "is left out", _SYNTAX)
 
 
 _PARTS = ("warn", "crit", "min", "max")
@@ -331,23 +333,23 @@ def number_text(value: float) -> str:
     return text[:-2] if text.endswith(".0") else text
 
 
-def items_of(value: object, notes: Warnings) -> list[PerfData]:
+def items_of(value: object, warnings: Warnings) -> list[PerfData]:
     """Return the values of a ``perf_data_array``; never raises.
 
     Items whose value is null or empty are left out; those that cannot be read too, and are noted.
     """
     if type(value) is not list:
-        notes.add("perf_data_array", value, "is left out", "a list of objects")
+        warnings.add("perf_data_array", value, "is left out", "a list of objects")
         return []
     items: list[PerfData] = []
     for index, raw in enumerate(value):
         if len(items) == MAX_ITEMS:
-            notes.add("perf_data_array", f"{len(value)} values", f"are too many: the first {MAX_ITEMS} are kept")
+            warnings.add("perf_data_array", f"{len(value)} values", f"are too many: the first {MAX_ITEMS} are kept")
             break
         if type(raw) is not dict:
-            notes.add(f"perf_data_array[{index}]", raw, "is left out", "an object with metric and value")
+            warnings.add(f"perf_data_array[{index}]", raw, "is left out", "an object with metric and value")
         elif raw.get("value", MISSING) not in _NOT_KNOWN:
-            items += _read_item(raw, index, notes)
+            items += _read_item(raw, index, warnings)
     return items
 
 
@@ -368,18 +370,18 @@ def _is_range(text: str) -> bool:
     return 0 < len(text) <= MAX_NAME and _range_text(text) == text
 
 
-def _read_item(raw: dict[str, Any], index: int, notes: Warnings) -> list[PerfData]:
+def _read_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[PerfData]:
     try:
         return [_item(raw, index)]
     except InvalidEvent:
-        return _mended_item(raw, index, notes)
+        return _mended_item(raw, index, warnings)
 
 
-def _mended_item(raw: dict[str, Any], index: int, notes: Warnings) -> list[PerfData]:
+def _mended_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[PerfData]:
     """Return what of an item can be read: nothing without its name and its value."""
     metric, value = raw.get("metric"), raw.get("value")
     if type(metric) is str:
-        metric = whole_noted(f"perf_data_array[{index}].metric", metric, notes)
+        metric = whole_or_warn(f"perf_data_array[{index}].metric", metric, warnings)
     name = name_of(metric if type(metric) is str else str(metric) if type(metric) is int else "")
     good: dict[str, Any] = {"metric": name or metric, "value": value}
     try:
@@ -389,9 +391,9 @@ def _mended_item(raw: dict[str, Any], index: int, notes: Warnings) -> list[PerfD
                 _item(good | {key: raw.get(key)}, index)
                 good[key] = raw.get(key)
             except InvalidEvent as error:
-                notes.refused(error)
+                warnings.refused(error)
     except InvalidEvent as error:
-        notes.refused(error)
+        warnings.refused(error)
         return []
     return [_item(good, index)]
 

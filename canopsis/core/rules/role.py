@@ -7,7 +7,7 @@ from typing import Annotated, Literal, get_args
 
 import msgspec
 
-from canopsis.core.entities import scope as perimeter
+from canopsis.core.entities import scope
 from canopsis.core.rules.rule import Declared, DeclaredKind
 from canopsis.errors import InputError
 
@@ -48,7 +48,7 @@ class Role(Declared, kw_only=True):
         for place, right in enumerate(self.rights):
             if not _RIGHT.fullmatch(right):
                 raise InputError(f"rights[{place}]", right, _RIGHTS)
-        perimeter.check(self.perimeter, "perimeter")
+        scope.check(self.perimeter, "perimeter")
 
     def may(self, right: str) -> bool:
         """Tell whether the role has a right."""

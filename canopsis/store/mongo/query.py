@@ -56,7 +56,7 @@ def free(_size: int) -> None:
 class Paging:
     """Which part of a list, in which order. ``sort`` is a field name, ``-`` before it for descending.
 
-    ``weigh`` is told what the page will take. ``after`` is the ``next`` of the page before. ``within`` is the perimeter
+    ``weigh`` is told what the page will take. ``after`` is the ``next`` of the page before. ``within`` is the scope
     of who asks, None for everything.
     """
 
@@ -78,7 +78,7 @@ class Listing:
     One that is read ``by_key`` goes on behind the last one seen (``after``), not at a number (``pages``).
     ``then`` has for a field another one, which orders those that are equal in it. ``always`` is a condition that all of
     its documents meet: it tells the database which index to take. ``entity`` is the field with the id of the entity
-    that a document is about: a list without one is closed to those who have a perimeter. Of a ``personal`` one not
+    that a document is about: a list without one is closed to those who have a scope. Of a ``personal`` one not
     everybody sees the same: its function is told who asks.
     """
 
@@ -132,7 +132,7 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
 
 
 def reached(listing: Listing, condition: Condition, within: Scope | None) -> Condition:
-    """Return ``condition`` for those documents alone that a perimeter reaches."""
+    """Return ``condition`` for those documents alone that a scope reaches."""
     if within is None:
         return condition
     return {"$and": [condition, *({listing.entity: {"$regex": each}} for each in within.expressions)]}

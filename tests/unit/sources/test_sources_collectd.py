@@ -119,7 +119,7 @@ def test_octets_are_bytes_a_second():
 def test_the_first_value_of_a_counter_gives_no_event_and_says_why():
     result = only(f"PUTVAL h/cpu-0/cpu-user {AT}:100")
     assert (result.event, result.error) == (None, None)
-    assert result.notes == (f"user: {FIRST}",)
+    assert result.warnings == (f"user: {FIRST}",)
 
 
 def test_every_kind_of_value_of_a_type():
@@ -139,19 +139,19 @@ def test_a_counter_keeps_all_its_64_bits():
 def test_a_value_that_is_missing_does_not_take_the_others_along():
     result = only(f"PUTVAL h/load/load {AT}:0.1:U:0.3")
     assert values(result) == {"load-shortterm": 0.1, "load-longterm": 0.3}
-    assert result.notes == (f"load-midterm: {UNKNOWN}",)
+    assert result.warnings == (f"load-midterm: {UNKNOWN}",)
 
 
 @pytest.mark.parametrize("text", ["U", "u", "nan", "NaN", "-nan", "inf", "-inf"])
 def test_unknown_values_are_skipped(text):
     result = only(f"PUTVAL h/users/users {AT}:{text}")
-    assert (result.event, result.notes) == (None, (f"users: {UNKNOWN}",))
+    assert (result.event, result.warnings) == (None, (f"users: {UNKNOWN}",))
 
 
 def test_a_counter_that_went_back_is_said():
     counters = Counters()
     only(f"PUTVAL h/cpu-0/cpu-user {AT}:100", counters)
-    assert only(f"PUTVAL h/cpu-0/cpu-user {AT + 10}:5", counters).notes == (f"user: {WENT_BACK}",)
+    assert only(f"PUTVAL h/cpu-0/cpu-user {AT + 10}:5", counters).warnings == (f"user: {WENT_BACK}",)
 
 
 @pytest.mark.parametrize(
@@ -288,7 +288,7 @@ def test_what_is_refused_names_what_is_wrong(body, field):
     result = only(body, counters)
     assert isinstance(result.error, InvalidEvent)
     assert result.error.field == field
-    assert (result.event, result.notes) == (None, ())
+    assert (result.event, result.warnings) == (None, ())
     assert counters.samples == {}
 
 
@@ -317,7 +317,7 @@ def test_a11_rates_that_collectd_made_of_counters_are_no_counters():
         assert values(only(json_list(**changes, values=[rate], time=AT + number), counters)) == {"user": rate}
     assert values(only(f"PUTVAL h/x/derive {AT}:0.5", counters)) == {"derive": 0.5}
     counters.expire(AT + 60)
-    assert only(json_list(**changes, values=[3], time=AT + 70), counters).notes == (f"user: {FIRST}",)
+    assert only(json_list(**changes, values=[3], time=AT + 70), counters).warnings == (f"user: {FIRST}",)
 
 
 def test_json_counters_become_rates_within_the_bounds_of_their_type():
@@ -325,7 +325,7 @@ def test_json_counters_become_rates_within_the_bounds_of_their_type():
     changes: dict[str, Any] = {"plugin": "cpu", "type": "cpu", "type_instance": "user", "dstypes": ["derive"]}
     only(json_list(**changes, values=[100], time=AT), counters)
     assert values(only(json_list(**changes, values=[200], time=AT + 10), counters)) == {"user": 10}
-    assert only(json_list(**changes, values=[5], time=AT + 20), counters).notes == (f"user: {WENT_BACK}",)
+    assert only(json_list(**changes, values=[5], time=AT + 20), counters).warnings == (f"user: {WENT_BACK}",)
 
 
 def test_json_without_sources_or_time_is_read_with_types_db_and_now():
@@ -335,7 +335,7 @@ def test_json_without_sources_or_time_is_read_with_types_db_and_now():
 
 
 def test_json_null_is_an_unknown_value():
-    assert only(json_list(values=[None])).notes == (f"used: {UNKNOWN}",)
+    assert only(json_list(values=[None])).warnings == (f"used: {UNKNOWN}",)
 
 
 def test_json_elements_stand_for_themselves():
@@ -379,8 +379,8 @@ lines = st.lists(st.sampled_from(WORDS + SIGNS), max_size=12).map("".join)
 @given(lines.map(str.encode) | st.binary(max_size=60))
 def test_any_bytes_are_mapped_or_refused(body):
     for result in mapped(body):
-        assert (result.error is None) or (result.event is None and result.notes == ())
-        assert result.error is not None or result.event is not None or result.notes
+        assert (result.error is None) or (result.event is None and result.warnings == ())
+        assert result.error is not None or result.event is not None or result.warnings
 
 
 json_parts = st.dictionaries(

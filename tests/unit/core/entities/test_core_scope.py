@@ -1,4 +1,4 @@
-"""Which entities a perimeter holds."""
+"""Which entities a scope holds."""
 
 import re
 
@@ -43,12 +43,12 @@ def test_what_two_have_in_common():
 
 NAMES = some.text("ab*", min_size=1, max_size=3)
 PATTERNS = some.one_of(NAMES, some.tuples(NAMES, NAMES).map("/".join))
-PERIMETERS = some.lists(some.frozensets(PATTERNS, min_size=1, max_size=2), min_size=1, max_size=2).map(
+SCOPES = some.lists(some.frozensets(PATTERNS, min_size=1, max_size=2), min_size=1, max_size=2).map(
     lambda sides: Scope(tuple(sides))
 )
 
 
-@given(PERIMETERS, PERIMETERS, some.text("ab", min_size=1, max_size=4), some.text("ab", max_size=4))
+@given(SCOPES, SCOPES, some.text("ab", min_size=1, max_size=4), some.text("ab", max_size=4))
 def test_what_covers_another_holds_all_of_it(one, other, component, resource):
     assert covers(None, one)
     assert covers(one, one)
@@ -66,7 +66,7 @@ def test_which_patterns_cover_which(one, other, does):
     assert covers(Scope((frozenset({one, "x"}),)), Scope((frozenset({other}),))) == does
 
 
-def test_what_is_a_perimeter_is_taken():
+def test_what_is_a_scope_is_taken():
     scope.check(["web*", "db1/disk", "*"], "perimeter")
 
 

@@ -28,8 +28,8 @@ CHECKS: dict[str, Any] = {
 
 
 def kept(check: Any, value: object) -> tuple[Any, list[str]]:
-    notes = Warnings()
-    return check(value, notes), notes.texts()
+    warnings = Warnings()
+    return check(value, warnings), warnings.texts()
 
 
 def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
@@ -216,9 +216,9 @@ def test_a_check_takes_or_refuses_anything(check, value):
 
 @pytest.mark.parametrize("ahead", [0, 0.5, 59.5, 60])
 def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
-    notes = Warnings()
-    assert fields.timestamp(NOW + ahead, NOW, notes) == (NOW, None)
-    assert notes.texts() == []
+    warnings = Warnings()
+    assert fields.timestamp(NOW + ahead, NOW, warnings) == (NOW, None)
+    assert warnings.texts() == []
 
 
 @pytest.mark.parametrize(
@@ -237,18 +237,18 @@ def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
     ],
 )
 def test_b8_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
-    notes = Warnings()
-    assert fields.timestamp(sent, NOW, notes) == (NOW, float(sent))
-    [warning] = notes.texts()
+    warnings = Warnings()
+    assert fields.timestamp(sent, NOW, warnings) == (NOW, float(sent))
+    [warning] = warnings.texts()
     assert why in warning
     assert "a clock may be 60 s ahead" in warning
 
 
 @pytest.mark.parametrize("value", [None, "", 0, "0", 0.0, -0.0])
 def test_b6_a_time_that_is_not_known_is_that_of_receipt(value):
-    notes = Warnings()
-    assert fields.timestamp(value, NOW, notes) == (NOW, None)
-    assert notes.texts() == []
+    warnings = Warnings()
+    assert fields.timestamp(value, NOW, warnings) == (NOW, None)
+    assert warnings.texts() == []
 
 
 @pytest.mark.parametrize(
@@ -268,9 +268,9 @@ def test_b6_a_time_that_is_not_known_is_that_of_receipt(value):
     ],
 )
 def test_b8_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
-    notes = Warnings()
-    assert fields.timestamp(value, NOW, notes) == (NOW, None)
-    [warning] = notes.texts()
+    warnings = Warnings()
+    assert fields.timestamp(value, NOW, warnings) == (NOW, None)
+    [warning] = warnings.texts()
     assert "is no time: the time of receipt is taken; allowed: seconds since the epoch" in warning
 
 
@@ -360,12 +360,12 @@ def test_b6_what_is_too_heavy_is_left_out_the_heaviest_first():
 
 
 def test_warnings_are_bounded():
-    notes = Warnings()
+    warnings = Warnings()
     for number in range(MOST + 5):
-        notes.add("f" * 500, "v" * 500 + str(number), "is left out", "a" * 500)
-    assert len(notes.texts()) == MOST + 1
-    assert all(len(text) <= LONGEST for text in notes.texts())
-    assert notes.texts()[-1] == "and 5 more"
+        warnings.add("f" * 500, "v" * 500 + str(number), "is left out", "a" * 500)
+    assert len(warnings.texts()) == MOST + 1
+    assert all(len(text) <= LONGEST for text in warnings.texts())
+    assert warnings.texts()[-1] == "and 5 more"
 
 
 def test_what_is_missing_is_shown_as_nothing():
@@ -373,6 +373,6 @@ def test_what_is_missing_is_shown_as_nothing():
 
 
 def test_an_end_of_an_alert_that_is_no_time_is_left_out_and_named():
-    notes = Warnings()
-    assert fields.alert_ends("soon", notes) is None
-    assert "alert_ends" in notes.texts()[0]
+    warnings = Warnings()
+    assert fields.alert_ends("soon", warnings) is None
+    assert "alert_ends" in warnings.texts()[0]

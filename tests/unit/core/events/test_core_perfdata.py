@@ -17,8 +17,8 @@ from canopsis.errors import InvalidEvent
 
 def read(text: object) -> tuple[list[PerfData], list[str]]:
     """Return the values of a text, and what is said of the others."""
-    notes = Warnings()
-    return perfdata.parse(text, notes), notes.texts()
+    warnings = Warnings()
+    return perfdata.parse(text, warnings), warnings.texts()
 
 
 def parse(text: object) -> list[PerfData]:
@@ -29,8 +29,8 @@ def parse(text: object) -> list[PerfData]:
 
 
 def read_array(value: object) -> tuple[list[PerfData], list[str]]:
-    notes = Warnings()
-    return perfdata.items_of(value, notes), notes.texts()
+    warnings = Warnings()
+    return perfdata.items_of(value, warnings), warnings.texts()
 
 
 def items_of(value: object) -> list[PerfData]:
