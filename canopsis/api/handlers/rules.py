@@ -23,11 +23,6 @@ from canopsis.store.rules import Replaced, RuleQuery, Stored, written
 LARGEST = 8 << 20
 """Bytes of a rule or a table; a document of the database holds 16 MiB."""
 
-MOST_TRIED = 200
-"""Rules, or what they are tried on, of one trial."""
-
-Few = Annotated[list[dict[str, Any]], msgspec.Meta(max_length=MOST_TRIED)]
-
 D = TypeVar("D", bound=Declared)
 
 
@@ -123,23 +118,7 @@ def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
     return rule
 
 
-def checked(kind: DeclaredKind[D], documents: Sequence[Document], field: str) -> list[D]:
-    """Return the rules of ``kind`` that ``documents``, sent in ``field``, are.
-
-    Raises InvalidRule for one that could not be used.
-    """
-    found = [parse(kind.struct, document, f"{field}[{place}]") for place, document in enumerate(documents)]
-    for rule in found:
-        kind.demand_good(rule, proven=False)
-    return found
-
-
-def once_stored(call: Call, given: Mapping[str, Sequence[Document]], alone: bool) -> dict[str, list[Document]]:
-    """Return the rules that there are, by kind, once those ``given`` are stored; those alone if so wished."""
-    found = None if alone else call.ask(rules.changed, tuple(given), {})
-    stored = found.of_kind if found is not None else {}
-    together = {}
-    for kind, documents in given.items():
-        replaced = {each["id"] for each in documents}
-        together[kind] = [*(each for each in stored.get(kind, ()) if each["id"] not in replaced), *documents]
-    return together
+def stored_rules(call: Call, *kinds: str) -> dict[str, Sequence[Document]]:
+    """Return the stored rules of ``kinds``, by kind. Raises StoreError."""
+    found = call.ask(rules.changed, kinds, {})
+    return {kind: found.of_kind.get(kind, ()) if found is not None else () for kind in kinds}

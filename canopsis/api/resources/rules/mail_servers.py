@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec import structs
 
-from canopsis.api.handlers.rules import Masked, crud_of, once_stored, parsed
+from canopsis.api.handlers.rules import Masked, crud_of, parsed, stored_rules
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.core.rules import notification
@@ -37,7 +37,7 @@ def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) 
     """Raise InputError when a server is to be deleted that rules send by."""
     if sent is not None or found is None:
         return
-    (rules,) = once_stored(call, {notification.KIND.name: ()}, alone=False).values()
+    (rules,) = stored_rules(call, notification.KIND.name).values()
     if using := ", ".join(sorted(rule["id"] for rule in rules if _server_of(rule) == found["id"])):
         raise InputError("id", found["id"], f"a mail server that no rule uses; first change {bounded(using)}")
 

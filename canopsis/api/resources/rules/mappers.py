@@ -5,31 +5,23 @@ from __future__ import annotations
 from typing import Annotated, Any, Literal
 
 import msgspec
-from flask import Response
 
-from canopsis.api.handlers.rules import LARGEST, MOST_TRIED, Few, checked, crud_of, once_stored
-from canopsis.api.http.body import body_of
+from canopsis.api.handlers.rule_trials import MOST_TRIED, TrialBody, TrialRoute
+from canopsis.api.handlers.rules import LARGEST, crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.http.responses import many
-from canopsis.core.rules.kernel import make
-from canopsis.core.rules.mapper import KIND, explain
+from canopsis.core.rules.mapper import KIND, Mappers, explain
 
 resource = Resource("mappers", service="mappers")
 
 
-class MapperTrial(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+class MapperTrial(TrialBody, kw_only=True):
     """Which mappers are tried on which payloads."""
 
-    rules: Annotated[
-        Few,
-        msgspec.Meta(description="Mappers that are not stored yet, or are to replace stored ones. Not their tests."),
-    ] = []
     payloads: Annotated[
         list[Any], msgspec.Meta(max_length=MOST_TRIED, description="Payloads as the tool sends them, one a request.")
-    ] = []
+    ] = msgspec.field(default_factory=list)
     source: Annotated[str, msgspec.Meta(description="Only mappers for this name; empty: all.")] = ""
-    alone: Annotated[bool, msgspec.Meta(description="Leave the mappers out that are stored.")] = False
 
 
 class Mapping(msgspec.Struct, omit_defaults=True):
@@ -54,18 +46,11 @@ MAPPERS = crud_of(KIND)
 MAPPERS.declare(resource)
 
 
-@resource.post(
-    "/mappers/try",
-    "Tell what mappers would make of payloads; nothing is changed.",
-    role="operator",
-    audited=False,
-    verb="act",
-    body=body_of(MapperTrial, limit=LARGEST),
-    answer=Mapped,
-)
-def attempt(call: Call) -> Response:
-    """Have payloads meet stored and given mappers."""
+def _try(call: Call, mappers: Mappers) -> list[dict[str, Any]]:
     trial: MapperTrial = call.body
-    checked(KIND, trial.rules, "rules")
-    mappers = make(KIND, once_stored(call, {KIND.name: trial.rules}, trial.alone)[KIND.name], {})
-    return many([told for each in trial.payloads for told in explain(mappers, each, trial.source, call.now)])
+    return [result for each in trial.payloads for result in explain(mappers, each, trial.source, call.now)]
+
+
+TrialRoute(KIND, MapperTrial, Mapped, _try).declare(
+    resource, "Show how mappers would convert payloads; their tests are not run and nothing is changed.", LARGEST
+)

@@ -11,14 +11,14 @@ import msgspec
 from flask import Response
 from msgspec import structs
 
-from canopsis.api.handlers.rules import MOST_TRIED, Few, Masked, checked, crud_of, once_stored, parsed
-from canopsis.api.http.body import body_of
+from canopsis.api.handlers.rule_trials import MOST_TRIED, TrialBody, TrialRoute
+from canopsis.api.handlers.rules import Masked, crud_of, parsed
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import facts_of
-from canopsis.core.rules.kernel import make
+from canopsis.core.rules.kernel import RuleSet
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RuleFailure
@@ -88,7 +88,7 @@ def kinds(_call: Call) -> Response:
     return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
 
 
-class RuleTrial(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+class RuleTrial(TrialBody, kw_only=True):
     """Which rules are tried on which alarms."""
 
     alarm_ids: Annotated[
@@ -96,11 +96,7 @@ class RuleTrial(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
         msgspec.Meta(
             max_length=MOST_TRIED, description="Ids of alarms, open or resolved; none: rules are only checked."
         ),
-    ] = []
-    rules: Annotated[
-        Few, msgspec.Meta(description="Rules that are not stored yet, or are to replace stored ones.")
-    ] = []
-    alone: Annotated[bool, msgspec.Meta(description="Leave the rules out that are stored.")] = False
+    ] = msgspec.field(default_factory=list)
 
 
 class Told(msgspec.Struct, omit_defaults=True):
@@ -114,23 +110,17 @@ class Told(msgspec.Struct, omit_defaults=True):
     failure: str = ""
 
 
-@resource.post(
-    "/notification-rules/try",
-    "Tell which rules match alarms as they are now, and what they would say; nothing is sent.",
-    role="operator",
-    audited=False,
-    verb="act",
-    body=body_of(RuleTrial),
-    answer=Told,
-)
-def attempt(call: Call) -> Response:
-    """Have alarms meet stored and given rules."""
+def _try(call: Call, found: RuleSet[NotificationRule, Telling]) -> list[Told]:
     trial: RuleTrial = call.body
-    for rule in checked(KIND, trial.rules, "rules"):
-        _demand_settings(rule)
-    found = make(KIND, once_stored(call, {KIND.name: trial.rules}, trial.alone)[KIND.name], {})
+    for rule in trial.rules:
+        _demand_settings(parse(NotificationRule, rule))
     alerts = [_alert(alarm) for alarm in _alarms(call, trial.alarm_ids)]
-    return many([_told(each.act, alert) for alert in alerts for each in found.matching(alert, call.now)])
+    return [_told(each.act, alert) for alert in alerts for each in found.matching(alert, call.now)]
+
+
+TrialRoute(KIND, RuleTrial, Told, _try).declare(
+    resource, "Show which rules match alarms now, and the messages they would send; nothing is sent."
+)
 
 
 def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
