@@ -16,15 +16,18 @@ from canopsis.core.alarms import status
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.steps import unfolded
+from canopsis.core.entities import subject
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.parameters import choice, flag, moment, repeated, several, terms, text, words
+from canopsis.core.matching.search import like
+from canopsis.core.parameters import choice, flag, moment, several, terms, text, words
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
+from canopsis.store.filters import SubjectQuery
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, named, reached, search, window
+from canopsis.store.mongo.query import Listing, Page, condition_of, fetch, given, reached, window
 
 COLLECTION = "alarms"
 
@@ -74,34 +77,22 @@ MOST_STEPS = 100
 MOST_SHOWN = 1000
 """Steps that an alarm is shown with; the list of steps has those before."""
 
-SEARCHED = ("connector", "connector_name", "component", "resource", "output", "tags")
+SEARCHED = (*subject.ALL, "output")
 
 Show = Literal["open", "resolved", "all"]
 
 
-class AlarmQuery(Query, frozen=True):
-    """Which alarms. ``since`` and ``until`` bound ``created``, in seconds since the epoch.
-
-    A ``*`` in the names of connector, component, resource, tag and of who acknowledged is any text.
-    """
+class AlarmQuery(SubjectQuery, frozen=True):
+    """Which alarms. ``since`` and ``until`` bound ``created``, in seconds since the epoch."""
 
     LIST = _LIST
 
     show: Annotated[Show, choice("Which alarms.", get_args(Show))] = "open"
-    state: Annotated[Sequence[int] | None, several("Only these states.", (0, 1, 2, 3), status.STATES)] = None
     status: Annotated[
         Sequence[int] | None, several("Only these statuses.", tuple(status.NAMES), status.NAMES.values())
     ] = None
-    connector: Annotated[str | None, text("Only alarms of this connector.")] = None
-    connector_name: Annotated[str | None, text("Only alarms of this instance of a connector.")] = None
-    component: Annotated[str | None, text("Only alarms of this component.")] = None
-    resource: Annotated[str | None, text("Only alarms of this resource.")] = None
-    entity_id: Annotated[str | None, text("Only alarms of this entity.")] = None
     acked: Annotated[bool | None, flag("Only alarms that are, or are not, acknowledged.")] = None
     snoozed: Annotated[bool | None, flag("Only alarms that are, or are not, snoozed.")] = None
-    tag: Annotated[
-        Sequence[str] | None, repeated("Only alarms with this tag; given several times, with all.", "a tag")
-    ] = None
     acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
     search: Annotated[str, words("Words that all stand in names, output or tags.")] = ""
     excluded: Annotated[
@@ -297,38 +288,33 @@ def _standing(kind: Document, count: int, oldest: float) -> Standing:
 
 def condition(query: AlarmQuery) -> Condition:
     """Return the MongoDB condition of ``query``. Raises InputError for a name with too many ``*``."""
+    return condition_of(_pattern(query))
+
+
+def _pattern(query: AlarmQuery) -> Condition:
     found = given(open=None if query.show == "all" else query.show == "open") | _wanted(query)
     return found | ({"$nor": [_wanted(each) for each in query.excluded]} if query.excluded else {})
 
 
 def _wanted(query: AlarmQuery) -> Condition:
-    found = named(
-        connector=query.connector,
-        connector_name=query.connector_name,
-        component=query.component,
-        resource=query.resource,
-    )
-    found |= given(
-        state=query.state, status=query.status, entity_id=query.entity_id, created=window(query.since, query.until)
-    )
+    found = query.pattern(query.search, SEARCHED) | given(status=query.status, created=window(query.since, query.until))
     for name, wanted in (("ack", query.acked), ("snooze", query.snoozed)):
         if wanted is not None:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
-        found["ack.author"] = named(acked_by=query.acked_by)["acked_by"]
-    every = [named(tags=each) for each in query.tag or ()] + search(query.search, SEARCHED).get("$and", [])
-    return found | ({"$and": every} if every else {})
+        found["ack.author"] = like(acked_by=query.acked_by)["acked_by"]
+    return found
 
 
 def meets(query: AlarmQuery) -> Matcher:
     """Return a function that tells of an alarm's document whether ``query`` finds it, as the database does."""
-    return pattern.compile(condition(query))
+    return pattern.compile(_pattern(query))
 
 
 def may_meet(query: AlarmQuery) -> Matcher:
     """Return a function that tells whether ``query`` may have found an alarm earlier: by what never changes of it."""
-    return pattern.compile({name: wanted for name, wanted in condition(query).items() if name in _LASTING})
+    return pattern.compile({name: wanted for name, wanted in _pattern(query).items() if name in _LASTING})
 
 
-_LASTING = ("connector", "connector_name", "component", "resource", "entity_id", "created")
+_LASTING = (*subject.NAMES, "entity_id", "created")
 """Fields of an alarm that stay as they are."""

@@ -8,11 +8,12 @@ from typing import Annotated, get_args
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.core.entities.entity import EntityType
+from canopsis.core.entities.subject import EntityType
+from canopsis.core.matching.search import like
 from canopsis.core.parameters import choice, text, words
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, named, search
+from canopsis.store.mongo.query import Listing, Page, Query, condition_of, fetch, given, search
 
 COLLECTION = "entities"
 
@@ -63,7 +64,7 @@ def listing(db: Store, query: EntityQuery) -> Page:
         connectors=query.connector,
         parents=query.parent,
     )
-    condition |= named(name=query.name, component=query.component) | search(query.search, ("_id",))
+    condition |= condition_of(like(name=query.name, component=query.component)) | search(query.search, ("_id",))
     return fetch(db, _LIST, condition, query.paging)
 
 

@@ -11,6 +11,7 @@ from msgspec import convert
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.subject import SOURCE_NAMES
 from canopsis.core.matching import regex
 from canopsis.errors import InputError
 from canopsis.store import alarms
@@ -48,7 +49,7 @@ def labels_of(alarm: Alarm) -> dict[str, str]:
     """Return the labels of an alarm: what it is about, and those of its tags that are ``name:value``."""
     found = {"alertname": alarm.resource or alarm.component, "instance": alarm.component}
     found["severity"] = STATES[alarm.state]
-    found |= {"connector": alarm.connector, "connector_name": alarm.connector_name, "entity_id": alarm.entity_id}
+    found |= {name: getattr(alarm, name) for name in (*SOURCE_NAMES, "entity_id")}
     for tag in alarm.tags:
         name, colon, value = tag.partition(":")
         if colon and re.fullmatch(r"[a-zA-Z_][a-zA-Z0-9_]*", name):

@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from canopsis.api.http.call import Endpoint
+from canopsis.core.entities import subject
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.declaration import EventType
@@ -28,7 +29,6 @@ _NAME: Schema = {
     "description": f"1 to {MAX_NAME} characters once blanks at its ends are cut off; no control characters.",
 }
 _COMPUTED = ("entity_id", "extra", "warnings", "sent_timestamp", "late")
-_ARE_NAMES = ("connector", "connector_name", "component")
 _RESOURCE: Schema = {"anyOf": [_NAME, {"const": ""}, {"type": "null"}]}
 
 
@@ -59,13 +59,13 @@ def envelope(schema: Schema) -> Schema:
 
 
 def _event(own: Mapping[str, Schema]) -> Schema:
-    properties: Schema = {**own, **dict.fromkeys(_ARE_NAMES, _NAME), **_OTHERS}
+    properties: Schema = {**own, **dict.fromkeys(subject.REQUIRED, _NAME), **_OTHERS}
     properties["perf_data_array"] = own["perf_data_array"] | {"maxItems": MAX_ITEMS}
     return {
         "type": "object",
         "description": "An event; keys that are not listed are kept with it. See docs/event-format.md.",
         "properties": properties,
-        "required": list(_ARE_NAMES),
+        "required": list(subject.REQUIRED),
         "additionalProperties": True,
         "allOf": [
             *(_needed(each) for each in _FROM_SOURCES if each.required),
@@ -90,7 +90,7 @@ _WITH_RESOURCE: Schema = {"required": ["resource"], "properties": {"resource": _
 _WITHOUT_RESOURCE: Schema = {"properties": {"resource": {"enum": ["", None]}}}
 _OTHERS: Schema = {
     "event_type": {"enum": list(SENT_BY_SOURCES), "default": "check"},
-    "source_type": {"enum": ["component", "resource"], "description": "By default what there is a name of."},
+    "source_type": {"enum": list(subject.SOURCE_TYPES), "description": "By default what there is a name of."},
     "resource": _RESOURCE,
     **{name: own.schema for each in _FROM_SOURCES for name, own in each.fields.items()},
     "state_scale": {"type": "string", "pattern": SCALE, "description": f"What the states 0 to 3 mean: {SCALES}."},

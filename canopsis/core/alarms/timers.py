@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm
 from canopsis.core.alarms.change import LifecycleRules
+from canopsis.core.entities.subject import names_of, source_type_of
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
@@ -34,15 +35,7 @@ def woken(alarm: Alarm, rules: LifecycleRules, now: float) -> list[Event]:
 
 
 def _event(struct: type[Event], alarm: Alarm, now: float) -> Event:
-    event = struct(
-        connector=alarm.connector,
-        connector_name=alarm.connector_name,
-        component=alarm.component,
-        resource=alarm.resource,
-        source_type="component" if alarm.resource is None else "resource",
-        timestamp=now,
-        author=SYSTEM,
-    )
+    event = struct(**names_of(alarm), source_type=source_type_of(alarm.resource), timestamp=now, author=SYSTEM)
     if isinstance(event, Action):
         event.alarm_id = alarm.id
     return event

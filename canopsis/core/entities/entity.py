@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal
 from zlib import crc32
 
+from canopsis.core.entities.subject import EntityType
 from canopsis.core.events.event import Event
-
-EntityType = Literal["connector", "component", "resource"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
-from canopsis.core.matching import regex
+from canopsis.core.matching import regex, wildcards
 from canopsis.errors import InputError
 
 MOST = 100
@@ -78,7 +78,7 @@ def _expression(patterns: frozenset[str]) -> str:
 
 
 def _of_pattern(pattern: str) -> str:
-    text = _ANY.join(re.escape(part) for part in pattern.split("*"))
+    text = wildcards.expression(pattern, _ANY)
     return f"resource:{text}" if "/" in pattern else f"(?:component:{text}|resource:{text}/.*)"
 
 

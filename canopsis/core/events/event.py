@@ -5,16 +5,15 @@ On the wire an event is a flat JSON object. Keys that no struct knows are kept i
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any
 
 import msgspec
 
+from canopsis.core.entities.subject import SourceType
 from canopsis.core.events.perfdata import PerfData
 
 COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
 """Fields of every event that we alone say."""
-
-SourceType = Literal["component", "resource"]
 
 
 class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_type", gc=False):

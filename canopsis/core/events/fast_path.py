@@ -6,6 +6,7 @@ from typing import Any
 
 import msgspec
 
+from canopsis.core.entities import subject
 from canopsis.core.event_types.check import Check
 from canopsis.core.events import perfdata
 from canopsis.core.events.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT
@@ -14,7 +15,7 @@ from canopsis.core.structs import prepare
 from canopsis.core.text import is_name
 
 _KNOWN = frozenset(
-    {"event_type", "connector", "connector_name", "component", "resource", "source_type", "timestamp", "event_id"}
+    {"event_type", *subject.NAMES, "source_type", "timestamp", "event_id"}
     | {"state", "state_type", "output", "long_output", "author", "perf_data", "perf_data_array"}
 )
 

@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.subject import SOURCE_TYPES
 from canopsis.core.events.extra_fields import MAX_FLOAT, whole_or_warn
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
@@ -176,9 +177,9 @@ def duration(value: object, _warnings: Warnings) -> float:
 
 def source_type(value: object, warnings: Warnings) -> str | None:
     """Return ``component`` or ``resource``; for anything else None: it follows from the resource."""
-    if type(value) is str and value in {"component", "resource"}:
+    if type(value) is str and value in SOURCE_TYPES:
         return value
-    warnings.add("source_type", value, "is left out", "component or resource")
+    warnings.add("source_type", value, "is left out", " or ".join(SOURCE_TYPES))
     return None
 
 

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from canopsis.core.entities import subject
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.declaration import EventType
@@ -29,9 +30,7 @@ MAX_ROUTING_KEY = 255
 """Bytes of UTF-8: the limit of AMQP."""
 
 _COMMON: dict[str, FieldCheck] = {
-    "connector": fields.name_check("connector"),
-    "connector_name": fields.name_check("connector_name"),
-    "component": fields.name_check("component"),
+    **{name: fields.name_check(name) for name in subject.REQUIRED},
     "resource": fields.resource,
     "source_type": fields.source_type,
     "event_id": fields.event_id,
@@ -60,7 +59,7 @@ def _kind(declared: EventType) -> _Kind:
     checks = _COMMON | {name: own.check for name, own in declared.fields.items()}
     if issubclass(declared.struct, Action):
         checks |= _OF_ACTIONS
-    return _Kind(declared.struct, checks, ("connector", "connector_name", "component", *declared.required))
+    return _Kind(declared.struct, checks, (*subject.REQUIRED, *declared.required))
 
 
 _KINDS = {name: _kind(declared) for name, declared in EVENT_TYPES.items()}
@@ -130,7 +129,7 @@ def _missing(kind: _Kind, known: Mapping[str, Any]) -> InvalidEvent:
 def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], warnings: Warnings) -> None:
     """Settle in ``known`` what several fields say together."""
     resource = known.get("resource")
-    source_type = known.get("source_type") or ("component" if resource is None else "resource")
+    source_type = known.get("source_type") or subject.source_type_of(resource)
     known["source_type"] = source_type
     if source_type == "resource" and resource is None:
         raise InvalidEvent("resource", raw.get("resource", fields.MISSING), "a name, as source_type is resource")
@@ -167,8 +166,8 @@ def _check_routing_key(event: Event) -> None:
     key = routing_key(event)
     size = len(key) if key.isascii() else len(key.encode())
     if size > MAX_ROUTING_KEY:
-        allowed = f"connector, connector_name, component and resource that make at most {MAX_ROUTING_KEY} bytes of it"
-        raise InvalidEvent("routing_key", key, f"{allowed}; these make {size}")
+        allowed = f"at most {MAX_ROUTING_KEY} bytes; shorten one of {', '.join(subject.NAMES)}"
+        raise InvalidEvent("routing_key", key, f"{allowed}; this key has {size}")
 
 
 def decode(body: bytes) -> list[dict[str, Any]]:

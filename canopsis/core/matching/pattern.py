@@ -3,6 +3,7 @@
 ``{"component": "srv1", "state": {"$gte": 2}, "$or": [{"output": {"$regex": "disk"}}, …]}``. Works
 on events and on documents; ``a.b`` reads inside; what an event type does not know is looked for in
 ``extra``. A list matches when one of its values does. A field that is not there is ``null``.
+``$like`` (``par-*``) and ``$word`` are additions (``wildcards.py``); searches and saved views are made of them.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.matching import regex
+from canopsis.core.matching import regex, wildcards
 from canopsis.errors import InvalidPattern
 
 Matcher = Callable[[Any], bool]
@@ -77,11 +78,17 @@ def _all_of(tests: Sequence[_Test]) -> _Test:
 
 
 def _any_of(tests: Sequence[_Test]) -> _Test:
-    return lambda subject: any(test(subject) for test in tests)
+    def tested(subject: object) -> bool:
+        for test in tests:  # noqa: SIM110 - as above
+            if test(subject):
+                return True
+        return False
+
+    return tested
 
 
 def _none_of(tests: Sequence[_Test]) -> _Test:
-    return lambda subject: not any(test(subject) for test in tests)
+    return _negated(_any_of(tests))
 
 
 def _negated(test: _Test) -> _Test:
@@ -218,7 +225,10 @@ def _one_of(operand: object, path: str) -> _Test:
     if type(operand) is not list:
         raise InvalidPattern(path, operand, "a list of values")
     values = [_scalar(item, f"{path}[{index}]") for index, item in enumerate(operand)]
-    return _each(lambda found: any(_same(found, value) for value in values))
+    plain = {value for value in values if type(value) is not bool}
+    return _each(
+        lambda found: found in plain if type(found) in (str, int) else any(_same(found, value) for value in values)
+    )
 
 
 def _differs(operand: object, path: str) -> _Test:
@@ -253,6 +263,23 @@ def _regex(operand: object, options: object, path: str) -> _Test:
     return _each(lambda found: type(found) is str and found_in(found))
 
 
+def _like(operand: object, path: str) -> _Test:
+    found_in = regex.compile_own(wildcards.like(operand, path)).found_in
+    return _each(lambda found: type(found) is str and found_in(found))
+
+
+def _word(operand: object, path: str) -> _Test:
+    found_in = regex.compile_own(wildcards.word(operand, path)).found_in
+    word = str(operand).strip("*")
+    # In ASCII ``in`` finds the same, and much faster: a search reads every event of the log.
+    is_plain, lower = word.isascii() and "*" not in word, word.lower()
+    return _each(
+        lambda found: (
+            type(found) is str and (lower in found.lower() if is_plain and found.isascii() else found_in(found))
+        )
+    )
+
+
 def _all_there(operand: object, path: str) -> _Test:
     if type(operand) is not list or not operand:
         raise InvalidPattern(path, operand, "a list of at least one value")
@@ -265,6 +292,8 @@ _OPERATORS: dict[str, Callable[[object, str], _Test]] = {
     "$in": _one_of,
     "$nin": _not_one_of,
     "$all": _all_there,
+    "$like": _like,
+    "$word": _word,
     "$exists": _exists,
     "$gt": _compared(lambda found, value: found > value),
     "$gte": _compared(lambda found, value: found >= value),

@@ -12,14 +12,13 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.matching.regex import Regex, can_be_united
+from canopsis.core.matching import wildcards
+from canopsis.core.matching.regex import Regex, can_be_united, compile_own
 from canopsis.core.matching.regex import compile as compile_regex
 
 Key = tuple[str, bool, object]
 Pattern = Mapping[str, Any]
 """A pattern that ``pattern.compile`` takes."""
-
-_SURE = ("$eq", "$in", "$all")
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,11 +88,18 @@ def _key(field: str, value: object) -> Key:
 def regex_of(pattern: Pattern) -> tuple[str, Regex] | None:
     """Return a field and the regular expression that each match has in it; None where none is demanded."""
     for field, value in _fields(pattern):
-        if type(value) is dict and "$regex" in value:
-            regex = compile_regex(value["$regex"], field, value.get("$options", ""))
+        for regex in _regexes(field, value) if type(value) is dict else ():
             if can_be_united(regex):
                 return field, regex
     return None
+
+
+def _regexes(field: str, condition: Pattern) -> Iterator[Regex]:
+    for operator, operand in condition.items():
+        if operator == "$regex":
+            yield compile_regex(operand, field, condition.get("$options", ""))
+        elif operator in wildcards.OPERATORS:
+            yield compile_own(wildcards.OPERATORS[operator](operand, field))
 
 
 def _fields(pattern: Pattern) -> Iterator[tuple[str, object]]:

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Mapping
+from typing import Any
 
 from canopsis.core.alarms.status import NAMES, STATES
-from canopsis.errors import InputError
+from canopsis.core.entities import subject
+from canopsis.core.matching import wildcards
 
 REST = "search"
 """The parameter for words that have no name."""
@@ -17,12 +19,7 @@ REST = "search"
 NOT = "not"
 """The parameter for what is left out."""
 
-MOST_STARS = 3
-"""In one name: the time that a name takes grows with each of them."""
-
-OTHER_NAMES: Mapping[str, str] = {
-    "host": "component",
-    "service": "resource",
+OTHER_NAMES: Mapping[str, str] = subject.ALIASES | {
     "severity": "state",
     "owner": "acked_by",
     "since": "from",
@@ -62,20 +59,22 @@ def _value(name: str, word: str) -> str:
     return _NUMBERS.get(name, _FLAGS).get(word, word)
 
 
-def expression(field: str, name: str) -> str:
-    """Return the regular expression of a name in which each ``*`` is any text. Raises InputError naming ``field``."""
-    parts = name.split("*")
-    if len(parts) > MOST_STARS + 1:
-        raise InputError(field, name, f"a name with at most {MOST_STARS} *, each for any text")
-    return f"^{'.*'.join(map(re.escape, parts))}$"
+def like(**names: str | None) -> dict[str, Any]:
+    """Return the pattern of the ``names`` that are not None; ``*`` is any text. Raises InputError naming the field."""
+    return {field: _like(field, name) for field, name in names.items() if name is not None}
 
 
-def within(word: str) -> str:
-    """Return the regular expression of a word that is looked for in a text: a ``*`` in it is any text without a blank.
+def _like(field: str, name: str) -> object:
+    if "*" not in name:
+        return name
+    wildcards.like(name, field)  # Refuse it here, under the name that the user typed.
+    return {"$like": name}
 
-    At its ends it says nothing.
-    """
-    return r"\S*".join(map(re.escape, re.split(r"\*+", word.strip("*"), maxsplit=MOST_STARS)))
+
+def all_words(text: str, fields: Collection[str]) -> dict[str, Any]:
+    """Return the pattern that finds each word of ``text`` in one of ``fields``."""
+    every = [{"$or": [{field: {"$word": word}} for field in fields]} for word in text.split() if word.strip("*")]
+    return {"$and": every} if every else {}
 
 
 def write(words: Collection[str]) -> str:

@@ -7,22 +7,18 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.events.event import Event, event_type
+from canopsis.core.entities.subject import NAMES
+from canopsis.core.events.event import COMPUTED, Event, event_type
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import InputError, InvalidEvent, RuleFailure
 
 INFOS = "infos"
 """Of the entity: ``infos.<name>``; a text, an integer, true or false, or a list of texts."""
 
-IDENTITY = frozenset({"connector", "connector_name", "component", "resource"})
-"""What says of which entity an event is, and from where: ``change_entity`` alone sets it."""
+_MADE = COMPUTED | {"source_type", "late"}
+"""Fields that follow from the others."""
 
-_OURS = frozenset(
-    {"event_id", "entity_id", "event_type", "source_type", "timestamp", "sent_timestamp", "state_scale", "warnings"}
-    | {"extra", "moved_by", "late", INFOS}
-)
-_MADE = frozenset({"entity_id", "source_type", "warnings", "sent_timestamp", "moved_by", "late"})
-"""What is not read from a source, or follows from the rest."""
+_OURS = _MADE | {"event_id", "event_type", "timestamp", "state_scale", "extra", INFOS}
 
 _FIELDS = "a field such as output, tags, extra.name or infos.name"
 _INFOS = "a text, an integer, true, false or a list of texts"
@@ -41,8 +37,8 @@ class Target:
             steps = steps[1:]
         if not all(steps) or any(step[0] == "$" or "\0" in step for step in steps):
             raise InputError(where, path, _FIELDS)
-        if steps[0] in IDENTITY and not identity:
-            raise InputError(where, path, f"{_FIELDS}; a rule of type change_entity sets {', '.join(sorted(IDENTITY))}")
+        if steps[0] in NAMES and not identity:
+            raise InputError(where, path, f"{_FIELDS}; a rule of type change_entity sets {', '.join(sorted(NAMES))}")
         if steps[0] in _OURS and not (steps[0] == INFOS and len(steps) == 2):
             raise InputError(where, path, f"{_FIELDS}; not {', '.join(sorted(_OURS))}")
         self.path = ".".join(steps)

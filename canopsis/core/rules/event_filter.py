@@ -8,10 +8,11 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from canopsis.core.entities.subject import NAMES
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.events.event import Event, event_type, to_document
 from canopsis.core.rules.actions import Action
-from canopsis.core.rules.draft import IDENTITY, EventDraft, Target
+from canopsis.core.rules.draft import EventDraft, Target
 from canopsis.core.rules.kernel import Kind, Ready, RuleSet
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.table import Tables
@@ -24,7 +25,7 @@ Next = Literal["pass", "break", "drop"]
 MOST_ACTIONS = 50
 Actions = Annotated[list[Action], msgspec.Meta(max_length=MOST_ACTIONS)]
 _ENRICHING = ("actions",)
-_CHANGING = tuple(sorted(IDENTITY))
+_CHANGING = tuple(sorted(NAMES))
 _GOING_ON = ("on_success", "on_failure")
 _OWN = {
     "drop": frozenset[str](),

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from canopsis.core.entities.subject import SOURCE_NAMES
 from canopsis.core.events.event import COMPUTED
 from canopsis.core.events.timestamps import moment_of
 from canopsis.core.rules.jsonpath import ABSENT, Path, is_path
@@ -20,7 +21,6 @@ MAX_DEPTH = 10
 
 MAX_NAME = 255
 
-_ADDRESS = frozenset({"connector", "connector_name"})
 _MADE = COMPUTED | {"late", "outcome"}
 """What we alone say of an event."""
 
@@ -77,8 +77,8 @@ def _steps(name: str) -> list[str]:
     steps = name.split(".")
     if len(name) > MAX_NAME or not all(steps) or any(step[0] == "$" or "\0" in step for step in steps):
         raise InputError("fields", name, _NAMES)
-    if steps[0] in _ADDRESS:
-        raise InputError("fields", name, f"{_NAMES}; the address says connector and connector_name")
+    if steps[0] in SOURCE_NAMES:
+        raise InputError("fields", name, f"{_NAMES}; the URL sets {' and '.join(SOURCE_NAMES)}")
     if steps[0] in _MADE:
         raise InputError("fields", name, f"{_NAMES}; not {', '.join(sorted(_MADE))}")
     return steps

@@ -10,6 +10,7 @@ import msgspec
 
 from canopsis.core.alarms.change import MOVES
 from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.subject import ALL as SUBJECT_FIELDS
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
 from canopsis.core.rules.kernel import Kind
@@ -94,7 +95,7 @@ def _lines(message: Message) -> Iterator[str]:
     yield from (message.subject, "")
     yield from (str(alert[name]) for name in ("output", "long_output") if alert.get(name))
     yield ""
-    for name in ("display_name", "connector", "connector_name", "component", "resource", "tags"):
+    for name in ("display_name", *SUBJECT_FIELDS):
         found = alert.get(name)
         if found:
             yield f"{name}: {', '.join(found) if isinstance(found, list) else found}"

@@ -7,10 +7,9 @@ a page that ends for that says where to go on.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from functools import partial
 from math import inf, nextafter
 from typing import Annotated, Any, NamedTuple
 
@@ -18,21 +17,24 @@ import bson
 import msgspec
 from pymongo import ASCENDING, DESCENDING
 
-from canopsis.core.alarms.status import STATES
+from canopsis.core.entities import subject
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.events.envelope import Decision
-from canopsis.core.events.event import Event, event_type
+from canopsis.core.events.event import Event
 from canopsis.core.events.perfdata import PerfData
-from canopsis.core.matching import regex, search
-from canopsis.core.parameters import moment, several, terms, text, words
+from canopsis.core.matching import pattern
+from canopsis.core.matching.pattern import Matcher
+from canopsis.core.matching.search import like
+from canopsis.core.parameters import moment, several, terms, words
 from canopsis.errors import InputError
+from canopsis.store.filters import SubjectQuery
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.event_log import COLLECTION, shown
 from canopsis.store.history.segments import RawGroup
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, Query, check_paging
+from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, check_paging, given, window
 
 _LIST = Listing(
     COLLECTION,
@@ -44,6 +46,8 @@ _LIST = Listing(
     entity="entity_id",
 )
 _TYPES = tuple(name for name, each in EVENT_TYPES.items() if each.kept)
+_WITH_STATE = tuple(name for name, each in EVENT_TYPES.items() if "state" in each.struct.__struct_fields__)
+_SEARCHED = (*subject.ENTITY_NAMES, "output")
 _CLOCKS_APART = 300.0
 _AT_ONCE = 8
 _HOURS_AT_ONCE = 200
@@ -78,17 +82,12 @@ class StoredEvent(msgspec.Struct, kw_only=True):
     trail: list[Decision] = msgspec.field(default_factory=list)
 
 
-class EventQuery(Query, frozen=True):
+class EventQuery(SubjectQuery, frozen=True):
     """Which events. ``since`` and ``until`` bound ``timestamp``, in seconds since the epoch."""
 
     LIST = _LIST
 
     event_type: Annotated[Sequence[str] | None, several("Only these types.", _TYPES)] = None
-    entity_id: Annotated[str | None, text("Only events of this entity.")] = None
-    connector: Annotated[str | None, text("Only events of this connector.")] = None
-    component: Annotated[str | None, text("Only events of this component.")] = None
-    resource: Annotated[str | None, text("Only events of this resource.")] = None
-    state: Annotated[Sequence[int] | None, several("Only these states.", (0, 1, 2, 3), STATES)] = None
     search: Annotated[str, words("Words that all stand in component, resource or output.")] = ""
     excluded: Annotated[
         Sequence[EventQuery],
@@ -163,35 +162,16 @@ class _Walk:
     newest_first: bool
     after: _Mark | None
 
-    def tests(self) -> list[Callable[[Event], bool]]:
-        """Return the tests that an event must pass."""
-        query, tests = self.query, list[Callable[[Event], bool]]()
-        for name, value in self._named():
-            tests.append(partial(_is, name, value) if "*" not in value else partial(_is_like, name, _like(name, value)))
-        if query.event_type is not None:
-            types = set(query.event_type)
-            tests.append(lambda event: event_type(event) in types)
-        if query.state is not None:
-            states = set(query.state)
-            tests.append(lambda event: getattr(event, "state", None) in states)
-        if query.since is not None or query.until is not None:
-            low, high = query.since or 0.0, query.until or inf
-            tests.append(lambda event: low <= event.timestamp < high)
-        if (within := query.paging.within) is not None:
-            tests.append(lambda event: within.holds(event.entity_id))
-        for each in query.excluded:
-            tests.append(partial(_fails, _Walk(each, each.entity_id, self.newest_first, None).tests()))
-        return tests + [_word(each) for each in query.search.lower().split()]
+    def matcher(self) -> Matcher:
+        """Return the test that an event must pass. Raises InputError."""
+        matches, scope = pattern.compile(_pattern(self.query)), self.query.paging.within
+        return matches if scope is None else lambda event: matches(event) and scope.holds(event.entity_id)
 
     def needle(self) -> bytes:
         """Return bytes that stand in the JSON of every event that is wanted."""
-        exact = (segments.needle(name, value) for name, value in self._named() if "*" not in value)
+        names = subject.names_of(self.query) | {"entity_id": self.entity}
+        exact = (segments.needle(name, value) for name, value in names.items() if value and "*" not in value)
         return max(exact, key=len, default=b"")
-
-    def _named(self) -> list[tuple[str, str]]:
-        names = ("connector", "component", "resource")
-        given = [(name, getattr(self.query, name)) for name in names] + [("entity_id", self.entity)]
-        return [(name, value) for name, value in given if value is not None]
 
     def condition(self) -> Document:
         """Return what a segment must have that may hold such events."""
@@ -224,32 +204,17 @@ class _Walk:
             yield each
 
 
-def _is(name: str, value: str, event: Event) -> bool:
-    return bool(getattr(event, name) == value)
-
-
-def _like(name: str, value: str) -> regex.Regex:
-    return regex.compile_own(search.expression(name, value))
-
-
-def _is_like(name: str, wanted: regex.Regex, event: Event) -> bool:
-    return wanted.found_in(getattr(event, name) or "")
-
-
-def _fails(tests: Sequence[Callable[[Event], bool]], event: Event) -> bool:
-    return not all(test(event) for test in tests)
-
-
-def _word(text: str) -> Callable[[Event], bool]:
-    plain = text.strip("*")
-    if "*" not in plain:
-        return partial(_has, plain)
-    wanted = regex.compile_own(f"(?i){search.within(plain)}")
-    return lambda event: any(map(wanted.found_in, (event.component, event.resource or "", event.output)))
-
-
-def _has(word: str, event: Event) -> bool:
-    return any(word in text.lower() for text in (event.component, event.resource or "", event.output))
+def _pattern(query: EventQuery) -> Document:
+    types = query.event_type
+    if query.state is not None:
+        # In other types a pattern would read a ``state`` among the extra fields.
+        types = [name for name in _WITH_STATE if types is None or name in types]
+    found = query.pattern(query.search, _SEARCHED) | like(entity_id=query.entity_id)
+    found |= given(event_type=types, timestamp=window(query.since, query.until or None))
+    if query.resource and not query.resource.strip("*"):
+        # Saved views rely on it: here ``resource:*`` also finds the events without a resource.
+        del found["resource"]
+    return found | ({"$nor": [_pattern(each) for each in query.excluded]} if query.excluded else {})
 
 
 def _after(text: str) -> _Mark | None:
@@ -264,7 +229,7 @@ def _after(text: str) -> _Mark | None:
 
 def _page(found: Iterator[_Found | _Mark], walk: _Walk) -> Page:
     """Return what passes the tests, up to the limit; the walk tells now and then where it is. A limit of 0 counts."""
-    tests, limit = walk.tests(), walk.query.paging.limit
+    matches, limit = walk.matcher(), walk.query.paging.limit
     data: list[Document] = []
     end, size, count, last = time.monotonic() + SEARCH_SECONDS, 0, 0, walk.after
     for each in found:
@@ -273,7 +238,7 @@ def _page(found: Iterator[_Found | _Mark], walk: _Walk) -> Page:
                 # Whether there are more may take long to find out.
                 return Page(count, data, exact=False, next=each.text())
             last = each
-        elif all(test(each.event) for test in tests):
+        elif matches(each.event):
             count += 1
             if not limit:
                 continue

@@ -14,7 +14,8 @@ from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
 from canopsis.core.entities.scope import Scope
-from canopsis.core.matching.search import expression, within
+from canopsis.core.matching import wildcards
+from canopsis.core.matching.search import all_words
 from canopsis.errors import InputError
 from canopsis.store.mongo import pages
 from canopsis.store.mongo.client import Store, store_errors
@@ -237,20 +238,23 @@ def window(since: object | None, until: object | None) -> Condition | None:
     return bounds or None
 
 
-def named(**fields: str | None) -> Condition:
-    """Return a condition of the names that are not None; a ``*`` in one is any text. Raises InputError."""
-    return {
-        field: {"$regex": expression(field, name)} if "*" in name else name
-        for field, name in fields.items()
-        if name is not None
-    }
+def condition_of(pattern: Condition) -> Condition:
+    """Return the MongoDB condition of a search's pattern: ``$like`` and ``$word`` become ``$regex``."""
+    return {field: _translated(field, wanted) for field, wanted in pattern.items()}
+
+
+def _translated(field: str, wanted: object) -> object:
+    if isinstance(wanted, list):
+        return list(map(condition_of, wanted))
+    for operator, expression in wildcards.OPERATORS.items():
+        if isinstance(wanted, dict) and wanted.keys() == {operator}:
+            return {"$regex": expression(wanted[operator], field)}
+    return wanted
 
 
 def search(text: str, fields: Sequence[str]) -> Condition:
     """Return a condition: each word of ``text`` stands, in any case, in one of ``fields``; ``*`` is any text."""
-    words = [{"$regex": within(word), "$options": "i"} for word in text.split() if word.strip("*")]
-    every = [{"$or": [{field: word} for field in fields]} for word in words]
-    return {"$and": every} if every else {}
+    return condition_of(all_words(text, fields))
 
 
 def _counted(db: Store, collection: str, condition: Condition, paging: Paging, found: int) -> Page:

@@ -27,7 +27,7 @@ NAMES = (
     "(x",
     "%2F",
 )
-WORDS = (*NAMES, "e", "É", "ss", "K", ".", "1", "b c", "[", "\\", "é web")
+WORDS = (*NAMES, "e", "É", "ss", "K", ".", "1", "b c", "[", "\\", "é web", "W*1", "*a*É")
 PATTERNS = ("web*", "*", "db.1", "*/disk", "web1/d*", "café", "a|b", "(x/*")
 
 
@@ -62,12 +62,12 @@ def some_query(chance: random.Random) -> AlarmQuery:
         "status": [chance.randrange(6)],
         "connector": chance.choice(NAMES),
         "connector_name": chance.choice(NAMES),
-        "component": component,
+        "component": chance.choice([component, *PATTERNS]),
         "resource": "disk",
         "entity_id": f"resource:{component}/disk",
         "acked": chance.random() < 0.5,
         "snoozed": chance.random() < 0.5,
-        "tag": chance.choice(NAMES),
+        "tag": [chance.choice(NAMES + PATTERNS)],
         "search": " ".join(chance.choices(WORDS, k=chance.randrange(1, 3))),
         "since": float(chance.randrange(10)),
         "until": float(chance.randrange(10)),

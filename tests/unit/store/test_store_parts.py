@@ -18,8 +18,7 @@ from pymongo.errors import (
 )
 
 from canopsis.errors import InputError, StoreError
-from canopsis.store import alarms, metrics
-from canopsis.store.alarms import AlarmQuery
+from canopsis.store import metrics
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import connect, is_away, refusal_of, store_errors
 from canopsis.store.mongo.operations import Insert, Upsert, no_writes
@@ -101,27 +100,6 @@ def test_paging_out_of_range(paging, field):
 @pytest.mark.parametrize("paging", [Paging(), Paging(limit=0), Paging(skip=MAX_SKIP, limit=MAX_LIMIT)])
 def test_paging_within_range(paging):
     check_paging(paging)
-
-
-@pytest.mark.parametrize(
-    ("query", "expected"),
-    [
-        (AlarmQuery(), {"open": True}),
-        (AlarmQuery(show="all"), {}),
-        (AlarmQuery(show="resolved", state=[1, 2]), {"open": False, "state": {"$in": [1, 2]}}),
-        (AlarmQuery(acked=True), {"open": True, "ack": {"$ne": None}}),
-        (AlarmQuery(acked=False), {"open": True, "ack": None}),
-        (AlarmQuery(tag=["db"], component="h"), {"open": True, "$and": [{"tags": "db"}], "component": "h"}),
-        (AlarmQuery(since=1.0, until=2.0), {"open": True, "created": {"$gte": 1.0, "$lt": 2.0}}),
-    ],
-)
-def test_alarm_conditions(query, expected):
-    assert alarms.condition(query) == expected
-
-
-def test_alarm_search_is_escaped():
-    (word,) = alarms.condition(AlarmQuery(search="a.b("))["$and"]
-    assert word["$or"][0] == {"connector": {"$regex": r"a\.b\(", "$options": "i"}}
 
 
 POINTS = [(0.0, 1.0), (5.0, 3.0), (10.0, 5.0), (25.0, 7.0)]

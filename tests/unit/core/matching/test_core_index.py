@@ -28,6 +28,7 @@ OPERATORS = st.one_of(
     st.builds(lambda values: {"$all": values}, st.lists(SCALARS, min_size=1, max_size=2)),
     st.builds(lambda text: {"$regex": text}, REGEXES),
     st.builds(lambda text: {"$regex": text, "$options": "i"}, REGEXES),
+    st.dictionaries(st.sampled_from(("$like", "$word")), st.sampled_from(("w*", "*B", "d*l", "a")), min_size=1),
     st.builds(lambda number: {"$gte": number}, st.integers(0, 3)),
     st.builds(lambda wanted: {"$exists": wanted}, st.booleans()),
     st.builds(lambda value: {"$not": {"$eq": value}}, SCALARS),
@@ -70,6 +71,12 @@ def found(known: list[dict[str, Any]], subject: object) -> list[int]:
 @given(st.lists(PATTERNS, max_size=8), EVENTS)
 def test_the_index_finds_exactly_what_naive_matching_finds(known, fields):
     assert found(known, event(**fields)) == naive(known, event(**fields))
+
+
+def test_wildcard_rules_are_not_tested_one_by_one():
+    known = [{"state": {"$gte": 0}, "component": {"$like": f"site{number}-*"}} for number in range(500)]
+    assert found(known, event(component="site7-db")) == [7]
+    assert len(Index(known).places(event(component="site7-db"))) <= 16
 
 
 @pytest.mark.parametrize(

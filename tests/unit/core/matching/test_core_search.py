@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core.matching import search
+from canopsis.core.matching import pattern, search
 from canopsis.errors import InputError
 
 NAMES = ("state", "status", "component", "resource", "acked", "acked_by", "from", "not")
@@ -42,9 +42,27 @@ def test_too_many_wildcards_are_refused():
     with pytest.raises(
         InputError, match="component: 'a\\*b\\*c\\*d\\*' is refused; allowed: a name with at most 3 \\*"
     ):
-        search.expression("component", "a*b*c*d*")
+        search.like(component="a*b*c*d*")
 
 
-def test_a_wildcard_is_any_part_of_a_name_and_stays_within_a_word():
-    assert search.expression("component", "a.*") == r"^a\..*$"
-    assert search.within("*di*k*") == r"di\S*k"
+@pytest.mark.parametrize(
+    ("asked", "found"),
+    [
+        (search.like(output="di*", resource=None), ["disk\nfull", "di k"]),
+        (search.like(output="di k"), ["di k"]),
+        (search.all_words("*di*k* *", ["output"]), ["disk\nfull", "DISK é"]),
+        (search.all_words("Disk É", ["output"]), ["DISK é"]),
+        ({"output": {"$like": "*", "$not": {"$word": "DISK"}}}, ["di k"]),
+    ],
+)
+def test_a_wildcard_is_any_part_of_a_name_and_stays_within_a_word(asked, found):
+    outputs = ["disk\nfull", "DISK é", "di k", 5, None]
+    assert [each for each in outputs if pattern.compile(asked)({"output": each})] == found
+
+
+@pytest.mark.parametrize("operator", ["$like", "$word"])
+@pytest.mark.parametrize("operand", [5, "", "a\0", "\ud800", pytest.param("a" * 1025, id="long")])
+def test_a_rule_with_an_unusable_wildcard_is_refused(operator, operand):
+    with pytest.raises(InputError) as refused:
+        pattern.compile({"component": {operator: operand}})
+    assert refused.value.field == f"pattern.component.{operator}"

@@ -1,0 +1,94 @@
+"""Rules, scopes and searches find the same hosts, and stored ones keep their meaning."""
+
+import time
+
+import msgspec
+import pytest
+
+from canopsis.api.http.arguments import read_object
+from canopsis.core.entities.scope import Scope
+from canopsis.core.event_types.check import opened
+from canopsis.core.events.normalise import normalise
+from canopsis.core.matching import pattern
+from canopsis.engines.eventstore import EventStore
+from canopsis.runtime.context import StoreContext
+from canopsis.runtime.contract import Batch
+from canopsis.store import alarms
+from canopsis.store.history import events
+from canopsis.store.mongo.write import apply
+
+NOW = time.time()
+SENT = {
+    "a": {"component": "par-web", "resource": "disk", "output": "Disque saturé", "tags": ["team:web"]},
+    "b": {"component": "par-db.1", "connector_name": "other"},
+    "c": {"component": "PAR-dbx1", "resource": "load"},
+    "d": {"component": "spar-web"},
+    "e": {"component": "par-*"},
+    "L": {"component": "lyon", "event_type": "log"},
+}
+COMMON = {"connector": "nagios", "connector_name": "main", "state": 2, "output": "down"}
+EVENTS = [normalise(COMMON | own | {"event_id": name}, NOW) for name, own in SENT.items()]
+
+
+@pytest.fixture
+def find(store):
+    """Return a function that gives the ids of the alarms and of the events that a view's parameters find."""
+    apply(store, EventStore().process(Batch(EVENTS), StoreContext(store, NOW)).write)
+    store.alarms.insert_many(
+        msgspec.to_builtins(opened(each, NOW).alarm) | {"_id": each.event_id} for each in EVENTS[:-1]
+    )
+
+    def found(view, scope=None):
+        lists = (alarms.listing, alarms.AlarmQuery), (events.listing, events.EventQuery)
+        pages = [listing(store, read_object(kind, view, NOW, within=scope)) for listing, kind in lists]
+        return tuple("".join(sorted(each["_id"] for each in page.data)) for page in pages)
+
+    return found
+
+
+def by_rule(wanted):
+    return "".join(each.event_id for each in EVENTS if pattern.compile(wanted)(each))
+
+
+@pytest.mark.parametrize(("name", "ids"), [("par-*", "abe"), ("*-web", "ad"), ("*db.1", "b"), ("par-web", "a")])
+def test_a_name_means_the_same_in_a_rule_a_search_and_a_scope(find, name, ids):
+    assert by_rule({"component": {"$like": name}}) == ids
+    assert find({"q": f"host:{name}"}) == find({}, Scope((frozenset({name}),))) == (ids, ids)
+
+
+def test_alarms_and_events_know_the_same_fields(find):
+    assert find({"tag": "team:*"}) == ("a", "a")
+    assert find({"connector_name": "other"}) == ("b", "b")
+
+
+def test_a_star_in_a_stored_rule_stays_a_character():
+    assert by_rule({"component": "par-*"}) == by_rule({"component": {"$in": ["par-*"]}}) == "e"
+    assert by_rule({"component": {"$regex": "par-*"}}) == "abde"
+
+
+def test_a_stored_scope_may_have_more_stars_than_a_search(find):
+    assert find({}, Scope((frozenset({"p*a*r**w*/d*"}),))) == ("a", "a")
+
+
+@pytest.mark.parametrize(
+    ("view", "of_alarms", "of_events"),
+    [
+        ({"search": "SATURÉ p*web"}, "a", "a"),
+        ({"search": "db.1"}, "b", "b"),
+        ({"search": "other"}, "b", ""),
+        ({"resource": "*"}, "ac", "Labcde"),
+        ({"state": 2}, "abcde", "abcde"),
+        ({"not": "state:critical"}, "", "L"),
+        ({"not": ["host:par-*", "load"]}, "d", "Ld"),
+        ({"not": "entity_id:component:*"}, "abcde", "ac"),
+    ],
+)
+def test_a_stored_view_finds_what_it_found(find, view, of_alarms, of_events):
+    assert find(view) == (of_alarms, of_events)
+
+
+def test_the_text_before_a_wildcard_narrows_the_index(store):
+    store.alarms.insert_many({"open": True, "entity_id": str(at), "component": f"site{at}-db"} for at in range(100))
+    plan = store.alarms.find(alarms.condition(alarms.AlarmQuery(component="site7-*"))).explain()
+    assert plan["executionStats"]["nReturned"] == 1
+    assert plan["executionStats"]["totalKeysExamined"] < 5
