@@ -1,4 +1,4 @@
-"""Where a secret may be sent: encrypted, or to this host itself."""
+"""Checks that an address is safe for secrets: encrypted, or on this host."""
 
 from __future__ import annotations
 

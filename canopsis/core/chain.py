@@ -1,4 +1,4 @@
-"""What is wrong with a chain of engines: the one place that tells it, to the application and to the roles.
+"""Validates a chain of engines, for the application and for the Ansible roles.
 
 Nothing but the standard library: ``plugins/module_utils/canopsis_core_chain.py`` is a link to this file, so that
 preflight refuses on the controller what an engine process would refuse on its host.
@@ -52,7 +52,7 @@ def faults(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, s
     ``known`` are the engines there are; ``broken`` those that cannot be loaded, with the reason.
     """
     if not chain:
-        return [Fault("", "", "there is no engine: nothing would work on events", "at least one")]
+        return [Fault("", "", "there is no engine to process events", "at least one")]
     return [*_names(chain, known, broken or {}), *_missing(chain), *_circles(chain), *_unequal(chain)]
 
 
@@ -65,7 +65,7 @@ def nearest(name: str, known: Iterable[str]) -> str:
 def _names(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str]) -> Iterator[Fault]:
     for name, count in Counter(link.name for link in chain).items():
         if count > 1:
-            yield Fault(name, "", f"{name} stands {count} times", "once")
+            yield Fault(name, "", f"{name} is listed {count} times", "once")
         if name in broken:
             yield Fault(name, "", f"the engine {name} cannot be loaded", broken[name])
         elif name not in known:
@@ -77,7 +77,7 @@ def _missing(chain: Sequence[Link]) -> Iterator[Fault]:
     for link in chain:
         for target in link.next:
             if target not in names:
-                found = f"{link.name} is followed by {target}, which is not there"
+                found = f"{link.name} is followed by {target}, which does not exist"
                 yield Fault(link.name, "next", found, nearest(target, names))
 
 
@@ -96,4 +96,4 @@ def _unequal(chain: Sequence[Link]) -> Iterator[Fault]:
         if link.instances not in own:
             own.add(link.instances)
             found = f"instances of process {link.process}: {' and '.join(map(str, sorted(own)))}"
-            yield Fault(link.name, "instances", found, "as many for each of its engines")
+            yield Fault(link.name, "instances", found, "the same number for each of its engines")

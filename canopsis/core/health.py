@@ -1,4 +1,4 @@
-"""What is wrong with a site, worked out of what its servers, queues and engine processes say of themselves."""
+"""Finds the health problems of a site from the reports of its servers, queues and engine processes."""
 
 from __future__ import annotations
 
@@ -230,20 +230,20 @@ def _of_servers(servers: Sequence[Server]) -> Iterator[Problem]:
             todo = f"on its host: service {server.name} status"
             yield Problem("down", where, f"does not answer the web server: {server.error}", todo)
         elif server.blocked:
-            todo = "make room there (disk or memory of each broker): events are refused until then"
+            todo = "free disk space or memory on each broker: events are refused until then"
             yield Problem("down", where, f"takes no messages: {server.blocked}", todo)
         else:
             for host, why in server.away.items():
-                todo = f"there: service {server.name} status"
+                todo = f"on that host: service {server.name} status"
                 yield Problem("degraded", f"{server.name} on {host}", f"does not answer: {why}", todo)
         for name in server.missing:
-            todo = "the engines make it when they start: service amqp2engines restart"
+            todo = "the engines create it when they start: service amqp2engines restart"
             yield Problem("down", f"exchange {name}", "does not exist", todo)
 
 
 def _of_logins(servers: Sequence[Server]) -> Iterator[Problem]:
     for server in servers:
-        where, todo = f"login by {server.name}", f"is it up? See [auth:{server.name}] in etc/webserver.conf"
+        where, todo = f"login by {server.name}", f"check the server and [auth:{server.name}] in etc/webserver.conf"
         if server.error:
             what = f"nobody can log in this way, {', '.join(server.hosts)} does not answer: {server.error}"
             yield Problem("degraded", where, what, todo)
@@ -266,12 +266,12 @@ def _of_processes(facts: Facts) -> Iterator[Problem]:
         living = [each for each in facts.of_process(process.name) if each.alive]
         if not living:
             todo = "see: service amqp2engines status, and var/log/engines/"
-            yield Problem("down", f"process {process.name}", "no instance of it is alive", todo)
+            yield Problem("down", f"process {process.name}", "no instance is running", todo)
             continue
         if process.partitions:
             yield from _of_partitions(process, living)
     if not facts.chain and not any(each.alive for each in facts.instances or ()):
-        yield Problem("down", "engines", "no engine process is alive", "see: service amqp2engines status")
+        yield Problem("down", "engines", "no engine process is running", "see: service amqp2engines status")
     others = {each.process for each in facts.instances or ()} - set(names)
     for name in (*names, *sorted(others)):
         yield from _of_instances(facts.of_process(name))
@@ -296,8 +296,8 @@ def _of_instances(instances: Sequence[Instance]) -> Iterator[Problem]:
     for each in instances:
         where, log = each.id.removeprefix("instance:"), f"see var/log/engines/ on {each.host}"
         if each.restarts >= RESTARTS:
-            why = f", the last time: {each.error}" if each.error else ""
-            what = f"keeps dying: {each.restarts} starts in {RESTARTS_WITHIN / 60:.0f} minutes{why}"
+            why = f", last error: {each.error}" if each.error else ""
+            what = f"keeps crashing: {each.restarts} starts in {RESTARTS_WITHIN / 60:.0f} minutes{why}"
             yield Problem(bad, where, what, log)
         elif each.ended:
             yield Problem(bad, where, f"ended: {each.error}", log)
@@ -306,10 +306,12 @@ def _of_instances(instances: Sequence[Instance]) -> Iterator[Problem]:
             yield Problem(severity, where, each.state, "" if severity == "starting" else log)
         if each.running and each.waited > WAITED:
             what = f"the events that it handles now have waited {each.waited:.0f} s"
-            yield Problem("degraded", where, what, "more instances or hosts for its engines, or fewer events at once")
+            yield Problem(
+                "degraded", where, what, "add instances or hosts for its engines, or send fewer events at once"
+            )
         if each.alive:
             for engine, why in each.beats.items():
-                yield Problem("degraded", where, f"the beat of {engine} fails: {why}", log)
+                yield Problem("degraded", where, f"the periodic task (beat) of {engine} fails: {why}", log)
 
 
 def _of_hosts(instances: Sequence[Instance]) -> Iterator[Problem]:
@@ -320,8 +322,10 @@ def _of_hosts(instances: Sequence[Instance]) -> Iterator[Problem]:
     for host, gone in silent.items():
         names = ", ".join(each.id.removeprefix("instance:") for each in gone)
         age = min(each.age for each in gone)
-        todo = f"is it up? there: service amqp2engines status; gone for good: canopsis engine forget {host}"
-        yield Problem("degraded", f"host {host}", f"{names} said nothing for {age:.0f} s, and no goodbye", todo)
+        todo = f"on that host: service amqp2engines status; if it is gone for good: canopsis engine forget {host}"
+        yield Problem(
+            "degraded", f"host {host}", f"{names} stopped reporting {age:.0f} s ago without shutting down", todo
+        )
 
 
 def _of_queues(facts: Facts) -> Iterator[Problem]:
@@ -329,15 +333,15 @@ def _of_queues(facts: Facts) -> Iterator[Problem]:
     for queue in facts.queues or ():
         readers = [each for each in facts.of_process(owners.get(queue.name, "")) if each.alive]
         if queue.messages is None:
-            todo = "the engines make it when they start: service amqp2engines restart"
-            yield Problem("down", f"queue {queue.name}", "does not exist: what was meant for it is lost", todo)
+            todo = "the engines create it when they start: service amqp2engines restart"
+            yield Problem("down", f"queue {queue.name}", "does not exist: messages sent to it are lost", todo)
         elif readers and is_unread(queue):
             severity: Severity = "starting" if any(each.young for each in readers) else "down"
             what = f"it has no consumer, {queue.messages} messages wait"
             yield Problem(severity, f"queue {queue.name}", what, "see var/log/engines/")
         if (queue.messages or 0) >= BACKLOG and queue.standing_for >= BACKLOG_FOR:
-            what = f"{queue.messages} messages wait, not fewer for {queue.standing_for:.0f} s"
-            todo = "more instances or hosts for its engines, or fewer events"
+            what = f"{queue.messages} messages wait, and the backlog has not shrunk for {queue.standing_for:.0f} s"
+            todo = "add instances or hosts for its engines, or send fewer events"
             yield Problem("degraded", f"queue {queue.name}", what, todo)
 
 

@@ -1,4 +1,4 @@
-"""What a client may ask: kinds of query parameters, for ``Annotated`` in the struct of a query.
+"""Types of query parameters, for ``Annotated`` in the struct of a query.
 
 One declaration reads the text of a request, says what is allowed, and is the schema in the OpenAPI document.
 """

@@ -1,4 +1,4 @@
-"""What msgspec needs before threads use a struct, and what it does not say of one."""
+"""Helpers for msgspec structs: preparation for use in threads, and details of validation errors."""
 
 from __future__ import annotations
 

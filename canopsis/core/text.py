@@ -1,4 +1,4 @@
-"""Texts and names as they are kept: valid Unicode, bounded, and a name looks like no other."""
+"""Normalises texts and names: valid Unicode, a bounded length, and no look-alike names."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TypeGuard
 MAX_NAME = 255
 """Characters of a name, an author, a tag or a metric."""
 
-NAMES = f"a text of 1 to {MAX_NAME} characters that can be seen, without control characters"
+NAMES = f"a text of 1 to {MAX_NAME} visible characters, without control characters"
 
 _LONGEST_GIVEN = 4 * MAX_NAME
 """Characters that are looked at: composing takes time that grows faster than the text."""

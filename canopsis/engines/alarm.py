@@ -1,4 +1,4 @@
-"""The life cycle of alarms: open alarms in memory, one guarded write an alarm a batch, an alert a change."""
+"""The alarm engine: keeps open alarms in memory, writes each once per batch, and publishes an alert per change."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is known of the past of those events of a batch that may change something.
+"""Looks up whether the events of a batch that may change an alarm were already processed.
 
 An event that was handled before is in the event log, under its id. When a crash came between the
 write of alarms and that of events, it is in the alarm: in a step that it made, or in ``written_by``.

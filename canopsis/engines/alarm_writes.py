@@ -1,4 +1,4 @@
-"""What a batch does to alarms, as one write an alarm; steps that no longer fit go beside it."""
+"""Combines the changes of a batch into one write per alarm, and moves older steps to segments."""
 
 from __future__ import annotations
 

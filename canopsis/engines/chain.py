@@ -1,4 +1,4 @@
-"""The chain of a site that configures nothing, made of the places that engines declare."""
+"""The default chain, built from the place that each engine declares."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The door of the chain: whatever came becomes a normalised event with an id, or a dead letter."""
+"""The first engine: turns each input into a normalised event with an id, or into a dead letter."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What collectd publishes becomes ``perf`` events of the chain; counters become rates."""
+"""The collectd gateway: turns collectd's values into ``perf`` events, and counters into rates."""
 
 from __future__ import annotations
 

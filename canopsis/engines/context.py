@@ -1,4 +1,4 @@
-"""What events speak of becomes entities: components, resources, connectors and how they hang together."""
+"""The context engine: stores the components, resources and connectors of events, and their relations."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the broker itself gave up on becomes a dead letter with the broker's reason."""
+"""Stores the messages that the broker rejected as dead letters, with the broker's reason."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _REASONS = {
     "rejected": "refused by its consumer",
     "expired": "too old",
     "maxlen": "its queue was full",
-    "delivery_limit": "delivered too often: processes that take it die or lose the broker",
+    "delivery_limit": "delivered too often: its consumers crash or lose their connection",
 }
 
 
@@ -29,7 +29,7 @@ def reason_of(headers: Mapping[str, object]) -> str:
     """Return why the broker gave a message up, as its header ``x-death`` says."""
     deaths = headers.get("x-death")
     if not isinstance(deaths, list) or not deaths or not isinstance(deaths[0], Mapping):
-        return "the broker gave it up and does not say why"
+        return "the broker rejected it without a reason"
     latest = deaths[0]
     word = str(latest.get("reason", ""))
     what = _REASONS.get(word, word or "no reason given")

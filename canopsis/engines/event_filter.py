@@ -1,4 +1,4 @@
-"""The event filter: events meet its rules, which drop them, enrich them or give them another entity."""
+"""The event filter engine: applies the rules that drop events, enrich them or change their entity."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the event log is put into shape by: small segments become larger ones, events of the former log move into it."""
+"""Upkeep of the event log: merges small segments, and imports the events of the legacy log."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def move(ctx: Context) -> Effects:
     raw = ctx.ask(legacy_log.raw_metrics, MOVED_AT_ONCE)
     if raw:
         readable = [each for each in raw if legacy_log.is_readable(each)]
-        effects.dead += [_dead(each, "no hour can be made of it") for each in raw if each not in readable]
+        effects.dead += [_dead(each, "it fits no hourly document") for each in raw if each not in readable]
         hourly = [write for each in readable for write in _hours_of(each)]
         effects.write |= {metrics.HOURLY: hourly, legacy_log.METRICS: [Delete(each["_id"]) for each in raw]}
     documents = ctx.ask(legacy_log.newest_events, MOVED_AT_ONCE)

@@ -1,4 +1,4 @@
-"""Every event that came this far is kept for a while, once."""
+"""The eventstore engine: writes each event to the event log once."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Notifications: what happens to alarms meets the rules that tell of it; what is to be told goes into the outbox."""
+"""The notification engine: matches alarm changes against rules and puts messages into the outbox."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The sender of notifications: takes what is due out of the outbox, and delivers it by the notifiers of the rules.
+"""The notification sender: delivers due messages from the outbox, and retries those that fail.
 
 It has a process of its own: nothing that a receiver or a notifier does holds events up. Each rule has one turn at a
 time, in a thread; the beat itself waits for nobody.
@@ -88,7 +88,7 @@ class _Turn:
 
     def _attempt(self, claimed: Claimed) -> None:
         if claimed.attempts > self.options.attempts:
-            raise DeliveryError("whoever delivers it ends without a word", again=False)
+            raise DeliveryError("the sending process stopped without reporting a result", again=False)
         receipt = self._deliver(claimed)
         if not self.ctx.ask(notifications.sent, claimed, bounded(receipt)):
             _LOG.warning("the notification %s took so long that another attempt was made", claimed.id)
@@ -96,7 +96,7 @@ class _Turn:
     def _deliver(self, claimed: Claimed) -> Receipt:
         if self.telling is None:
             # It may be newer than what we know of the rules.
-            raise DeliveryError(f"there is no rule {self.rule} in force", again=True)
+            raise DeliveryError(f"there is no active rule {self.rule}", again=True)
         rule = self.telling.rule
         try:
             message = self.telling.message(claimed.id, claimed.alert)
@@ -149,12 +149,12 @@ def _is_good(turn: _Turn, over: Future[bool], now: float) -> bool:
     if error is None:
         return over.result()
     if isinstance(error, CanopsisError):
-        _LOG.warning("the turn of the rule %s ended: %s", turn.rule, error)
+        _LOG.warning("sending for the rule %s stopped: %s", turn.rule, error)
     else:
         _LOG.error("the notifier of the rule %s failed", turn.rule, exc_info=error)
     if turn.claimed is not None and not isinstance(error, StoreError):
         # Its text is for the log alone: nobody knows what is in it.
-        why = f"the notifier failed with {type(error).__name__}; the log of the process has it"
+        why = f"the notifier failed with {type(error).__name__}; see the log of the process"
         turn.failed(turn.claimed, DeliveryError(why, again=True), now)
     return False
 

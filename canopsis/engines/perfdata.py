@@ -1,4 +1,4 @@
-"""Measured values: a metric that is new is made known; hours of the event log that are over become hourly documents."""
+"""The perfdata engine: registers new metrics, and compacts past hours of the event log into hourly documents."""
 
 from __future__ import annotations
 

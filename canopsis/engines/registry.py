@@ -1,4 +1,4 @@
-"""Which engines there are: each module of this package that has a ``MANIFEST``, and those of a site's own packages."""
+"""Finds the engines: each module with a ``MANIFEST``, in this package and in a site's own packages."""
 
 from __future__ import annotations
 

@@ -1,0 +1,1 @@
+"""Converts the formats of monitoring tools into events."""

@@ -1,4 +1,4 @@
-"""Labels of an alert: which entity it speaks of, and which alert of several it is.
+"""Derives the entity and the fingerprint of an alert from its labels.
 
 Whatever comes through one exporter has its address: what tells one thing there from the next stands in other labels.
 """

@@ -1,4 +1,4 @@
-"""What collectd says becomes ``perf`` events: ``PUTVAL`` lines and its JSON format.
+"""Converts collectd's ``PUTVAL`` lines and JSON into ``perf`` events.
 
 Component is the host, resource the plugin with its instance. A metric is named by its type, or by
 its type instance where it has one; several values of one type add ``-name``. Counters become rates.
@@ -258,7 +258,7 @@ def _check_time(time: float, now: float) -> None:
 def _sources_of(item: ValueList, types: Types) -> tuple[DataSource, ...]:
     sources = types.get(item.type) if item.sources is None else _bounded(item.sources, types.get(item.type))
     if sources is None:
-        raise InvalidEvent("type", item.type, "a type of types.db; own ones by collectd_types_db")
+        raise InvalidEvent("type", item.type, "a type of types.db; add your own with collectd_types_db")
     if len(sources) != len(item.values):
         names = ", ".join(source.name for source in sources)
         raise InvalidEvent("values", item.values, f"{len(sources)} of them for the type {item.type}: {names}")

@@ -1,4 +1,4 @@
-"""Counters become rates a second. What was seen last of each counter is the state, and it is explicit."""
+"""Converts counters into rates per second, from the last value of each counter."""
 
 from __future__ import annotations
 

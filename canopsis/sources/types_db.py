@@ -1,4 +1,4 @@
-"""collectd's types.db: which values each type has, and whether they are counters.
+"""Reads collectd's types.db: the values of each type, and whether they are counters.
 
 ``types.db`` beside this module holds the types of collectd 5.12, one a line, sorted.
 """

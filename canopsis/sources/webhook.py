@@ -1,4 +1,4 @@
-"""What a source that sends over HTTP is: one declaration, of which its route and its place in lists are made."""
+"""The declaration of a webhook source; its route and its entry in lists are made from it."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""MongoDB by pymongo: one module a collection, writes as data, versioned migrations."""
+"""MongoDB through pymongo: one module per collection, writes as data, versioned migrations."""

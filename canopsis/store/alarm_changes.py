@@ -1,4 +1,4 @@
-"""Which alarms change, as the database tells by a change stream: only what a majority has, and nothing left out.
+"""Follows changes of alarms through a change stream: majority-committed, and without gaps.
 
 A *position* says up to where changes are known. It is the resume token of the change stream, a text in hex: positions
 are in the order of the changes, and the same on all hosts.

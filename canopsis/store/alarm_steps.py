@@ -1,4 +1,4 @@
-"""Older steps of alarms: a chain of segments an alarm, each made once and never changed.
+"""Older steps of alarms: a chain of immutable segments per alarm.
 
 ``{_id, segments: [{alarm_id, older: id of the segment before or "", steps: oldest first}]}``: what one batch took out
 of its alarms is one document, for a document costs more than what is in it. They are written before the alarms that

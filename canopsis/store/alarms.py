@@ -1,4 +1,4 @@
-"""Alarms: one document a problem, at most one open an entity."""
+"""Alarms: one document per problem, and at most one open alarm per entity."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ _LIST = Listing(
     {name: name for name in (*_INDEXED, *_UNINDEXED)},
     "-created",
     without=("steps", "written_by"),
-    note="By default the newest first, resolved ones by latest end. Fast at any size: created, component, "
+    note="Default: newest first, or last resolved first. These are fast at any size: created, component, "
     "state for open ones, resolved for resolved ones.",
     by_key=True,
     then={"state": "created", "component": "resource"},
@@ -94,10 +94,10 @@ class AlarmQuery(SubjectQuery, frozen=True):
     acked: Annotated[bool | None, flag("Only alarms that are, or are not, acknowledged.")] = None
     snoozed: Annotated[bool | None, flag("Only alarms that are, or are not, snoozed.")] = None
     acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
-    search: Annotated[str, words("Words that all stand in names, output or tags.")] = ""
+    search: Annotated[str, words("Words to find in the names, the output or the tags.")] = ""
     excluded: Annotated[
         Sequence[AlarmQuery],
-        terms("Only alarms that this does not find: a word, or a name and its value (`state:ok`)."),
+        terms("Exclude alarms that match this word, or this name and value (`state:ok`)."),
     ] = msgspec.field(name="not", default=())
     since: Annotated[float | None, moment("Only alarms created at this time or later.")] = msgspec.field(
         name="from", default=None
@@ -267,7 +267,7 @@ def _readable(document: Document) -> Alarm | None:
     try:
         return msgspec.convert(document, Alarm)
     except msgspec.ValidationError as error:
-        _LOG.error("the alarm %s is left alone, for it cannot be read: %s", document.get("_id"), error)
+        _LOG.error("the alarm %s is skipped because it cannot be read: %s", document.get("_id"), error)
         return None
 
 

@@ -1,4 +1,4 @@
-"""Dead letters: what could not be processed, with its reason and its original bytes."""
+"""Dead letters: messages that could not be processed, with the reason and the original bytes."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _LIST = Listing(
 
 
 class DeadLetter(msgspec.Struct, kw_only=True):
-    """What could not be processed, why, and what was done about it.
+    """A message that could not be processed, with the reason and any replay or discard.
 
     ``count`` equal ones came, from ``first`` to ``last``. ``cut_from_bytes`` is there where only the beginning of the
     body is kept.
@@ -67,11 +67,11 @@ class DeadLetterQuery(Query, frozen=True):
     field: Annotated[str | None, text("Only letters refused for this field.")] = None
     replayed: Annotated[bool | None, flag("Only letters that were, or were not, replayed.")] = None
     discarded: Annotated[bool | None, flag("Only letters that were, or were not, discarded.")] = None
-    search: Annotated[str, words("Words that all stand in the reason.")] = ""
-    since: Annotated[float | None, moment("Only letters received not before this.")] = msgspec.field(
+    search: Annotated[str, words("Words to find in the reason.")] = ""
+    since: Annotated[float | None, moment("Only letters received at this time or later.")] = msgspec.field(
         name="from", default=None
     )
-    until: Annotated[float | None, moment("Only letters received before this.")] = msgspec.field(
+    until: Annotated[float | None, moment("Only letters received before this time.")] = msgspec.field(
         name="to", default=None
     )
 

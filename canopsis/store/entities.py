@@ -1,4 +1,4 @@
-"""Entities: components, resources and connectors that events speak of."""
+"""Entities: the components, resources and connectors that events are about."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _LIST = Listing(
 
 
 class Entity(msgspec.Struct, kw_only=True):
-    """What events speak of. ``connectors`` and ``parents`` are entity ids, ``created`` seconds since the epoch."""
+    """A component, resource or connector. ``connectors`` and ``parents`` are entity ids, ``created`` a Unix time."""
 
     id: str = msgspec.field(name="_id")
     type: EntityType
@@ -51,10 +51,10 @@ class EntityQuery(Query, frozen=True):
 
     type: Annotated[str | None, choice("Only entities of this type.", get_args(EntityType))] = None
     name: Annotated[str | None, text("Only entities of this name.")] = None
-    component: Annotated[str | None, text("Only resources of this component, and itself.")] = None
+    component: Annotated[str | None, text("Only this component and its resources.")] = None
     connector: Annotated[str | None, text("Only entities of this connector, by its entity id.")] = None
     parent: Annotated[str | None, text("Only entities with this parent, by its entity id.")] = None
-    search: Annotated[str, words("Words that all stand in the id.")] = ""
+    search: Annotated[str, words("Words to find in the id.")] = ""
 
 
 def listing(db: Store, query: EntityQuery) -> Page:

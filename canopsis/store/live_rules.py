@@ -1,4 +1,4 @@
-"""The rules of a kind as they are in force: as new as a second ago, read when they changed."""
+"""Keeps the active rules of a kind in memory, and reloads them within a second of a change."""
 
 from __future__ import annotations
 

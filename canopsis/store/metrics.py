@@ -1,4 +1,4 @@
-"""Measured values: those of recent hours in the event log, older ones in hourly documents, the set of names.
+"""Reads metrics: their names, recent points from the event log, and older points from hourly documents.
 
 Hourly: ``{_id: {e: entity id, m: metric, h: ms of the hour}, p: {ms into the hour: value}, at: Date}``.
 Names: ``{_id: {e: entity id, m: metric}, u: unit}``, inserted when first seen. A window of one
@@ -53,7 +53,7 @@ class MetricQuery(Query, frozen=True):
     LIST = _NAMES_LIST
 
     entity_id: Annotated[str | None, text("Only metrics of this entity.")] = None
-    search: Annotated[str, words("Words that all stand in the entity id or in the name.")] = ""
+    search: Annotated[str, words("Words to find in the entity id or the name.")] = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Notifications: the outbox. What is to be told, what became of it, and when it is tried again.
+"""The outbox: each notification with its result and the time of its next attempt.
 
 ``{_id, rule, alarm_id, entity_id, event_id, happened, state, attempts, queued, order, wake_at, created, alert}``.
 ``alert`` is JSON in bytes. What waits has ``wake_at``; who delivers one claims it first: ``attempts`` is raised, and
@@ -56,7 +56,7 @@ _ENCODER = msgspec.json.Encoder(enc_hook=repr)
 
 
 class Notification(msgspec.Struct, kw_only=True):
-    """A notification as it is shown: what is told, and what came of it.
+    """A notification and the result of its delivery.
 
     ``happened`` is what it tells of; ``wake_at`` when it is tried next, in seconds since the epoch. ``receipt`` is
     what the receiver answered, ``reason`` why the newest attempt failed.
@@ -84,14 +84,16 @@ class NotificationQuery(Query, frozen=True):
 
     LIST = _LIST
 
-    state: Annotated[State | None, choice("Only those in this state.", get_args(State))] = None
-    rule: Annotated[str | None, text("Only those of this rule.")] = None
-    alarm_id: Annotated[str | None, text("Only those of this alarm.")] = None
-    entity_id: Annotated[str | None, text("Only those of this entity.")] = None
-    since: Annotated[float | None, moment("Only those made not before this.")] = msgspec.field(
+    state: Annotated[State | None, choice("Only notifications in this state.", get_args(State))] = None
+    rule: Annotated[str | None, text("Only notifications of this rule.")] = None
+    alarm_id: Annotated[str | None, text("Only notifications of this alarm.")] = None
+    entity_id: Annotated[str | None, text("Only notifications of this entity.")] = None
+    since: Annotated[float | None, moment("Only notifications created at this time or later.")] = msgspec.field(
         name="from", default=None
     )
-    until: Annotated[float | None, moment("Only those made before this.")] = msgspec.field(name="to", default=None)
+    until: Annotated[float | None, moment("Only notifications created before this time.")] = msgspec.field(
+        name="to", default=None
+    )
 
 
 @dataclass(frozen=True, slots=True)

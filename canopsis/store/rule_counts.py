@@ -1,4 +1,4 @@
-"""What the rules of a process did and is not written yet."""
+"""Buffers the rule counters of a process until they are written."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules of all kinds, the tables that they look into, and what they did.
+"""Stores rules of all kinds, their lookup tables and their counters.
 
 ``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates;
 ``unusable`` says why this release cannot use a rule that an earlier one stored.
@@ -50,7 +50,7 @@ class RuleQuery(Query, frozen=True):
 
     type: Annotated[str | None, text("Only rules of this type.", 64)] = None
     enabled: Annotated[bool | None, flag("Only rules that are, or are not, enabled.")] = None
-    search: Annotated[str, words("Words that all stand in the id or the description.")] = ""
+    search: Annotated[str, words("Words to find in the id or the description.")] = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,7 +265,7 @@ def count(db: Store, counts: Counts) -> None:
     """Add to what is counted of rules; of one that was deleted meanwhile a count may be left. Raises StoreError."""
     updates = [UpdateOne({"_id": _key(*name)}, _added(name, told), upsert=True) for name, told in counts.items()]
     if updates:
-        with store_errors("counting what rules did"):
+        with store_errors("updating rule counters"):
             db[COUNTS].bulk_write(updates, ordered=False)
 
 

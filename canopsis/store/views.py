@@ -1,4 +1,4 @@
-"""Saved views of lists: what somebody likes to look at, for themselves or for everybody.
+"""Saved views of lists, private or shared.
 
 ``{_id, title, screen, query, layout, shared, start, owner, rev, created, updated}``. One that is not shared is its
 owner's alone: nobody else finds it.
@@ -51,9 +51,9 @@ class ViewQuery(Query, frozen=True):
     LIST = _LIST
 
     screen: Annotated[str | None, text("Only views of this screen, as in `alarms`.", 64)] = None
-    role: Annotated[str | None, text("Only views that are the first page for this role.", 64)] = None
+    role: Annotated[str | None, text("Only views that are the start page of this role.", 64)] = None
     shared: Annotated[bool | None, flag("Only views that are, or are not, shared.")] = None
-    search: Annotated[str, words("Words that all stand in the title.")] = ""
+    search: Annotated[str, words("Words to find in the title.")] = ""
 
 
 def listing(db: Store, query: ViewQuery, user: str) -> Page:
@@ -112,7 +112,7 @@ def delete_of(db: Store, user: str) -> None:
 
 def _demand_room(db: Store, owner: str, session: ClientSession) -> None:
     if db[COLLECTION].count_documents({"owner": owner}, limit=MOST_VIEWS, session=session) >= MOST_VIEWS:
-        raise InputError("id", "one more", f"at most {MOST_VIEWS} views a user: delete one first")
+        raise InputError("id", "one more", f"at most {MOST_VIEWS} views per user: delete one first")
 
 
 def _seen_by(user: str) -> Document:

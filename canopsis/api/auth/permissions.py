@@ -1,4 +1,4 @@
-"""What somebody may do: the rights of their roles, and the scope that each gives."""
+"""Permissions: the rights and the scope that a user's roles give."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Roles:
         """Raise RequestError (403) for who may not do all that ``other`` may. Raises StoreError."""
         # A role that was given more a moment ago counts: what is remembered of roles is asked again.
         self._own.get(KIND.name, 0.0)
-        self._demand(identity, {right: self._reach(other, right) for right in self.lowest}, f"{other.name} may")
+        self._demand(identity, {right: self._reach(other, right) for right in self.lowest}, f"{other.name} has")
 
     def demand_all_of(self, identity: Identity | None, role: Role) -> None:
         """Raise RequestError (403) for who may not do all that ``role`` gives. Raises StoreError."""
@@ -61,8 +61,10 @@ class Roles:
     def _demand(self, identity: Identity | None, wanted: Mapping[str, Scope | None], whose: str) -> None:
         for right, scope in sorted(wanted.items()):
             if not covers(self._reach(identity, right) if identity else NOTHING, scope):
-                detail = f"{whose} {right} beyond what you may yourself: nobody gives what they do not have"
-                raise RequestError(403, detail, {"field": "roles", "value": right, "allowed": "what you may yourself"})
+                detail = f"{whose} {right} beyond your own rights or scope: you cannot grant more than you have"
+                raise RequestError(
+                    403, detail, {"field": "roles", "value": right, "allowed": "your own rights and scope"}
+                )
 
     def _reach(self, identity: Identity, right: str) -> Scope | None:
         """Return with which entities somebody may do something: NOTHING for who may not, None for all."""
@@ -84,8 +86,8 @@ class Roles:
     def _refusal(self, identity: Identity, right: str) -> RequestError:
         having = ", ".join(SHIPPED[SHIPPED.index(self.lowest[right]) :])
         roles = ", ".join(identity.roles) or "no role"
-        limited = f", by a key for the role {identity.limit}" if identity.limit else ""
-        detail = f"{identity.name} has the roles: {roles}{limited}; this takes the right {right} (roles: {having})"
+        limited = f", with a key limited to the role {identity.limit}" if identity.limit else ""
+        detail = f"{identity.name} has the roles: {roles}{limited}; this needs the right {right} (roles: {having})"
         allowed = f"{having}, or another role with the right {right}"
         return RequestError(403, detail, {"field": "role", "value": identity.limit or roles, "allowed": allowed})
 

@@ -1,4 +1,4 @@
-"""Open alarms as Alertmanager would find them: their labels, and matchers of labels."""
+"""Alertmanager's labels and label matchers, applied to open alarms."""
 
 from __future__ import annotations
 

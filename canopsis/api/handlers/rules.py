@@ -1,4 +1,4 @@
-"""Rules over the API: what all kinds of them have in common."""
+"""The routes that create, read, update and delete rules of any kind."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ D = TypeVar("D", bound=Declared)
 
 
 class Failure(msgspec.Struct):
-    """Why a rule failed the last time, and on which event."""
+    """The last failure of a rule: the reason and the event."""
 
     reason: str
     event_id: str
@@ -35,7 +35,7 @@ class Failure(msgspec.Struct):
 
 
 class RuleCounts(msgspec.Struct):
-    """What a rule did: events that it matched, of them dropped, and those that it failed on."""
+    """The number of events that a rule matched, dropped and failed on."""
 
     matched: int
     dropped: int
@@ -44,7 +44,7 @@ class RuleCounts(msgspec.Struct):
     failure: Failure | None = None
 
 
-_Unusable = Annotated[str, msgspec.Meta(description="Why this release cannot use what an earlier one stored.")]
+_Unusable = Annotated[str, msgspec.Meta(description="The reason why this release cannot use the stored rule.")]
 _ADDED = (
     ("rev", int),
     ("author", str),

@@ -1,4 +1,4 @@
-"""The schemas of what is sent and answered: what the code refuses they refuse too, as far as a schema can."""
+"""JSON schemas of requests and responses. They refuse the same input as the code, where a schema can."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _NAME: Schema = {
     "minLength": 1,
     "maxLength": 4 * MAX_NAME,
     "pattern": r"^[^\u0000-\u001f\u007f-\u009f]*[^\s\u0000-\u001f\u007f-\u009f][^\u0000-\u001f\u007f-\u009f]*$",
-    "description": f"1 to {MAX_NAME} characters once blanks at its ends are cut off; no control characters.",
+    "description": f"1 to {MAX_NAME} characters after trimming spaces; no control characters.",
 }
 _COMPUTED = ("entity_id", "extra", "warnings", "sent_timestamp", "late")
 _RESOURCE: Schema = {"anyOf": [_NAME, {"const": ""}, {"type": "null"}]}
@@ -90,10 +90,10 @@ _WITH_RESOURCE: Schema = {"required": ["resource"], "properties": {"resource": _
 _WITHOUT_RESOURCE: Schema = {"properties": {"resource": {"enum": ["", None]}}}
 _OTHERS: Schema = {
     "event_type": {"enum": list(SENT_BY_SOURCES), "default": "check"},
-    "source_type": {"enum": list(subject.SOURCE_TYPES), "description": "By default what there is a name of."},
+    "source_type": {"enum": list(subject.SOURCE_TYPES), "description": "Default: resource if the event has one."},
     "resource": _RESOURCE,
     **{name: own.schema for each in _FROM_SOURCES for name, own in each.fields.items()},
-    "state_scale": {"type": "string", "pattern": SCALE, "description": f"What the states 0 to 3 mean: {SCALES}."},
+    "state_scale": {"type": "string", "pattern": SCALE, "description": f"The meaning of the states 0 to 3: {SCALES}."},
     "timestamp": {"type": "number", "description": "Seconds since the epoch; by default the time of receipt."},
     "event_id": {"type": "string", "pattern": f"^({EVENT_ID.pattern})?$"},
     "tags": {"type": "array", "items": {"type": "string"}, "maxItems": MAX_TAGS},
@@ -107,19 +107,19 @@ _ENVELOPE: Schema = {
         "total": {
             "type": "integer",
             "minimum": 0,
-            "description": "How many there are in all; `data` may be a part of them.",
+            "description": "The number of matches; `data` may hold only some of them.",
         },
         "success": {"type": "boolean", "description": "False only in a 207: some of the events are refused."},
         "accepted": {"type": "integer", "description": "Only in a 207: how many events are published."},
         "refused": {"type": "integer", "description": "Only in a 207: how many events are refused."},
-        "exact": {"const": False, "description": "Only where counting was given up: there may be more than `total`."},
+        "exact": {"const": False, "description": "Present if counting stopped early: `total` is a minimum."},
         "next": {
             "type": ["integer", "string"],
-            "description": "Only where there is more than the page: its `after`, or `start` in a list that has that.",
+            "description": "Present if there is another page: pass it as `after`, or as `start` if it is a number.",
         },
         "older": {
             "type": ["string", "null"],
-            "description": "Only in steps of an alarm: the part before, if any.",
+            "description": "Only in the steps of an alarm: the id of the previous part, if any.",
         },
         "data": {"type": "array"},
     },
@@ -128,21 +128,21 @@ _ENVELOPE: Schema = {
 }
 _PROBLEM: Schema = {
     "type": "object",
-    "description": "RFC 9457. Some answers have members of their own beside these.",
+    "description": "RFC 9457. Some responses have additional fields.",
     "properties": {
         "type": {"const": "about:blank"},
         "title": {"type": "string"},
         "status": {"type": "integer", "minimum": 400, "maximum": 599},
         "detail": {"type": "string"},
         "success": {"const": False},
-        "field": {"type": "string", "description": "What is wrong."},
-        "value": {"description": "What was given."},
-        "allowed": {"type": "string", "description": "What may be given."},
-        "server": {"enum": ["mongodb", "rabbitmq-server"], "description": "Only in a 503: the server that is away."},
+        "field": {"type": "string", "description": "The invalid field."},
+        "value": {"description": "The value that was sent."},
+        "allowed": {"type": "string", "description": "The allowed values."},
+        "server": {"enum": ["mongodb", "rabbitmq-server"], "description": "Only in a 503: the unreachable server."},
         "errors": {"type": "array", "description": "One for each event that is refused.", "items": {"type": "object"}},
         "data": {
             "type": "array",
-            "description": "Only in a 503 of the broker: under which id each event may be sent again.",
+            "description": "Only in a 503 caused by the broker: the id to use when you resend each event.",
             "items": {"type": "object"},
         },
     },

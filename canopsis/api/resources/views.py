@@ -1,4 +1,4 @@
-"""Saved views of lists, for a console and other clients: private ones, and those that everybody sees."""
+"""Routes for saved views of lists, private or shared."""
 
 from __future__ import annotations
 
@@ -31,15 +31,15 @@ Role = Annotated[str, word("Name of a role.")]
 
 
 class SentView(View, kw_only=True):
-    """A view as one is sent. Without an ``id`` it gets one.
+    """A view to save. The ``id`` is generated if it is missing.
 
     ``query`` has the parameters of the list, ``layout`` whatever its client wants to keep, ``start`` the roles whose
     first page it is.
     """
 
     id: Annotated[str, text("Id of the view.", 64, WORD, WORDS)] = ""
-    title: Annotated[str, msgspec.Meta(min_length=1, max_length=200, description="What people call it.")]
-    screen: Annotated[str, word("What it is a view of, as in `alarms`.")]
+    title: Annotated[str, msgspec.Meta(min_length=1, max_length=200, description="The title of the view.")]
+    screen: Annotated[str, word("The screen that the view belongs to, such as `alarms`.")]
     query: dict[str, Any] = msgspec.field(default_factory=dict)
     layout: dict[str, Any] = msgspec.field(default_factory=dict)
     shared: bool = False
@@ -47,7 +47,7 @@ class SentView(View, kw_only=True):
 
 
 class ShownView(View, kw_only=True):
-    """A view as one is shown."""
+    """A saved view."""
 
     owner: str
     rev: int
@@ -61,7 +61,7 @@ def _parsed(sent: Mapping[str, Any]) -> SentView:
         demand_storable(value, name)
     found = read_struct(sent, SentView)
     if found.start and not found.shared:
-        raise InputError("start", found.start, "roles only of a view that is shared")
+        raise InputError("start", found.start, "no roles, unless the view is shared")
     return msgspec.structs.replace(found, id=found.id or new_id())
 
 
@@ -75,7 +75,7 @@ def _allow(call: Call, sent: View | None, found: Document | None) -> None:
     if not theirs and (sent is None or sent.start == (found or {}).get("start", [])):
         return
     if call.identity is None or CURATES not in call.site.roles.rights(call.identity):
-        detail = "a view of somebody else, and the first page of a role, are changed by who may change roles"
+        detail = "you need the right to update roles to change another user's view or a role's start page"
         raise RequestError(403, detail, {"field": "role", "value": call.user, "allowed": f"the right {CURATES}"})
 
 

@@ -1,4 +1,4 @@
-"""The alarm document and its steps. Plain data; what changes it stands in ``lifecycle.py``."""
+"""The alarm document and its steps, as plain data; ``lifecycle.py`` changes it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ TEST = "canopsis:test"
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """One thing that happened. ``e`` is the id of the event that did it: a repeat is seen by it.
+    """One entry in an alarm's history. ``e`` is the id of its event, which identifies repeats.
 
     A ``statecounter`` stands for the steps before it, which are kept beside the alarm: ``value`` says how
     many there are, ``counts`` how many of each type and of each state (``state0`` to ``state3``).
@@ -33,7 +33,7 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
 
 class Mark(msgspec.Struct, frozen=True):
-    """Who did something to an alarm, when and why."""
+    """The author, message and time of an action on an alarm."""
 
     author: str
     message: str
@@ -41,7 +41,7 @@ class Mark(msgspec.Struct, frozen=True):
 
 
 class Snoozed(Mark, frozen=True):
-    """Who put an alarm off, and until when."""
+    """The author and the end of a snooze."""
 
     until: float
 
@@ -58,7 +58,7 @@ class Ticket(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One of several alerts that burn for an entity. ``ends`` is when it is over unless it is said again."""
+    """One of several firing alerts on an entity. It expires at ``ends`` unless it is sent again."""
 
     fingerprint: str
     state: int

@@ -1,4 +1,4 @@
-"""Alerts: what became of an alarm, told to whoever subscribes to ``canopsis.alerts``."""
+"""Alerts: the messages on ``canopsis.alerts`` that announce each change of an alarm."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What an event changes in an alarm, as it is worked out. Alarms are never changed in place.
+"""Builds the change that an event makes to an alarm. Alarms are never changed in place.
 
 Clocks differ, and one that was ahead may have left its times behind: a time after ``now`` is no
 measure of anything, and nothing is stamped later than ``now``.

@@ -1,4 +1,4 @@
-"""The life cycle: event x alarm -> what changes. What each type of event does stands in ``event_types``.
+"""The life cycle: applies an event to an alarm. ``event_types`` defines the effect of each type.
 
 A check that is not OK opens an alarm. Back to OK it stays open, with status off, until it is
 resolved; a check that is not OK again before that reopens it (a ``statusinc`` step). A late check

@@ -1,4 +1,4 @@
-"""The status of an alarm: what its state means together with what operators did."""
+"""The status of an alarm, derived from its state and from operator actions."""
 
 from __future__ import annotations
 

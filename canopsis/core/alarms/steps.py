@@ -1,4 +1,4 @@
-"""How an alarm stays small: the steps of its last write are in its document, older ones in segments beside it.
+"""Keeps an alarm small: its document holds the newest steps, and separate segments hold the older ones.
 
 A segment is made once and never changed. What an alarm costs to write does not grow with what happened to it.
 """

@@ -1,4 +1,4 @@
-"""What happens to an alarm by itself, and when: an alarm that must be looked at again says so in ``wake_at``."""
+"""Timers of an alarm, such as the end of a snooze; ``wake_at`` is the time of the next one."""
 
 from __future__ import annotations
 

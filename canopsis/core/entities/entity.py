@@ -1,4 +1,4 @@
-"""What an event speaks of: entities, their ids, and the partition of each."""
+"""The entities that an event is about, their ids and their partitions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scopes: which entities somebody may see and act on, named by patterns.
+"""Scopes: the patterns that limit a role to some entities.
 
 A pattern is ``COMPONENT`` or ``COMPONENT/RESOURCE``; ``*`` in it is any text within a name. ``web*`` is every component
 whose name begins with web, with all of its resources; ``db1/backup*`` some resources of one component. A ``/`` that is

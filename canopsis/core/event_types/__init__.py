@@ -1,4 +1,4 @@
-"""The types of events: one module a family, one ``EventType`` a type. A new one is listed here and nowhere else."""
+"""Event types: one module per family, one ``EventType`` per type. List a new module here."""
 
 from __future__ import annotations
 

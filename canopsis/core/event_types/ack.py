@@ -1,4 +1,4 @@
-"""Acknowledge: an operator says that they look after an alarm, or no more."""
+"""Acknowledge: an operator takes charge of an alarm, or removes the acknowledgement."""
 
 from __future__ import annotations
 
@@ -45,6 +45,6 @@ def _not_acknowledged(alarm: Alarm) -> str:
 
 
 DECLARED = (
-    EventType(Ack, "Say that you look after an alarm.", act=_ack, objection=_acknowledged),
-    EventType(AckRemove, "Take an acknowledge back.", act=_ackremove, objection=_not_acknowledged),
+    EventType(Ack, "Acknowledge an alarm.", act=_ack, objection=_acknowledged),
+    EventType(AckRemove, "Remove the acknowledgement of an alarm.", act=_ackremove, objection=_not_acknowledged),
 )

@@ -1,4 +1,4 @@
-"""Several alerts of one entity: it is as bad as the worst that burns, and well when none does."""
+"""Several alerts on one entity: the worst firing alert sets the state, which is OK when none fires."""
 
 from __future__ import annotations
 
@@ -46,13 +46,13 @@ def _end(event: AlertsEnd, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     if len(left) == len(alarm.alerts):
         return None
     found = worst(left)
-    text = "nothing was heard of it until its end, so it is over" if found is None else found.output
+    text = "the alert expired: its source did not send it again" if found is None else found.output
     draft = Draft(structs.replace(event, output=text), alarm, now)
     draft.set(alerts=left, output=text)
     draft.settle(0 if found is None else found.state)
     return draft.change()
 
 
-_SUMMARY = "Alerts that were to burn until a time were not heard of again: they are over."
+_SUMMARY = "Alerts expired because their source did not send them again."
 
 DECLARED = (EventType(AlertsEnd, _SUMMARY, from_sources=False, act=_end, due=_due),)

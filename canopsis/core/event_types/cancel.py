@@ -1,4 +1,4 @@
-"""Cancel: an operator says that an alarm is a false one, or that it is not."""
+"""Cancel: an operator marks an alarm as a false alarm, or undoes that."""
 
 from __future__ import annotations
 
@@ -47,6 +47,6 @@ def _not_cancelled(alarm: Alarm) -> str:
 
 
 DECLARED = (
-    EventType(Cancel, "Say that an alarm is a false one.", act=_cancel, objection=_cancelled),
-    EventType(Uncancel, "Take a cancel back.", act=_uncancel, objection=_not_cancelled),
+    EventType(Cancel, "Cancel a false alarm.", act=_cancel, objection=_cancelled),
+    EventType(Uncancel, "Restore a cancelled alarm.", act=_uncancel, objection=_not_cancelled),
 )

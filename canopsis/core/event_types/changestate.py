@@ -1,4 +1,4 @@
-"""Change state: an operator says how bad it is, until the source says OK."""
+"""Change state: an operator sets the state of an alarm until the source reports OK."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def _not_bad(alarm: Alarm) -> str:
 DECLARED = (
     EventType(
         ChangeState,
-        "Set the state of an alarm; checks do not move it until one is OK.",
+        "Set the state of an alarm; it stays until a check is OK.",
         {"state": STATE},
         required=("state",),
         act=_changestate,

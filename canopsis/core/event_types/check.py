@@ -131,7 +131,7 @@ STATE = Field(
     fields.state,
     {
         "enum": [0, 1, 2, 3],
-        "description": "0 OK, 1 warning, 2 critical, 3 unknown. Of a check or a changestate.",
+        "description": "0 OK, 1 warning, 2 critical, 3 unknown. For check and changestate events.",
     },
     "0 OK, 1 warning, 2 critical, 3 unknown",
 )
@@ -140,13 +140,13 @@ _STATE_TYPE = Field(
 )
 _FINGERPRINT = Field(
     fields.label_check("alert_fingerprint"),
-    {"type": "string", "description": "Tells several alerts of one entity apart: it is as bad as the worst."},
-    "what tells several alerts of one entity apart",
+    {"type": "string", "description": "Identifies one of several alerts on an entity; the worst sets the state."},
+    "id of one of several alerts on an entity",
 )
 _ENDS = Field(
     fields.alert_ends,
-    {"type": "number", "description": "When the alert is over unless it is said again; seconds since the epoch."},
-    "when the alert is over unless it is said again",
+    {"type": "number", "description": "The alert expires at this time unless it is resent; seconds since the epoch."},
+    "time at which the alert expires unless it is resent",
 )
 
 DECLARED = (

@@ -1,4 +1,4 @@
-"""What a type of event is: one declaration, of which everything that lists types or their fields is made."""
+"""The declaration of an event type. Every list of types and of their fields is made from these."""
 
 from __future__ import annotations
 
@@ -69,5 +69,7 @@ def fields_of(types: Iterable[EventType]) -> dict[str, Field]:
     for each in types:
         for name, own in each.fields.items():
             if found.setdefault(name, own) != own:
-                raise ValueError(f"the field {name} of {each.name} is another one elsewhere: give it a name of its own")
+                raise ValueError(
+                    f"the field {name} of {each.name} differs in another event type: give it a name of its own"
+                )
     return found

@@ -1,4 +1,4 @@
-"""A line worth keeping: it is stored, and changes no alarm."""
+"""Log: a line that is stored and changes no alarm."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ class Log(Event, tag="log"):
 
 _LEVEL = Field(
     fields.text_check("level", MAX_NAME),
-    {"type": "string", "description": "Of a log event."},
+    {"type": "string", "description": "The level of a log event."},
     "level of a log event",
 )
 
-DECLARED = (EventType(Log, "A line worth keeping.", {"level": _LEVEL}),)
+DECLARED = (EventType(Log, "A log line.", {"level": _LEVEL}),)

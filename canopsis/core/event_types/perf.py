@@ -1,4 +1,4 @@
-"""Measured values alone."""
+"""Perf: metrics without a state."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from canopsis.core.events.event import Event
 
 
 class Perf(Event, tag="perf"):
-    """Measured values alone."""
+    """Metrics without a state."""
 
 
 DECLARED = (EventType(Perf, "Measured values alone."),)

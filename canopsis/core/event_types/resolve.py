@@ -1,4 +1,4 @@
-"""Resolve: the alarm engine's own, when an alarm has been back to OK, or cancelled, for long enough."""
+"""Resolve: the alarm engine closes an alarm that has been OK or cancelled for long enough."""
 
 from __future__ import annotations
 
@@ -31,6 +31,6 @@ def _resolve(event: Resolve, alarm: Alarm, rules: LifecycleRules, now: float) ->
     return draft.change("resolved")
 
 
-_SUMMARY = "The delay of an alarm is over: it is resolved."
+_SUMMARY = "An alarm is resolved because its delay has passed."
 
 DECLARED = (EventType(Resolve, _SUMMARY, from_sources=False, act=_resolve, due=resolve_due),)

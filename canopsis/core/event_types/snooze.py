@@ -1,4 +1,4 @@
-"""Snooze: an operator puts an alarm off for a while; it comes back by itself."""
+"""Snooze: an operator mutes an alarm, and a timer ends the snooze."""
 
 from __future__ import annotations
 
@@ -55,11 +55,11 @@ def _not_snoozed(alarm: Alarm) -> str:
 _DURATION = Field(
     fields.duration,
     {"type": "number", "exclusiveMinimum": 0, "maximum": fields.MAX_DURATION, "default": DURATION}
-    | {"description": "Seconds; of a snooze."},
-    f"seconds of a snooze ({DURATION:g})",
+    | {"description": "Snooze time in seconds."},
+    f"length of a snooze in seconds ({DURATION:g})",
 )
 
 DECLARED = (
-    EventType(Snooze, "Put an alarm off for a while.", {"duration": _DURATION}, act=_snooze, objection=_snoozed),
-    EventType(Unsnooze, "Bring a snoozed alarm back.", act=_unsnooze, objection=_not_snoozed, due=_unsnooze_due),
+    EventType(Snooze, "Snooze an alarm for a while.", {"duration": _DURATION}, act=_snooze, objection=_snoozed),
+    EventType(Unsnooze, "End the snooze of an alarm.", act=_unsnooze, objection=_not_snoozed, due=_unsnooze_due),
 )

@@ -1,4 +1,4 @@
-"""Tickets: an alarm is declared to another system, or a ticket there belongs to it."""
+"""Tickets: links between an alarm and a ticket in another system."""
 
 from __future__ import annotations
 
@@ -38,16 +38,16 @@ def _ticket(event: TicketAction, alarm: Alarm, _rules: LifecycleRules, now: floa
 
 
 def _text(name: str, limit: int, what: str) -> Field:
-    return Field(fields.text_check(name, limit), {"type": "string", "description": f"{what}; of a ticket."}, what)
+    return Field(fields.text_check(name, limit), {"type": "string", "description": f"{what}; for ticket events."}, what)
 
 
 _FIELDS = {
     "ticket": _text("ticket", 255, "number of a ticket"),
-    "ticket_system": _text("ticket_system", 255, "system that a ticket is in"),
+    "ticket_system": _text("ticket_system", 255, "name of the ticket system"),
     "ticket_url": _text("ticket_url", 1024, "address of a ticket"),
 }
 
 DECLARED = (
-    EventType(DeclareTicket, "Say that another system has a ticket of it.", _FIELDS, act=_ticket, objection=never),
-    EventType(AssocTicket, "Say which ticket belongs to an alarm.", _FIELDS, ("ticket",), act=_ticket, objection=never),
+    EventType(DeclareTicket, "Declare a ticket for an alarm.", _FIELDS, act=_ticket, objection=never),
+    EventType(AssocTicket, "Link an existing ticket to an alarm.", _FIELDS, ("ticket",), act=_ticket, objection=never),
 )

@@ -1,4 +1,4 @@
-"""SNMP traps: stored, and no more; what they mean is for rules to say."""
+"""SNMP traps: they are stored and change no alarm; rules interpret them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ class Trap(Event, tag="trap"):
 
 
 def _text(name: str, what: str) -> Field:
-    return Field(fields.text_check(name, MAX_NAME), {"type": "string", "description": f"{what}; of a trap."}, what)
+    return Field(
+        fields.text_check(name, MAX_NAME), {"type": "string", "description": f"{what}; for trap events."}, what
+    )
 
 
 DECLARED = (
@@ -26,8 +28,8 @@ DECLARED = (
         "An SNMP trap.",
         {
             "snmp_oid": _text("snmp_oid", "object identifier of a trap"),
-            "snmp_severity": _text("snmp_severity", "severity of a trap, as it says it"),
-            "snmp_state": _text("snmp_state", "state of a trap, as it says it"),
+            "snmp_severity": _text("snmp_severity", "severity that a trap reports"),
+            "snmp_state": _text("snmp_state", "state that a trap reports"),
         },
     ),
 )

@@ -1,4 +1,4 @@
-"""User: a note in the log of an entity, alarm or not."""
+"""User: a note in the log of an entity, with or without an alarm."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Wake: the alarm engine's own, when an alarm was to be looked at and nothing is due."""
+"""Wake: the alarm engine resets a timer that fired when nothing was due."""
 
 from __future__ import annotations
 
@@ -16,6 +16,6 @@ def _wake(_event: Wake, alarm: Alarm, _rules: LifecycleRules, _now: float) -> Ch
     return Change("changed", alarm, (), frozenset())
 
 
-_SUMMARY = "An alarm was to be looked at, and nothing was due: it is timed anew."
+_SUMMARY = "The timer of an alarm fired early and is reset."
 
 DECLARED = (EventType(Wake, _SUMMARY, from_sources=False, kept=False, act=_wake),)

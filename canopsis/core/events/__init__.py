@@ -1,1 +1,1 @@
-"""From what a source sent to a valid event."""
+"""Turns the input of a source into a valid event."""

@@ -1,4 +1,4 @@
-"""Whether an event came before: the same id with the same content is a repeat.
+"""Detects duplicate events: the same id with the same content is a repeat.
 
 An id is for one event. A source that gives the same one to another (the fingerprint of an alert
 that burns, then is out) is not to lose it: that event gets an id of its own, the same one whenever
@@ -21,7 +21,7 @@ Content = tuple[object, ...]
 CONTENT_FIELDS = ("event_type", "entity_id", "state", "state_type", "output", "long_output", "author")
 """The fields of a stored event that ``stored_content`` reads."""
 
-REUSED = "event_id: another event has this one, so this event has an id of its own; give each event its own id"
+REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 """Warning on an event that came under the id of another."""
 
 _MOST_OF_ID = 55

@@ -1,5 +1,4 @@
-"""What travels with events from engine to engine: the entities they speak of, what suppresses them, what was decided,
-and what became of their alarms.
+"""The envelope that travels with events between engines: their entities, suppressions, decisions and alerts.
 
 Each engine adds; none asks the database for what an earlier one knew. An envelope holds all events of a batch, for
 most of them say the same of one entity; between processes each event travels in its own, or bare where there is nothing
@@ -41,7 +40,7 @@ class Suppression(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What an engine decided about an event, by which rule, and why."""
+    """An engine's decision about an event, with the rule and the reason."""
 
     engine: str
     what: str

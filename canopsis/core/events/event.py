@@ -1,4 +1,4 @@
-"""What every event has, and how it is addressed. What sorts of events there are stands in ``event_types``.
+"""The common fields and the routing key of an event. ``event_types`` defines the types.
 
 On the wire an event is a flat JSON object. Keys that no struct knows are kept in ``extra``.
 """

@@ -1,4 +1,4 @@
-"""The keys of an event that no event type knows: kept as they came, as far as they can be stored."""
+"""Extra fields: keys that no event type knows are kept, as far as the database can store them."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], warnings:
         key = heaviest_last.pop()
         total -= sizes[key]
         del left[key]
-        allowed = f"{MAX_EXTRA} bytes of fields beside the known ones; it has {sizes[key]}"
+        allowed = f"{MAX_EXTRA} bytes of extra fields; it has {sizes[key]}"
         warnings.add(key, value[key], "is left out", allowed)
     return left
 
@@ -99,7 +99,7 @@ def _mended_key(key: object, path: str, warnings: Warnings) -> str | None:
         return None
     name = "".join(letter if letter.isprintable() or not has_control(letter) else "\ufffd" for letter in whole(key))
     if name != key:
-        warnings.add(path, key, "has U+FFFD for what cannot be stored", _KEYS)
+        warnings.add(path, key, "has U+FFFD in place of characters that cannot be stored", _KEYS)
     return name
 
 
@@ -133,5 +133,5 @@ def whole_or_warn(path: str, text: str, warnings: Warnings) -> str:
     """Return ``text`` with U+FFFD for what is not UTF-8, and note it."""
     found = whole(text)
     if found != text:
-        warnings.add(path, text, "is not UTF-8 everywhere: U+FFFD stands for what is not")
+        warnings.add(path, text, "is not UTF-8 everywhere: U+FFFD replaces the invalid bytes")
     return found

@@ -1,4 +1,4 @@
-"""Checks of which nothing has to be mended: most of what comes. They are read at once, and cost a third."""
+"""The fast path for checks that need no correction: most events take it, at a third of the cost."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checks of single fields of an event: each takes what came and returns what is kept.
+"""Validates single fields of an event: each function takes the sent value and returns the value to keep.
 
 What tells which entity is meant, and its state, raises InvalidEvent when it is wrong. All else is
 mended as far as it goes, and noted.
@@ -51,7 +51,7 @@ NAMED_SCALES = {
 }
 """Scales that have a name: the state of each number 0 to 3."""
 
-SCALES = f"{', '.join(NAMED_SCALES)}, or what 0 to 3 are, such as ok,warning,critical,unknown"
+SCALES = f"{', '.join(NAMED_SCALES)}, or the states for 0 to 3, such as ok,warning,critical,unknown"
 
 
 class _Missing:
@@ -134,7 +134,7 @@ def _label(field: str, value: object, warnings: Warnings) -> str:
         return kept
     seen = "".join(letter if letter.isprintable() else " " for letter in text[:MAX_NAME])
     kept = name_of(seen if len(text) <= MAX_NAME else seen[:-1] + "…")
-    warnings.add(field, text, "is mended" if kept else "is left out", NAMES)
+    warnings.add(field, text, "is corrected" if kept else "is left out", NAMES)
     return kept
 
 
@@ -247,7 +247,7 @@ def timestamp(value: object, now: float, warnings: Warnings) -> tuple[float, flo
         if EARLIEST <= seconds <= now:
             return float(seconds), None
         return now, _sent(float(seconds), now, warnings)
-    warnings.add("timestamp", value, "is no time: the time of receipt is taken", _TIMES)
+    warnings.add("timestamp", value, "is not a time: the time of receipt is taken", _TIMES)
     return now, None
 
 
@@ -255,7 +255,7 @@ def _sent(seconds: float, now: float, warnings: Warnings) -> float | None:
     """Return a time that was sent and cannot be kept, or None when it says nothing; note why."""
     if seconds == 0 or now < seconds <= now + AHEAD:
         return None
-    why = "is ahead of the clock here"
+    why = "is ahead of the server's clock"
     if EARLIEST <= seconds / 1000 <= now + 1000 * AHEAD:
         why = "looks like milliseconds"
     elif seconds < EARLIEST:

@@ -1,4 +1,4 @@
-"""The JSON that sources send, read with patience: one bad byte or number does not lose what stands beside it."""
+"""Lenient JSON decoding: one bad byte or number does not lose the rest of a message."""
 
 from __future__ import annotations
 

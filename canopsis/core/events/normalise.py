@@ -1,4 +1,4 @@
-"""From what came to an event: decode JSON, normalise, refuse what says nothing.
+"""Decodes JSON, normalises it into events and refuses unusable input.
 
 On the wire an event is a flat JSON object. Keys that no struct knows are kept in ``extra``.
 """

@@ -1,4 +1,4 @@
-"""What is given to NSCA: a line a check, ``host<tab>service<tab>state<tab>output``; of a host without the service."""
+"""NSCA input: one check per line, ``host<tab>service<tab>state<tab>output``; a host check has no service."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 from canopsis.core.events.plugin_output import parse_output
 from canopsis.errors import InvalidEvent
 
-LINES = "host, service, state and output with a tab between them; of a host without the service"
+LINES = "host, service, state and output, separated by tabs; a host check has no service"
 
 _STATES = ("0", "1", "2", "3")
 _OF_HOSTS = {"0": 0, "1": 2, "2": 3}

@@ -70,7 +70,7 @@ _WHOLE_UNIT = re.compile(_UNIT)
 _WHOLE_RANGE = re.compile(rf"(?P<inside>@)?(?:(?P<start>~|{_NUMBER})?(?P<colon>:))?(?P<end>{_NUMBER})?")
 # A number may begin a label, where a word follows: "5 min avg Load".
 _PLAIN_WORDS = re.compile(r"(?:[0-9]+[ ]+)?[^\s\d'\"=;,][^\s'\"=;,]*+(?>(?:[ ]+[^\s\d'\"=;,][^\s'\"=;,]*+)*)[ ]+")
-_SYNTAX = "label=value[unit];warn;crit;min;max, labels with blanks in quotes"
+_SYNTAX = "label=value[unit];warn;crit;min;max, labels with spaces in quotes"
 _RANGES = "a range: 10, 10:, ~:10, 10:20 or @10:20"
 
 
@@ -192,7 +192,7 @@ class _Patience:
         if found.end() - start <= MAX_NAME and _PLAIN_WORDS.fullmatch(self._text, start, found.start()):
             joined = name_of(self._text[start : found.end() - 1])
             if joined:
-                self._warnings.add("perf_data", joined, "is taken as one label", "labels with blanks in quotes")
+                self._warnings.add("perf_data", joined, "is taken as one label", "labels with spaces in quotes")
                 return joined
         self._leave_out_words(start, found.start())
         return name_of(bare)
@@ -214,7 +214,7 @@ class _Patience:
             return None
         parts = [self._part(metric, name, text, unit) for name, text in zip(_PARTS, rest, strict=False)]
         if any(rest[len(_PARTS) :]):
-            self._warnings.add(f"perf_data {metric}", segment, "has more parts than are read", _SYNTAX)
+            self._warnings.add(f"perf_data {metric}", segment, "has extra parts, which are ignored", _SYNTAX)
         low, high = (None if part is None else _number(part) for part in [*parts, None, None, None, None][2:4])
         warn, crit = [*parts, None, None][:2]
         return PerfData(metric, value, unit, warn, crit, low, high)

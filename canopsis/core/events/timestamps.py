@@ -1,4 +1,4 @@
-"""Times as tools write them."""
+"""Parses the timestamps of monitoring tools."""
 
 from __future__ import annotations
 

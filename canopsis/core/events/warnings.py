@@ -1,4 +1,4 @@
-"""What of an event was left out or mended, in words: a bounded list of warnings."""
+"""The bounded list of warnings about fields of an event that were corrected or left out."""
 
 from __future__ import annotations
 

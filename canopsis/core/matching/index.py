@@ -1,4 +1,4 @@
-"""Which of many patterns an event may match: by hash where they demand equal values, together where they do not."""
+"""An index of many patterns: finds the few that an event may match, by hash or by combined regular expressions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The match language of filters: ``{field: value}`` and operators, as MongoDB writes them.
+"""The pattern language of rules and searches: ``{field: value}`` and operators, in MongoDB's syntax.
 
 ``{"component": "srv1", "state": {"$gte": 2}, "$or": [{"output": {"$regex": "disk"}}, …]}``. Works
 on events and on documents; ``a.b`` reads inside; what an event type does not know is looked for in
@@ -174,7 +174,7 @@ def _condition(value: object, path: str, depth: int) -> _Test:
     if not value or any(type(key) is not str or key not in _ALLOWED for key in value):
         raise InvalidPattern(path, value, f"a value, or an object of {', '.join(sorted(_ALLOWED))}")
     if "$options" in value and "$regex" not in value:
-        raise InvalidPattern(f"{path}.$options", value["$options"], "$options beside $regex only")
+        raise InvalidPattern(f"{path}.$options", value["$options"], "$options only together with $regex")
     tests = [_operator(key, operand, value, path, depth) for key, operand in value.items() if key != "$options"]
     return _all_of(tests)
 

@@ -1,4 +1,4 @@
-"""What a pattern demands at least: by it the index finds the rules that an event may match, and tests no other.
+"""Extracts the conditions that every match of a pattern meets; the index finds rules by them.
 
 A *key* is ``(field, is it a boolean, value)``: as in patterns, true is not 1.
 """

@@ -1,4 +1,4 @@
-"""Regular expressions of users. RE2 matches them: the time grows with the text and no faster, whatever is written."""
+"""Regular expressions written by users. RE2 matches them in linear time."""
 
 from __future__ import annotations
 

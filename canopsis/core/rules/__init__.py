@@ -1,1 +1,1 @@
-"""Rules: declared once a kind, found by an index, tried before they are saved."""
+"""Rules: one module per kind, and the parts that all kinds share."""

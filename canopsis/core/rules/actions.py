@@ -1,4 +1,4 @@
-"""What a rule of type ``enrich`` does to an event, action by action. One declaration an action."""
+"""The actions of an ``enrich`` rule, one class per action."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class _Action(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_def
 
 
 class Set(_Action, tag="set"):
-    """``field`` becomes ``value``."""
+    """Sets ``field`` to ``value``."""
 
     field: Written
     value: Annotated[Any, msgspec.Meta(description="Its new value.")]
@@ -46,10 +46,10 @@ class Set(_Action, tag="set"):
 
 
 class Append(_Action, tag="append"):
-    """``value`` is added to the list ``field``, unless it is there."""
+    """Adds ``value`` to the list ``field``, unless the list has it."""
 
     field: Written
-    value: Annotated[Any, msgspec.Meta(description="What is added to the list.")]
+    value: Annotated[Any, msgspec.Meta(description="The value to add to the list.")]
 
     def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
         """Return what it does."""
@@ -63,10 +63,10 @@ class Append(_Action, tag="append"):
 
 
 class Remove(_Action, tag="remove"):
-    """``field`` goes, or ``value`` of the list that it is; where there is none nothing happens."""
+    """Removes ``field``, or only ``value`` from that list; a missing one is ignored."""
 
     field: Written
-    value: Annotated[Any, msgspec.Meta(description="What is removed from the list; empty: the whole field.")] = None
+    value: Annotated[Any, msgspec.Meta(description="The value to remove from the list; empty: the whole field.")] = None
 
     def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
         """Return what it does."""
@@ -87,7 +87,7 @@ def _list_at(draft: EventDraft, target: Target) -> list[Any]:
 
 
 class Copy(_Action, tag="copy", rename={"source": "from"}):
-    """``field`` becomes what the field ``from`` is."""
+    """Copies the field ``from`` to ``field``."""
 
     source: Source
     field: Written
@@ -105,7 +105,7 @@ def _source(path: str, where: str) -> str:
 
 
 class Fill(_Action, tag="template"):
-    """``field`` becomes the text that ``template`` makes."""
+    """Sets ``field`` to the result of ``template``."""
 
     field: Written
     template: Text
@@ -117,7 +117,7 @@ class Fill(_Action, tag="template"):
 
 
 class Search(_Action, tag="regex", rename={"source": "from"}):
-    """Each named group of ``regex``, found in ``from``, becomes the field of its name, or that in ``fields``."""
+    """Searches ``from`` with ``regex``; each named group sets the field of its name, or the one in ``fields``."""
 
     source: Source
     regex: Annotated[
@@ -125,7 +125,7 @@ class Search(_Action, tag="regex", rename={"source": "from"}):
     ]
     fields: Annotated[
         Pairs,
-        msgspec.Meta(description="Which group becomes which field, such as disk: resource_disk; empty: its name."),
+        msgspec.Meta(description="The field for each group, such as disk: resource_disk; empty: the group's name."),
     ] = {}
 
     def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
@@ -150,7 +150,7 @@ def _keep_groups(draft: EventDraft, source: str, compiled: regex.Regex, targets:
 
 
 class Tags(_Action, tag="tags"):
-    """Tags that are added, each a template, and tags that go."""
+    """Adds and removes tags; an added tag is a template."""
 
     add: Annotated[list[str], msgspec.Meta(description="Tags to add, one per line; templates.", max_length=100)] = []
     remove: Annotated[list[str], msgspec.Meta(description="Tags to remove, one per line.", max_length=100)] = []
@@ -171,7 +171,7 @@ class Tags(_Action, tag="tags"):
 
 
 class Lookup(_Action, tag="lookup"):
-    """The row of ``table`` whose key the template ``key`` makes: each of ``fields`` (column: field) is set from it.
+    """Finds the row of ``table`` for the template ``key``, and copies its columns to ``fields`` (column: field).
 
     Without such a row, or column, the rule fails, unless it is ``optional``.
     """
@@ -180,11 +180,9 @@ class Lookup(_Action, tag="lookup"):
     key: Annotated[str, msgspec.Meta(description="The key of the row, a template such as {{ component }}.")]
     fields: Annotated[
         Pairs,
-        msgspec.Meta(description="Which column becomes which field, such as team: infos.owner.", min_length=1),
+        msgspec.Meta(description="The field for each column, such as team: infos.owner.", min_length=1),
     ]
-    optional: Annotated[bool, msgspec.Meta(description="The rule does not fail where the table has no such row.")] = (
-        False
-    )
+    optional: Annotated[bool, msgspec.Meta(description="Do not fail if the table has no such row.")] = False
 
     def ready(self, where: str, tables: Tables) -> Do:
         """Return what it does. A table that is not there yet fails when the rule is used."""

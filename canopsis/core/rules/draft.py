@@ -1,4 +1,4 @@
-"""An event that rules change: its fields as they would come from a source, read again as such at the end."""
+"""An editable copy of an event for rules; the result is validated like an event from a source."""
 
 from __future__ import annotations
 

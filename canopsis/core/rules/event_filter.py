@@ -54,8 +54,8 @@ class FilterRule(Rule, kw_only=True):
     """A rule of the event filter; which fields it has depends on ``type``."""
 
     type: Annotated[Literal["drop", "break", "enrich", "change_entity"], msgspec.Meta(description=_TYPES)]
-    actions: Annotated[Actions, _of_type("actions", "What is done to the event, in this order.")] = msgspec.field(
-        default_factory=list
+    actions: Annotated[Actions, _of_type("actions", "The changes to make to the event, in this order.")] = (
+        msgspec.field(default_factory=list)
     )
     connector: Annotated[str | None, _renamed("connector")] = None
     connector_name: Annotated[str | None, _renamed("connector_name")] = None
@@ -63,8 +63,8 @@ class FilterRule(Rule, kw_only=True):
     resource: Annotated[
         str | None, _of_type("resource", 'The new name, a template; empty: unchanged; "" removes the resource.')
     ] = None
-    on_success: Annotated[Next, _of_type("on_success", f"What happens to the event next: {_AFTER}")] = "pass"
-    on_failure: Annotated[Next, _of_type("on_failure", f"The same where the rule fails: {_AFTER}")] = "pass"
+    on_success: Annotated[Next, _of_type("on_success", f"The next step for the event: {_AFTER}")] = "pass"
+    on_failure: Annotated[Next, _of_type("on_failure", f"The next step if the rule fails: {_AFTER}")] = "pass"
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell."""

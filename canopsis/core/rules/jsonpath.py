@@ -1,5 +1,4 @@
-"""Paths into JSON: ``$.alerts[0].labels['k8s.io/name']``. The part of JSONPath (RFC 9535) that finds one place, and
-``[*]``, all of a list.
+"""Paths into JSON, ``$.alerts[0].labels['k8s.io/name']``: JSONPath (RFC 9535) with names, indexes and ``[*]``.
 
 ``$`` is the whole, ``@`` the part that is looked at now.
 """

@@ -1,4 +1,4 @@
-"""The kernel of all rules: made ready once, found by the index, tested in order, in force while their time is.
+"""Compiles rules of any kind, indexes them, and yields the active ones that match, in order.
 
 A kind of rule is a ``Kind``: its struct and what makes one ready to act. Everything else is here and in the store.
 """

@@ -1,4 +1,4 @@
-"""Which kinds of rules there are: the ``KIND`` of each module of this package."""
+"""Finds the kinds of rules: the ``KIND`` of each module of this package."""
 
 from __future__ import annotations
 

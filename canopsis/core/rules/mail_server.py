@@ -28,7 +28,7 @@ CaFile = Annotated[str, Meta(description="Trusted certificates on the hosts of t
 
 
 class MailServer(Declared, kw_only=True):
-    """A server that takes the mail of the site, and who we are to it."""
+    """A mail server, with the sender address and the login to use."""
 
     id: Annotated[str, Meta(description="Call it default: rules use that server unless they name another.")]
     host: Annotated[str, Meta(description="The mail server.")]
@@ -48,7 +48,7 @@ class MailServer(Declared, kw_only=True):
             raise InputError("host", self.host, "a name or an address of a host")
         check_sender(self.sender)
         if self.user and self.security == "none":
-            raise InputError("user", self.user, "none, where security is none: the password could be read on its way")
+            raise InputError("user", self.user, "no password while security is none: it would be sent unencrypted")
 
 
 def check_sender(sender: str) -> None:

@@ -1,4 +1,4 @@
-"""Mappers: how the JSON of a tool becomes events. Each has tests of its own, which it must pass before it is saved."""
+"""Mappers convert a tool's JSON into events. A mapper must pass its own tests before it is saved."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _NO_TESTS = "at least one test: a payload, and the events that it becomes or the
 
 
 class MapperTest(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A payload, and what becomes of it: ``events``, each with the fields that count, and ``refused``.
+    """A payload and its expected result: ``events``, each with the fields to compare, and ``refused``.
 
     ``refused`` is the field that the first refusal names; empty: nothing is refused.
     """
@@ -47,7 +47,7 @@ class MapperTest(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_
 
 
 class Mapper(Rule, kw_only=True):
-    """Makes events of the payloads that ``pattern`` matches.
+    """Converts the payloads that match ``pattern`` into events.
 
     ``sources`` are the names of the addresses that it is for; without any it is for all. ``decode`` are paths of texts
     that hold JSON. ``each`` is the path of a list: each of its items becomes an event; without it the payload does.
@@ -102,7 +102,9 @@ def _ready(rule: Mapper, _tables: Tables) -> Act:
         if isinstance(items, list):
             yield from (_event_of(Subject(payload, item), writes) for item in items)
         else:
-            yield InvalidEvent(rule.each, None if items is ABSENT else items, "a list, as each of the mapper says")
+            yield InvalidEvent(
+                rule.each, None if items is ABSENT else items, "a list, because the mapper's each points here"
+            )
 
     return act
 
@@ -121,7 +123,7 @@ def _event_of(subject: Subject, writes: list[tuple[str, Write]]) -> Raw | Invali
         try:
             write(raw, subject)
         except RuleFailure as error:
-            return InvalidEvent(name, None, "what its mapper can make of the payload", f"{name}: {error}")
+            return InvalidEvent(name, None, "a payload that the mapper can convert", f"{name}: {error}")
     return raw
 
 
@@ -154,8 +156,8 @@ class _Trial:
         if found == wanted and isinstance(found, bool) == isinstance(wanted, bool):
             return
         path = f"{self.where}.{field}"
-        told = f"{path}: {self.name} wants {shorten(wanted)} and found {shorten(found)}"
-        raise InputError(path, found, f"{shorten(wanted)}, as {self.name} wants", f"{told} ({why})" if why else told)
+        told = f"{path}: {self.name} expects {shorten(wanted)} and found {shorten(found)}"
+        raise InputError(path, found, f"{shorten(wanted)}, as {self.name} expects", f"{told} ({why})" if why else told)
 
 
 def _outcome(payload: object, matches: patterns.Matcher, act: Act) -> tuple[list[Event], InvalidEvent | None]:
@@ -163,7 +165,7 @@ def _outcome(payload: object, matches: patterns.Matcher, act: Act) -> tuple[list
     events: list[Event] = []
     refused: list[InvalidEvent] = []
     for where, document in _documents(payload):
-        outcomes = act(document) if matches(document) else iter([InvalidEvent(where, document, "what pattern matches")])
+        outcomes = act(document) if matches(document) else iter([InvalidEvent(where, document, "a match of pattern")])
         for found in outcomes:
             try:
                 if isinstance(found, InvalidEvent):
@@ -192,7 +194,7 @@ def mapped(mappers: Mappers, payload: object, source: str, now: float) -> Iterat
             else:
                 yield from (Mapped(ready.rule.id, found) for found in ready.act(document))
         except RecursionError:
-            yield Mapped("", InvalidEvent(where, document, "lists and objects that are not so deep in one another"))
+            yield Mapped("", InvalidEvent(where, document, "lists and objects that are nested less deeply"))
 
 
 def _documents(payload: object) -> list[tuple[str, object]]:
@@ -207,7 +209,7 @@ def _matching(mappers: Mappers, source: str) -> str:
     if not names:
         return f"nothing: there is no mapper for {shorten(source)}; PUT one to /api/v1/mappers/ID"
     more = f" and {len(names) - MOST_NAMED} more" if len(names) > MOST_NAMED else ""
-    return f"what one of the mappers for {shorten(source)} matches: {', '.join(names[:MOST_NAMED])}{more}"
+    return f"a payload that a mapper for {shorten(source)} matches: {', '.join(names[:MOST_NAMED])}{more}"
 
 
 def explain(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""What the fields of an event are made of: paths into a payload, templates, tables of values, constants."""
+"""Fills the fields of an event from a payload, with paths, templates, value maps and constants."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ Write = Callable[[dict[str, Any], Subject], None]
 
 
 class Lookup(msgspec.Struct, forbid_unknown_fields=True, rename={"source": "from", "kind": "as"}):
-    """The first of ``from`` that is there, by ``map`` another value, else ``default``; ``as`` a time or a number."""
+    """Takes the first existing ``from`` through ``map``, or else ``default``; ``as`` converts to a time or a number."""
 
     source: str | Annotated[list[str], msgspec.Meta(min_length=1)]
     map: dict[str, Any] | None = None

@@ -1,4 +1,4 @@
-"""Notification rules: who is told of which alarms, when, and in which words."""
+"""Notification rules: they choose the alarms, the changes, the notifier and the text."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ MOST_SUBJECT = 500
 
 
 class NotificationRule(Rule, kw_only=True):
-    """Tells by ``notifier`` of what happens to alarms that the pattern matches, of that which stands in ``on``.
+    """Sends a message through ``notifier`` when one of ``on`` happens to an alarm that matches the pattern.
 
-    What ``settings`` may be is the notifier's to say.
+    The notifier defines the allowed ``settings``.
     """
 
     on: Annotated[

@@ -1,4 +1,4 @@
-"""Roles: what those who have one may do, and with which entities."""
+"""Roles: a list of rights, and the scope that they apply to."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _RIGHTS = f"RESOURCE:VERB, as in alarms:act or *:read; the verbs are {', '.join(
 
 
 class Role(Declared, kw_only=True):
-    """A role of a site's own. ``rights`` are ``RESOURCE:VERB``, ``*`` for any; an empty ``perimeter`` is everything."""
+    """A custom role. ``rights`` are ``RESOURCE:VERB``, ``*`` for any; ``perimeter`` is its scope, empty for all."""
 
     rights: Annotated[
         list[str],
@@ -36,7 +36,7 @@ class Role(Declared, kw_only=True):
     perimeter: Annotated[
         list[str],
         msgspec.Meta(
-            description="Only what matches a line: COMPONENT or COMPONENT/RESOURCE, * for any text; empty: all."
+            description="The scope, one per line: COMPONENT or COMPONENT/RESOURCE, * for any text; empty: all."
         ),
     ] = msgspec.field(default_factory=list)
 
@@ -44,7 +44,7 @@ class Role(Declared, kw_only=True):
         """Raise InputError for what the types do not tell."""
         super().check()
         if self.id in SHIPPED:
-            raise InputError("id", self.id, f"another name than {', '.join(SHIPPED)}: those are the same on every site")
+            raise InputError("id", self.id, f"a name other than those of the built-in roles: {', '.join(SHIPPED)}")
         for place, right in enumerate(self.rights):
             if not _RIGHT.fullmatch(right):
                 raise InputError(f"rights[{place}]", right, _RIGHTS)

@@ -1,4 +1,4 @@
-"""What every rule has, and how a document becomes one."""
+"""The common fields of all rules, and the parsing of a rule document."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
 
     id: Annotated[str, msgspec.Meta(description="A name of your choice: 1 to 64 letters, digits or any of _ . -")]
     description: Annotated[
-        str, msgspec.Meta(description="Why it exists. The list shows it.", max_length=MAX_DESCRIPTION)
+        str, msgspec.Meta(description="Its purpose, shown in the list.", max_length=MAX_DESCRIPTION)
     ] = ""
 
     def check(self) -> None:
@@ -53,7 +53,7 @@ class Rule(Declared, kw_only=True):
 
     pattern: Annotated[
         dict[str, Any],
-        msgspec.Meta(title="Conditions", description="What the rule applies to: all conditions must be true."),
+        msgspec.Meta(title="Conditions", description="The rule applies when all conditions are true."),
     ]
     priority: Annotated[
         int, msgspec.Meta(description="Rules apply in this order, the lowest number first.", ge=0, le=MOST_PRIORITY)
@@ -68,7 +68,9 @@ class Rule(Declared, kw_only=True):
         """Raise InputError for what the types do not tell."""
         super().check()
         if not self.pattern:
-            raise InputError("pattern", self.pattern, 'at least one condition; {"connector": {"$exists": true}} is all')
+            raise InputError(
+                "pattern", self.pattern, 'at least one condition; {"connector": {"$exists": true}} matches everything'
+            )
         if self.start is not None and self.stop is not None and self.stop <= self.start:
             raise InputError("stop", self.stop.isoformat(), f"{_PERIOD}, after start")
         patterns.compile(self.pattern)

@@ -1,4 +1,4 @@
-"""Tables that rules look into."""
+"""Lookup tables for rules."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Tables = Mapping[str, Rows]
 
 
 class Table(Declared, kw_only=True):
-    """A table that rules look into: ``rows`` by key."""
+    """A lookup table for rules: ``rows`` by key."""
 
     rows: Annotated[
         dict[str, dict[str, Any]],

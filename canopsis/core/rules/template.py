@@ -1,4 +1,4 @@
-"""Templates of users, in the language of Jinja: fuel bounds what one may cost, and it reaches only what it is given."""
+"""Jinja templates written by users, with a bounded cost and no access beyond their variables."""
 
 from __future__ import annotations
 

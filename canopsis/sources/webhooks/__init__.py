@@ -1,1 +1,1 @@
-"""The sources that send over HTTP, one module each: a ``SOURCE``. A module that is put here is served."""
+"""Webhook sources: the API serves the ``SOURCE`` of each module in this package."""

@@ -19,7 +19,7 @@ def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSO
     for each in payload if isinstance(payload, list) else [payload]:
         alert = object_of(each, "notification")
         if not isinstance(alert.get("labels"), dict):
-            raise InputError("labels", alert.get("labels"), "a notification; values come by the plugin amqp")
+            raise InputError("labels", alert.get("labels"), "a notification; send values with the plugin amqp")
         event = alertmanager.event_of(alert, {}, arrival)
         event["state"] = _STATES.get(str(alert["labels"].get("severity")).upper(), 3)
         # The newest word about a value counts, whatever the one before said.

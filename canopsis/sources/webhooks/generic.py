@@ -1,4 +1,4 @@
-"""Any tool that sends JSON: the mappers that users write say what becomes of it."""
+"""The generic source: mappers written by users convert the JSON of any tool."""
 
 from __future__ import annotations
 

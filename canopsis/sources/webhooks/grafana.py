@@ -1,4 +1,4 @@
-"""Grafana's own alerting: the webhook contact point, which is Alertmanager's with more in it.
+"""Grafana alerting: the webhook contact point, which extends Alertmanager's format.
 
 Fields: docs of Grafana, "Webhook contact point".
 """

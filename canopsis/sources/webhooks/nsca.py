@@ -1,4 +1,4 @@
-"""NSCA: whoever fed ``send_nsca`` posts the same lines here."""
+"""NSCA: accepts the input lines of ``send_nsca`` over HTTP."""
 
 from __future__ import annotations
 
@@ -22,4 +22,4 @@ def _map(payload: Any, _arrival: Arrival) -> Iterator[Raw | InvalidEvent]:  # no
             yield error
 
 
-SOURCE = Source("nsca", "What send_nsca is given: lines of host, service, state and output", _map, decode=_lines)
+SOURCE = Source("nsca", "The input of send_nsca: lines of host, service, state and output", _map, decode=_lines)

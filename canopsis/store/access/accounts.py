@@ -1,4 +1,4 @@
-"""Users and their keys as they are shown: without a hash of anything."""
+"""Lists users and their keys, without any hashes."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ class UserQuery(Query, frozen=True):
     LIST = _LIST
 
     role: Annotated[str | None, text("Only users with this role.", 64)] = None
-    source: Annotated[str | None, text("Only users whom this provider vouches for, as in `local`.", 64)] = None
+    source: Annotated[str | None, text("Only users of this login provider, such as `local`.", 64)] = None
     enabled: Annotated[bool | None, flag("Only users who are, or are not, enabled.")] = None
-    search: Annotated[str, words("Words that all stand in the name, the full name or the mail address.")] = ""
+    search: Annotated[str, words("Words to find in the name, the full name or the mail address.")] = ""
 
 
 class OwnKeyQuery(Query, frozen=True):

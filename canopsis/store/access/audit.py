@@ -1,4 +1,4 @@
-"""The audit trail: who did what to what, when, from where, and what was there before and after.
+"""The audit trail: each change with its user, time, origin, and old and new value.
 
 ``{_id, at, user, via, address, right, method, path, status, reason, before, after}``; ids are in order of time,
 ``before`` and ``after`` are JSON in bytes. An entry is written before the change, so that none goes without one, and
@@ -33,7 +33,7 @@ _KEPT = ("before", "after")
 
 
 class Entry(msgspec.Struct, kw_only=True):
-    """What somebody did. ``right`` says what to what, as in ``alarms:act``; ``via`` how they said who they are.
+    """One action of a user. ``right`` is the right that it needed, such as ``alarms:act``; ``via`` the login method.
 
     ``status`` is that of the answer, None while it is not known; ``reason`` why it was refused.
     """
@@ -57,11 +57,13 @@ class AuditQuery(Query, frozen=True):
 
     LIST = _LIST
 
-    user: Annotated[str | None, text("Only what this user did.")] = None
-    right: Annotated[str | None, text("Only what took this right, as in alarms:act.")] = None
-    path: Annotated[str | None, text("Only what was done at this address.")] = None
-    since: Annotated[float | None, moment("Only entries not before this.")] = msgspec.field(name="from", default=None)
-    until: Annotated[float | None, moment("Only entries before this.")] = msgspec.field(name="to", default=None)
+    user: Annotated[str | None, text("Only actions of this user.")] = None
+    right: Annotated[str | None, text("Only actions that needed this right, such as alarms:act.")] = None
+    path: Annotated[str | None, text("Only actions on this API path.")] = None
+    since: Annotated[float | None, moment("Only entries at this time or later.")] = msgspec.field(
+        name="from", default=None
+    )
+    until: Annotated[float | None, moment("Only entries before this time.")] = msgspec.field(name="to", default=None)
 
 
 def add(db: Store, entry: Entry) -> None:

@@ -1,4 +1,4 @@
-"""Wrong passwords, counted for the whole site by the clock of the database."""
+"""Counts failed logins for the whole site, by the clock of the database."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Browsers that were sent to a login server and have not come back. The store sees only the SHA-256 of a state."""
+"""Pending logins at an external login server. The store sees only the SHA-256 of a state."""
 
 from __future__ import annotations
 

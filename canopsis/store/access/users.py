@@ -1,4 +1,4 @@
-"""Users: who may log in, with which keys, in which role.
+"""Users with their passwords, keys and roles.
 
 A document also has ``rev``, raised with each change, and what is noted of the use of an account: ``last_login``, and in
 ``key_uses`` by the SHA-256 of a key when it was used last.
@@ -50,7 +50,7 @@ MOST_NAME = 64
 NAME = rf"^[^ {UNSEEN}]([^{UNSEEN}]*[^ {UNSEEN}])?$(?!\n)"
 """What the name of a user is."""
 
-NAMES = f"1 to {MOST_NAME} characters that can be seen, no blank at the ends"
+NAMES = f"1 to {MOST_NAME} visible characters, with no space at either end"
 
 
 class AuthKey(msgspec.Struct, frozen=True):

@@ -1,1 +1,1 @@
-"""What processes use to share work and do it once."""
+"""Lets processes share work and do it only once."""

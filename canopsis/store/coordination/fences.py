@@ -1,4 +1,4 @@
-"""Fences: which instance may write for a partition, so that one that lost it unnoticed writes nothing more.
+"""Fences: they stop an instance from writing to a partition that it lost without noticing.
 
 ``{_id: "process:partition", holder: token, n}``. Who takes a fence shuts all others out. ``hold`` moves it within the
 transaction of a batch: a transaction that began under a token that is none any more ends without a write.
@@ -71,7 +71,7 @@ def _take(db: Store, claim: Claim) -> None:
         try:
             db[COLLECTION].update_one({"_id": name}, {"$set": {"holder": claim.holder}, "$inc": {"n": 1}}, upsert=True)
         except DuplicateKeyError as error:
-            raise StoreError(f"taking a fence: another instance makes {name} at this moment") from error
+            raise StoreError(f"taking a fence: another instance is creating {name}") from error
 
 
 def _end_sessions(db: Store, claim: Claim) -> None:

@@ -1,4 +1,4 @@
-"""Answers to requests that were sent under a key of their own: sent again, they are answered and not done again.
+"""Idempotency keys: a repeated request gets the stored response and is not run again.
 
 ``{_id, digest, begun, status, headers, body}``; those after ``begun`` are there once it is answered.
 """

@@ -1,4 +1,4 @@
-"""Leases: which instances live, who holds a beat. All times are the server's."""
+"""Leases: the running instances and the holder of each beat. All times come from the database server."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def fail(db: Store, process: str, host: str, number: int, why: str) -> None:
     Raises StoreError.
     """
     fields: Document = {"ended": True, "error": {"$literal": why}, "partitions": []}
-    with store_errors("telling of a failure"):
+    with store_errors("reporting a failure"):
         db[COLLECTION].update_one({"_id": instance_id(process, host, number)}, [{"$set": fields}])
 
 
@@ -99,7 +99,7 @@ def note_chain(db: Store, processes: Document) -> None:
 
     Raises StoreError.
     """
-    with store_errors("noting the chain"):
+    with store_errors("saving the chain"):
         db[COLLECTION].update_one({"_id": CHAIN}, {"$set": {"processes": processes}}, upsert=True)
 
 

@@ -1,4 +1,4 @@
-"""Tasks: an action on many alarms, so that what came of each can be asked for later."""
+"""Tasks: stored bulk actions, so that a client can read the result for each alarm later."""
 
 from __future__ import annotations
 

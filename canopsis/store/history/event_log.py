@@ -1,4 +1,4 @@
-"""The event log: every event as it came, in segments, kept for a while."""
+"""The event log: stores every event in segments for a limited time."""
 
 from __future__ import annotations
 

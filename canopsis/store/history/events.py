@@ -1,4 +1,4 @@
-"""Looking for events: the newest first, those of an entity, by time, by what they say.
+"""Searches the event log by entity, time and content.
 
 The event log has an index by entity and hour. All else is read from its end, segment by segment, for a bounded time:
 a page that ends for that says where to go on.
@@ -40,8 +40,8 @@ _LIST = Listing(
     COLLECTION,
     {"received": "received", "timestamp": "timestamp"},
     "-received",
-    note="By default latest received first, of an entity latest first; by timestamp those of an entity, "
-    "others as they came.",
+    note="Default: last received first, or latest timestamp first for one entity. Sorting by timestamp works for "
+    "one entity; other lists keep the order of receipt.",
     by_key=True,
     entity="entity_id",
 )
@@ -56,7 +56,7 @@ SEARCH_SECONDS = 1.0
 
 
 class StoredEvent(msgspec.Struct, kw_only=True):
-    """An event as it is kept: as the engines understood it, what is empty left out; each type has fields of its own."""
+    """A stored event, normalised and without its empty fields. Each type has additional fields."""
 
     id: str = msgspec.field(name="_id")
     event_type: str
@@ -88,10 +88,10 @@ class EventQuery(SubjectQuery, frozen=True):
     LIST = _LIST
 
     event_type: Annotated[Sequence[str] | None, several("Only these types.", _TYPES)] = None
-    search: Annotated[str, words("Words that all stand in component, resource or output.")] = ""
+    search: Annotated[str, words("Words to find in the component, the resource or the output.")] = ""
     excluded: Annotated[
         Sequence[EventQuery],
-        terms("Only events that this does not find: a word, or a name and its value (`state:ok`)."),
+        terms("Exclude events that match this word, or this name and value (`state:ok`)."),
     ] = msgspec.field(name="not", default=())
     since: Annotated[float | None, moment("Only events of this time or later.")] = msgspec.field(
         name="from", default=None
@@ -224,7 +224,7 @@ def _after(text: str) -> _Mark | None:
     try:
         return _Mark(float(moment), event_id)
     except ValueError:
-        raise InputError("after", text, "the next of a page of this list") from None
+        raise InputError("after", text, "the value of next from a page of this list") from None
 
 
 def _page(found: Iterator[_Found | _Mark], walk: _Walk) -> Page:

@@ -1,4 +1,4 @@
-"""The event log of earlier releases: a document an event, and one for its values. It moves to ``event_log``."""
+"""The event log of earlier releases, with one document per event; its content moves to ``event_log``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Segments: the events of a batch as one document of the event log, compressed, with what they are found by.
+"""Segments: the events of a batch as one compressed document of the event log, with its search keys.
 
 ``{_id, n, t0, t1, at, ids, entities, types, states, z, v}``: how many events, their first and last time, when the last
 was received, keys of their ids (``id_key``) and of their entities (``entity_keys``), which types and states there are,

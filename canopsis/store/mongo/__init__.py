@@ -1,1 +1,1 @@
-"""What all collections share: the client, writes, queries, migrations."""
+"""The parts that all collections share: the client, writes, queries and migrations."""

@@ -1,4 +1,4 @@
-"""The client of the database, and the one way its errors come out."""
+"""The database client, and the translation of its errors into StoreError."""
 
 from __future__ import annotations
 
@@ -122,7 +122,7 @@ def store_errors(what: str) -> Iterator[None]:
         raise StoreError(f"{what}: the database does not answer: {bounded(str(error))}{hint}") from error
     except OperationFailure as error:
         if is_away(error.code) or any(error.has_error_label(label) for label in _AWAY_LABELS):
-            raise StoreError(f"{what}: the database cannot now: {bounded(str(error))}") from error
+            raise StoreError(f"{what}: the database is temporarily unavailable: {bounded(str(error))}") from error
         raise
 
 

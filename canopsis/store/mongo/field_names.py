@@ -1,4 +1,4 @@
-"""Keys that sources choose, as they are stored: MongoDB's queries read a dot as a path and ``$`` as an operator.
+"""Escapes keys from sources for storage: MongoDB reads a dot as a path and ``$`` as an operator.
 
 ``app.kubernetes.io/name`` is stored as ``app%2Ekubernetes%2Eio/name`` and read back as it was sent.
 """

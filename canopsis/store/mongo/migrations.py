@@ -1,4 +1,4 @@
-"""The shape of the database: collections, indexes, times to live, versioned steps."""
+"""The database schema: collections, indexes, retention times and versioned migrations."""
 
 from __future__ import annotations
 
@@ -55,10 +55,10 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
 
 STEPS: tuple[tuple[int, str, Migration], ...] = (
     (2, "filter_rules become rules of the event filter", rules.adopt_first_form),
-    (3, "open alarms say when they are to be looked at", alarms.set_wake_at),
-    (5, "alarms have no index that events move", alarms.drop_moved_indexes),
+    (3, "open alarms get timers", alarms.set_wake_at),
+    (5, "alarms lose the indexes that every event updated", alarms.drop_moved_indexes),
     (6, "users have several roles", users.adopt_roles),
-    (7, "alarms of tools whose alerts have other names now end in a day", alarms.end_renamed),
+    (7, "alarms of renamed alerts expire in a day", alarms.end_renamed),
     (8, "rules are listed in their order", rules.fill_in_order),
 )
 """Changes of stored documents: version, what it does, the function. A step may run twice."""

@@ -1,4 +1,4 @@
-"""Writes as data: what engines return and the store turns into bulk writes."""
+"""Writes as data: engines return them, and the store turns them into bulk writes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Pages of a list that is read by key: where a page goes on, as a text, and as a condition.
+"""Keyset pagination: the position of the next page, as a text and as a condition.
 
 A page that follows costs what the first one does, however many came before, and what comes or goes meanwhile neither
 repeats nor hides the others.
@@ -40,7 +40,7 @@ def place(after: str, sort: str, order: Order) -> Place:
     except ValueError:
         of, values = "", []
     if of != sort or len(values) != len(order):
-        raise InputError("after", after, f"the next of a page of this list in the order {sort}")
+        raise InputError("after", after, f"the value of next from a page of this list in the order {sort}")
     return values
 
 

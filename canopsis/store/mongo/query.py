@@ -1,4 +1,4 @@
-"""What every list has in common: filters, whitelisted sorting, a page, a total."""
+"""The parts that all lists share: filters, allowed sort orders, pages and totals."""
 
 from __future__ import annotations
 

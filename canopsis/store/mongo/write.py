@@ -1,4 +1,4 @@
-"""Writes as data become bulk writes."""
+"""Runs write operations as bulk writes."""
 
 from __future__ import annotations
 
@@ -129,7 +129,7 @@ def _why_not(collection: str, error: BulkWriteError) -> Exception:
     """Return what a refused write within a transaction means; its first error ended it."""
     failure: Document = next(iter((error.details or {}).get("writeErrors", ())), {})
     if failure.get("code") == _DUPLICATE:
-        return Fenced(f"{collection} has another one already: {failure.get('keyValue')}")
+        return Fenced(f"{collection} already has a document with this key: {failure.get('keyValue')}")
     if is_away(failure.get("code")):
         return StoreError(f"writing {collection}: {failure.get('errmsg')}")
     return error
@@ -140,7 +140,7 @@ def check_encodable(document: Document) -> None:
     try:
         size = len(bson.encode(document))
     except (BSONError, OverflowError, TypeError, ValueError, UnicodeError, RecursionError) as error:
-        raise InputError("document", document.get("_id"), f"what BSON can hold ({error})") from error
+        raise InputError("document", document.get("_id"), f"values that BSON can hold ({error})") from error
     if size > MAX_DOCUMENT:
         raise InputError("document", document.get("_id"), f"at most {MAX_DOCUMENT} bytes, this has {size}")
 

@@ -139,7 +139,7 @@ def test_nobody_gives_what_they_do_not_have(web, delegate):
     for method, path, body in beyond:
         answer = call(web, method, path, body, key=delegate)
         assert (answer.status, answer.json["field"]) == (403, "roles"), path
-        assert "nobody gives what they do not have" in answer.json["detail"]
+        assert "you cannot grant more than you have" in answer.json["detail"]
     assert call(web, "PUT", "roles/low", {"rights": ["alarms:read"], "perimeter": ["db*"]}, key=delegate).status == 201
     assert call(web, "PATCH", "users/low", {"roles": ["low"]}, key=delegate).status == 200
 

@@ -281,7 +281,7 @@ def test_a_payload_becomes_an_alarm_by_a_mapper_once_its_tests_hold(web):
     wrong = mapper(tests=[{"name": "shut", "payload": {"door": "hall", "open": False}, "events": [{"state": 2}]}])
     answer = web.call("PUT", path, "admin", wrong)
     assert (answer.status, answer.json["field"], answer.json["value"]) == (400, "tests[0].events[0].state", "0")
-    assert "the test 'shut' wants 2 and found 0" in answer.json["detail"]
+    assert "the test 'shut' expects 2 and found 0" in answer.json["detail"]
     assert web.get(path).status == 404
     made = web.call("PUT", path, "admin", mapper())
     assert (made.status, made.json["data"][0]["tests"][0]["name"]) == (201, "open")

@@ -129,7 +129,7 @@ def test_a6_a_whole_site_is_well_and_has_readers(web, engines):
 
 def test_a6_a_site_is_not_well_while_nobody_holds_a_partition(web, engines):
     engines.send("worker", signal.SIGTERM)
-    assert problems(web)["process worker"] == ("down", "no instance of it is alive")
+    assert problems(web)["process worker"] == ("down", "no instance is running")
     engines.start("worker")
     seen: list[dict[str, Any]] = []
 
@@ -216,7 +216,7 @@ def test_a1_a_process_that_keeps_dying_is_named(web, engines):
         engines.send("cleaner", signal.SIGKILL)
         engines.start("cleaner")
         eventually(lambda: _works(web, engines.running["cleaner"].pid))
-    await_told(web, lambda found: any(what.startswith("keeps dying: 3 starts") for _, what in found.values()))
+    await_told(web, lambda found: any(what.startswith("keeps crashing: 3 starts") for _, what in found.values()))
     assert status(web)["state"] == "down"
     engines.send("cleaner", signal.SIGTERM)
     engines.start("cleaner")
@@ -227,7 +227,7 @@ def test_a6_a_process_that_is_frozen_or_away_is_missed_until_its_host_is_forgott
     engines.send("worker", signal.SIGSTOP)
     await_told(web, lambda found: "process worker" in found)
     (host,) = (each["host"] for each in status(web)["engines"] if each["process"] == "worker")
-    assert "no goodbye" in problems(web)[f"host {host}"][1]
+    assert "without shutting down" in problems(web)[f"host {host}"][1]
     engines.send("worker", signal.SIGCONT)
     await_told(web, lambda found: not found)
     site_db.leases.insert_one(

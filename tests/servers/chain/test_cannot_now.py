@@ -48,7 +48,7 @@ def test_a_write_waits_until_the_database_can(failing, code):
 
 def test_a_read_says_that_it_may_be_tried_again(failing):
     fail(failing, KEY_NOT_FOUND, 1, "find")
-    with pytest.raises(StoreError, match="cannot now"), store_errors("reading alarms"):
+    with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         list(failing[alarms.COLLECTION].find())
     with store_errors("reading alarms"):
         assert list(failing[alarms.COLLECTION].find()) == []

@@ -122,7 +122,7 @@ def test_it_is_encrypted_and_logged_in(start, tls, certificate, security):
 def test_nothing_goes_in_the_clear_that_was_to_be_encrypted(start, box):
     error = failure(start(), security="starttls")
     assert ("STARTTLS extension not supported" in str(error), error.again, box.mails) == (True, False, [])
-    with pytest.raises(InputError, match="could be read on its way"):
+    with pytest.raises(InputError, match="would be sent unencrypted"):
         send(1, user="ops", password="x")
 
 

@@ -178,7 +178,7 @@ def test_e4_a_page_may_begin_at_a_number_as_in_the_first_release(store):
 
 def test_a_place_that_is_none_is_refused(store):
     for wrong in ("x", "nan?/a"):
-        with pytest.raises(InputError, match="next of a page"):
+        with pytest.raises(InputError, match="next from a page"):
             events.listing(store, EventQuery(paging=Paging(after=wrong)))
 
 

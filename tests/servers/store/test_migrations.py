@@ -172,7 +172,7 @@ def test_open_alarms_of_an_older_release_are_timed_and_a_step_cut_off_goes_on(db
     }
     for name, fields in old.items():
         db.alarms.insert_one({"_id": name, "entity_id": name, "open": True, "updated": 7.0} | fields)
-    assert "step 3: open alarms say when they are to be looked at" in migrations.ensure(db)
+    assert "step 3: open alarms get timers" in migrations.ensure(db)
     found = {document["_id"]: document.get("wake_at") for document in db.alarms.find()}
     assert found == {"ok": 7.0, "cancelled": 7.0, "burning": None, "resolved": None, "done": 90.0}
 
@@ -222,7 +222,7 @@ def test_an_index_that_events_moved_goes(db, version, name):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": version}})
     db.alarms.create_index([("open", 1), (name.removeprefix("by_"), -1)], name=name)
-    assert "step 5: alarms have no index that events move" in migrations.ensure(db)
+    assert "step 5: alarms lose the indexes that every event updated" in migrations.ensure(db)
     assert name not in db.alarms.index_information()
     assert migrations.ensure(db) == []
 

@@ -166,7 +166,9 @@ def test_e4_every_list_of_alarms_takes_every_order(filled, show, sort):
 def test_a_place_in_another_order_is_refused(filled):
     page = alarms.listing(filled, AlarmQuery(paging=Paging(limit=10, sort="state")))
     for after in (str(page.next), "x", "bm9uZQ", "WzFd"):
-        with pytest.raises(InputError, match=r"after: .* the next of a page of this list in the order created"):
+        with pytest.raises(
+            InputError, match=r"after: .* the value of next from a page of this list in the order created"
+        ):
             alarms.listing(filled, AlarmQuery(paging=Paging(sort="created", after=after)))
 
 

@@ -58,16 +58,16 @@ def test_an_engine_that_cannot_be_loaded_says_why():
 
 
 def test_an_engine_that_stands_twice():
-    assert list(map(str, faults([Link("a"), Link("a")], ["a"]))) == ["[engine:a]: a stands 2 times; needed: once"]
+    assert list(map(str, faults([Link("a"), Link("a")], ["a"]))) == ["[engine:a]: a is listed 2 times; needed: once"]
 
 
 def test_a_next_that_is_not_there():
     (text,) = texts({"alarm": ("eventstor",), "eventstore": ()})
-    assert text == "[engine:alarm] next: alarm is followed by eventstor, which is not there; needed: eventstore"
+    assert text == "[engine:alarm] next: alarm is followed by eventstor, which does not exist; needed: eventstore"
 
 
 def test_no_engine_at_all():
-    assert texts({}) == ["there is no engine: nothing would work on events; needed: at least one"]
+    assert texts({}) == ["there is no engine to process events; needed: at least one"]
 
 
 def test_instances_of_one_process_are_equal():
@@ -104,4 +104,4 @@ def test_a_circle_is_found_exactly_when_there_is_one(graph):
 @given(GRAPHS)
 def test_each_missing_next_is_told(graph):
     missing = sum(1 for following in graph.values() for each in following if each not in graph)
-    assert sum("is not there" in text for text in texts(graph)) == missing
+    assert sum("does not exist" in text for text in texts(graph)) == missing

@@ -92,10 +92,10 @@ class TestServers:
 
 class TestProcesses:
     def test_a6_a_process_that_nobody_runs(self):
-        assert one(instances=(WORKER,)) == ("down", "process cleaner", "no instance of it is alive")
+        assert one(instances=(WORKER,)) == ("down", "process cleaner", "no instance is running")
 
     def test_a6_no_engine_and_no_chain(self):
-        assert one(instances=(), chain=(), queues=()) == ("down", "engines", "no engine process is alive")
+        assert one(instances=(), chain=(), queues=()) == ("down", "engines", "no engine process is running")
         assert told(chain=(), queues=()) == []
 
     def test_who_cannot_be_asked_is_not_told(self):
@@ -122,7 +122,7 @@ class TestProcesses:
         ]
         severity, where, what = one(instances=(CLEANER, WORKER, *gone))
         assert (severity, where) == ("degraded", "host h3")
-        assert what == "cleaner:h3:1, worker:h3:1 said nothing for 40 s, and no goodbye"
+        assert what == "cleaner:h3:1, worker:h3:1 stopped reporting 40 s ago without shutting down"
 
     @pytest.mark.parametrize(
         "state", ["waiting for the broker: ACCESS_REFUSED", "waiting for the broker: cannot subscribe"]
@@ -143,21 +143,21 @@ class TestProcesses:
         assert one(instances=(dying, WORKER)) == (
             "down",
             "cleaner:h1:1",
-            "keeps dying: 3 starts in 5 minutes, the last time: ValueError: year -2",
+            "keeps crashing: 3 starts in 5 minutes, last error: ValueError: year -2",
         )
         killed = replace(dying, error="")
         steady = cleaner(id="instance:cleaner:h2:1", host="h2")
         assert one(instances=(killed, steady, WORKER)) == (
             "degraded",
             "cleaner:h1:1",
-            "keeps dying: 3 starts in 5 minutes",
+            "keeps crashing: 3 starts in 5 minutes",
         )
         assert told(instances=(cleaner(starts=(400.0, 200.0, 40.0)), WORKER)) == []
 
     def test_a1_an_instance_that_ended_by_an_error(self):
         ended = cleaner(ended=True, error="ValueError: x", age=60.0)
         assert told(instances=(ended, WORKER)) == [
-            ("down", "process cleaner", "no instance of it is alive"),
+            ("down", "process cleaner", "no instance is running"),
             ("down", "cleaner:h1:1", "ended: ValueError: x"),
         ]
 
@@ -167,7 +167,11 @@ class TestProcesses:
 
     def test_a_beat_that_fails(self):
         failing = worker(beats={"alarm": "timed out"})
-        assert one(instances=(CLEANER, failing)) == ("degraded", "worker:h1:1", "the beat of alarm fails: timed out")
+        assert one(instances=(CLEANER, failing)) == (
+            "degraded",
+            "worker:h1:1",
+            "the periodic task (beat) of alarm fails: timed out",
+        )
         assert "the beat" not in str(told(instances=(CLEANER, replace(failing, age=60.0))))
 
 
@@ -191,7 +195,11 @@ class TestQueues:
 
     def test_a_backlog(self):
         long = Queue("in", 1000, 1, standing_for=60.0)
-        assert one(queues=(long, *QUEUES[1:])) == ("degraded", "queue in", "1000 messages wait, not fewer for 60 s")
+        assert one(queues=(long, *QUEUES[1:])) == (
+            "degraded",
+            "queue in",
+            "1000 messages wait, and the backlog has not shrunk for 60 s",
+        )
         for less in (replace(long, messages=999), replace(long, standing_for=59.0)):
             assert told(queues=(less, *QUEUES[1:])) == []
 

@@ -114,10 +114,10 @@ def test_every_message_is_a_dead_letter_with_the_brokers_reason():
         (death(reason="maxlen"), "its queue was full"),
         (death(reason="something new"), "something new"),
         (death(reason=""), "no reason given"),
-        ({}, "does not say why"),
-        ({"x-death": []}, "does not say why"),
-        ({"x-death": "odd"}, "does not say why"),
-        ({"x-death": ["odd"]}, "does not say why"),
+        ({}, "without a reason"),
+        ({"x-death": []}, "without a reason"),
+        ({"x-death": "odd"}, "without a reason"),
+        ({"x-death": ["odd"]}, "without a reason"),
     ],
 )
 def test_reason_of_the_broker(headers, said):

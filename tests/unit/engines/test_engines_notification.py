@@ -231,7 +231,7 @@ def test_a_rule_rests_while_its_receiver_is_away(way):
     ("error", "told", "reason"),
     [
         (DeliveryError("400", again=False), "failed", "400"),
-        (KeyError("S3CRET"), "again", "the notifier failed with KeyError; the log of the process has it"),
+        (KeyError("S3CRET"), "again", "the notifier failed with KeyError; see the log of the process"),
     ],
 )
 def test_what_a_notifier_raises(way, error, told, reason):
@@ -244,11 +244,13 @@ def test_what_cannot_be_said_fails_and_a_rule_that_is_not_known_yet_is_waited_fo
     assert way.notes(bad)[0][0] == "failed"
     other = Way.__new__(Way)
     other.sender = NotificationSender(SenderOptions())
-    assert other.notes(Outbox(claimed(), telling=[]))[0][:2] == ("again", "there is no rule r in force")
+    assert other.notes(Outbox(claimed(), telling=[]))[0][:2] == ("again", "there is no active rule r")
 
 
 def test_one_that_ends_its_sender_each_time_is_given_up(way):
-    assert way.notes(Outbox(claimed(attempts=4))) == [("failed", "whoever delivers it ends without a word")]
+    assert way.notes(Outbox(claimed(attempts=4))) == [
+        ("failed", "the sending process stopped without reporting a result")
+    ]
 
 
 def test_a_receiver_that_is_slow_holds_no_other_rule_up(way):

@@ -78,7 +78,7 @@ class TestSecrets:
         ("webhook", WEBHOOK | {"timeout": 60}, "settings.timeout", "<= 30"),
         ("mail", MAIL | {"to": ["b"]}, "settings.to[0]", "such as ops@example.org"),
         ("mail", MAIL | {"server": "default"}, "settings.server", "not both"),
-        ("mail", MAIL | {"security": "none"}, "settings.user", "could be read"),
+        ("mail", MAIL | {"security": "none"}, "settings.user", "sent unencrypted"),
         ("mail", {"to": MAIL["to"], "verify": False}, "settings.verify", "only beside host"),
         ("mail", {"to": MAIL["to"], "sender": "me"}, "settings.sender", "such as ops@example.org"),
         ("mail", MAIL | {"host": "a b"}, "settings.host", "a name or an address"),

@@ -170,7 +170,7 @@ BROKEN = [
     (
         "engine twice",
         all_on(SMALL, engines_chain=[{"name": "alarm"}, {"name": "alarm"}]),
-        "alarm stands 2 times",
+        "alarm is listed 2 times",
         "once",
     ),
     (

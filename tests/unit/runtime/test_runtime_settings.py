@@ -88,9 +88,9 @@ def test_circle_is_refused_with_its_way():
         (chain(engine("nobody")), r"\[engine:nobody\]: unknown engine nobody; needed: one of alarm, "),
         (
             chain(engine("alarm", "perfdata")),
-            r"\[engine:alarm\] next: alarm is followed by perfdata, which is not there",
+            r"\[engine:alarm\] next: alarm is followed by perfdata, which does not exist",
         ),
-        (chain(engine("alarm"), engine("alarm")), "alarm stands 2 times; needed: once"),
+        (chain(engine("alarm"), engine("alarm")), "alarm is listed 2 times; needed: once"),
         (
             chain(engine("alarm", instances=2), engine("context", instances=1)),
             r"\[engine:context\] instances: instances of process worker: 1 and 2",

@@ -203,13 +203,13 @@ def test_errors_of_the_network(error):
 
 def test_a_server_that_has_not_its_keys_yet_is_waited_for():
     """A mongod with passwords, a moment after its start, to a client that knew the time of the set before."""
-    with pytest.raises(StoreError, match="cannot now"), store_errors("reading alarms"):
+    with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         raise OperationFailure("No keys found for HMAC that is valid for time: { ts: Timestamp(1, 81) }", 211)
 
 
 def test_a_server_that_says_itself_try_again():
     details = {"code": 999_999, "errorLabels": ["RetryableWriteError"]}
-    with pytest.raises(StoreError, match="cannot now"), store_errors("reading alarms"):
+    with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         raise OperationFailure("new in some release", 999_999, details)
 
 

@@ -1,4 +1,4 @@
-"""Roles of the site's own, and what the shipped ones may do."""
+"""Routes for custom roles, and the rights of the built-in roles."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ROLES.declare(resource)
 
 
 class Right(msgspec.Struct):
-    """A right, and the shipped roles that have it."""
+    """A right, and the built-in roles that have it."""
 
     right: str
     roles: list[Shipped]

@@ -1,4 +1,4 @@
-"""Rules of the event filter: what they are, and what they would do with events."""
+"""Routes to manage event filter rules and to try them on events."""
 
 from __future__ import annotations
 
@@ -23,19 +23,21 @@ _NOT_SENT = COMPUTED | {"_id", "received"}
 
 
 class Trial(TrialBody, kw_only=True):
-    """Which rules are tried on which events."""
+    """Rules, and the events to try them on."""
 
-    tables: Annotated[Few, msgspec.Meta(description="Tables, likewise.")] = msgspec.field(default_factory=list)
+    tables: Annotated[Few, msgspec.Meta(description="New tables, or replacements for stored ones.")] = msgspec.field(
+        default_factory=list
+    )
     events: Annotated[Few, msgspec.Meta(description="Events as a source would send them.")] = msgspec.field(
         default_factory=list
     )
-    event_ids: Annotated[
-        list[str], msgspec.Meta(max_length=MOST_TRIED, description="Ids of events that are stored.")
-    ] = msgspec.field(default_factory=list)
+    event_ids: Annotated[list[str], msgspec.Meta(max_length=MOST_TRIED, description="Ids of stored events.")] = (
+        msgspec.field(default_factory=list)
+    )
 
 
 class RuleResult(msgspec.Struct, omit_defaults=True):
-    """What one rule did with an event: which fields it changed, or why it failed."""
+    """The effect of one rule on an event: the changed fields, or the reason for a failure."""
 
     rule: str
     type: str
@@ -45,7 +47,7 @@ class RuleResult(msgspec.Struct, omit_defaults=True):
 
 
 class Tried(msgspec.Struct, omit_defaults=True):
-    """What becomes of an event, and what each rule that it matched does."""
+    """The resulting event, and the effect of each matching rule."""
 
     outcome: Literal["forwarded", "moved", "dropped"]
     event: dict[str, Any]
@@ -72,7 +74,7 @@ def _sent(call: Call, event_id: str) -> Document:
     """Return a stored event as it would be sent. Raises InputError."""
     found = call.ask(event_log.get, event_id)
     if found is None:
-        raise InputError("event_ids", event_id, "ids of events that are stored; GET /api/v1/events lists them")
+        raise InputError("event_ids", event_id, "ids of stored events; GET /api/v1/events lists them")
     return {name: value for name, value in found.items() if name not in _NOT_SENT} | {"event_id": event_id}
 
 

@@ -1,4 +1,4 @@
-"""Mail servers that notification rules send by."""
+"""Routes for the mail servers that notification rules use."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Mappers: what the source `generic` makes of payloads, and what they would make of some."""
+"""Routes to manage the mappers of the source `generic` and to try them on payloads."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ resource = Resource("mappers", service="mappers")
 
 
 class MapperTrial(TrialBody, kw_only=True):
-    """Which mappers are tried on which payloads."""
+    """Mappers, and the payloads to try them on."""
 
     payloads: Annotated[
-        list[Any], msgspec.Meta(max_length=MOST_TRIED, description="Payloads as the tool sends them, one a request.")
+        list[Any], msgspec.Meta(max_length=MOST_TRIED, description="Payloads as the tool sends them, one per request.")
     ] = msgspec.field(default_factory=list)
     source: Annotated[str, msgspec.Meta(description="Only mappers for this name; empty: all.")] = ""
 
 
 class Mapping(msgspec.Struct, omit_defaults=True):
-    """What a mapper set in an event."""
+    """The fields that a mapper set in an event."""
 
     rule: str
     type: Literal["mapper"]
@@ -34,7 +34,7 @@ class Mapping(msgspec.Struct, omit_defaults=True):
 
 
 class Mapped(msgspec.Struct, omit_defaults=True):
-    """What becomes of an item of a payload: an event, or the reason why there is none; and by which mapper."""
+    """The result for one item of a payload: the mapper, and the event or the reason for a refusal."""
 
     outcome: Literal["accepted", "refused"]
     event: dict[str, Any]

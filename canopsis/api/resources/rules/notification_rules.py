@@ -1,4 +1,4 @@
-"""Notification rules: what they are, what they would tell, and a message that shows whether their receiver hears it."""
+"""Routes to manage notification rules, try them on alarms and send a test message."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def _shown(rule: Document) -> Document:
 
 
 for _name, _why in notifiers().broken.items():
-    _LOG.error("nothing is told by the notifier %s, for it cannot be loaded: %s", _name, _why)
+    _LOG.error("the notifier %s cannot be loaded and sends nothing: %s", _name, _why)
 
 
 def _parsed(sent: Mapping[str, Any]) -> NotificationRule:
@@ -89,18 +89,18 @@ def kinds(_call: Call) -> Response:
 
 
 class RuleTrial(TrialBody, kw_only=True):
-    """Which rules are tried on which alarms."""
+    """Rules, and the alarms to try them on."""
 
     alarm_ids: Annotated[
         list[str],
         msgspec.Meta(
-            max_length=MOST_TRIED, description="Ids of alarms, open or resolved; none: rules are only checked."
+            max_length=MOST_TRIED, description="Ids of open or resolved alarms; empty: only validate the rules."
         ),
     ] = msgspec.field(default_factory=list)
 
 
 class Told(msgspec.Struct, omit_defaults=True):
-    """What a rule would say of an alarm when one of ``on`` happens; ``failure`` is why it could not."""
+    """The message that a rule would send when one of ``on`` happens, or the ``failure`` that prevents it."""
 
     alarm_id: str
     rule: str
@@ -148,7 +148,7 @@ def _told(telling: Telling, alert: Mapping[str, Any]) -> Told:
 
 
 class Queued(msgspec.Struct):
-    """The test message: ``GET /api/v1/notifications/ID`` tells what came of it."""
+    """The test message: ``GET /api/v1/notifications/ID`` shows its result."""
 
     notification_id: str
 
@@ -172,12 +172,12 @@ _SAMPLE = Alarm(
 
 @resource.post(
     "/notification-rules/<rule_id>/test",
-    "Send a test message by a rule that is stored.",
+    "Send a test message with a stored rule.",
     role="admin",
     verb="update",
     segments=RULES.thing.segments,
     answer=Queued,
-    answers={202: "It will be sent; the notification says what came of it.", 404: RULES.thing.none},
+    answers={202: "The message is queued; its notification shows the result.", 404: RULES.thing.none},
 )
 def test(call: Call) -> Response:
     """Put a message into the outbox, of an alarm that is none."""

@@ -1,4 +1,4 @@
-"""Tables that rules look into."""
+"""Routes for the lookup tables of rules."""
 
 from __future__ import annotations
 

@@ -143,7 +143,7 @@ def test_b8_a_time_a_day_ahead_is_taken_and_told(api):
     answer = api.post(EVENTS, event(timestamp=NOW + 90_000), "operator")
     assert answer.status_code == 202
     [text] = answer.json["data"][0]["warnings"]
-    assert "is ahead of the clock here: the time of receipt is taken" in text
+    assert "is ahead of the server's clock: the time of receipt is taken" in text
     assert api.broker.events[0]["timestamp"] == NOW + 90_000
 
 

@@ -71,10 +71,10 @@ WRONG = {"name": "good", "payload": BAD, "events": [{"state": 0}]}
     ("fields", "told"),
     [
         ({"tests": []}, ("tests", "[]", "at least one test")),
-        ({"tests": [WRONG]}, ("tests[0].events[0].state", "2", "0, as the test 'good' wants")),
+        ({"tests": [WRONG]}, ("tests[0].events[0].state", "2", "0, as the test 'good' expects")),
         (
             {"tests": [{"payload": {"host": "h", "level": "?"}}]},
-            ("tests[0].refused", "'state'", "'', as the test wants"),
+            ("tests[0].refused", "'state'", "'', as the test expects"),
         ),
         ({"fields": {"component": "$.a["}}, ("fields.component", "'$.a['", "a path")),
     ],

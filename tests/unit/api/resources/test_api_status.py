@@ -86,7 +86,7 @@ class TestStatus:
         [found] = api.get("/api/v1/status", "reader").json["data"]
         [problem] = found["problems"]
         assert (problem["severity"], problem["where"]) == ("down", "cleaner:h1:1")
-        assert problem["what"] == "keeps dying: 3 starts in 5 minutes, the last time: ValueError: year -2"
+        assert problem["what"] == "keeps crashing: 3 starts in 5 minutes, last error: ValueError: year -2"
 
     def test_dead_letters_that_grow(self):
         api = working()

@@ -59,7 +59,7 @@ def test_one_that_is_not_said_again_is_over_at_its_end():
     alone = alarm_after(alert("a", 2, 0, "e1", alert_ends=NOW + 60))
     [end] = due_events(alone, RULES, NOW + 60)
     over = apply(end, alone, RULES, NOW + 60).alarm
-    assert (over.state, over.output) == (0, "nothing was heard of it until its end, so it is over")
+    assert (over.state, over.output) == (0, "the alert expired: its source did not send it again")
 
 
 def test_an_alarm_of_a_release_that_did_not_tell_them_apart_ends_with_its_alert():

@@ -291,7 +291,7 @@ def test_a_routing_key_of_255_bytes_is_the_longest():
     with pytest.raises(InvalidEvent) as caught:
         good(resource="r" * (256 - fixed))
     assert caught.value.field == "routing_key"
-    assert "these make 256" in caught.value.allowed
+    assert "this key has 256" in caught.value.allowed
     with pytest.raises(InvalidEvent, match="routing_key"):
         good(resource="é" * 120)
 

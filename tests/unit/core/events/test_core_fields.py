@@ -224,16 +224,16 @@ def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
 @pytest.mark.parametrize(
     ("sent", "why"),
     [
-        (NOW + 60.5, "is ahead of the clock here"),
-        (NOW + 86400, "is ahead of the clock here"),
-        (NOW + 2 * 86400, "is ahead of the clock here"),
-        (253402300799, "is ahead of the clock here"),
-        (1e300, "is ahead of the clock here"),
+        (NOW + 60.5, "is ahead of the server's clock"),
+        (NOW + 86400, "is ahead of the server's clock"),
+        (NOW + 2 * 86400, "is ahead of the server's clock"),
+        (253402300799, "is ahead of the server's clock"),
+        (1e300, "is ahead of the server's clock"),
         (NOW * 1000, "looks like milliseconds"),
         (946684799, "is before 2000"),
         (-62167219200, "is before 2000"),
         (-(2**62), "is before 2000"),
-        (str(int(NOW) + 100), "is ahead of the clock here"),
+        (str(int(NOW) + 100), "is ahead of the server's clock"),
     ],
 )
 def test_b8_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
@@ -271,7 +271,7 @@ def test_b8_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
     warnings = Warnings()
     assert fields.timestamp(value, NOW, warnings) == (NOW, None)
     [warning] = warnings.texts()
-    assert "is no time: the time of receipt is taken; allowed: seconds since the epoch" in warning
+    assert "is not a time: the time of receipt is taken; allowed: seconds since the epoch" in warning
 
 
 @given(anything)
@@ -356,7 +356,7 @@ def test_b6_what_is_too_heavy_is_left_out_the_heaviest_first():
     found, [warning] = storable({"small": 1, "mine": [1] * 200_000, "other": "x"})
     assert found == {"small": 1, "other": "x"}
     assert warning.startswith("mine: [1, 1,")
-    assert "is left out; allowed: 1048576 bytes of fields beside the known ones" in warning
+    assert "is left out; allowed: 1048576 bytes of extra fields" in warning
 
 
 def test_warnings_are_bounded():

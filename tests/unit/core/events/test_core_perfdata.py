@@ -183,7 +183,7 @@ def test_c1_good_values_survive_beside_bad_ones(text, expected, told):
         ("a=1s;;;x;5s", PerfData("a", 1, "s", max=5), "perf_data a min: 'x'"),
         ("a=1;;;-1e999", PerfData("a", 1), "perf_data a min: '-1e999'"),
         ("a=1;1e999:1", PerfData("a", 1), "perf_data a warn: '1e999:1'"),
-        ("a=1;;;U;;9", PerfData("a", 1), "perf_data a: '1;;;U;;9' has more parts"),
+        ("a=1;;;U;;9", PerfData("a", 1), "perf_data a: '1;;;U;;9' has extra parts"),
         ("a=1;0:,5;3", PerfData("a", 1, None, None, "3"), "perf_data a warn: '0:,5'"),
     ],
 )

@@ -144,7 +144,7 @@ def test_each_item_of_a_list_becomes_an_event():
     assert become(mapper({"output": "{{ item }}"}, each="$.alerts"), {"host": "h", "alerts": ["x"]}) == [
         {"output": "x"}
     ]
-    refused = "allowed: a list, as each of the mapper says"
+    refused = "allowed: a list, because the mapper's each points here"
     assert become(mapper(each="$.none"))[0] == f"$.none: None is refused; {refused}"
     assert become(mapper(each="$.host"))[0] == f"$.host: 'web1' is refused; {refused}"
 
@@ -174,7 +174,7 @@ def test_the_first_mapper_that_matches_and_is_for_the_address_takes_it():
 
 def test_what_no_mapper_matches_is_refused_and_names_those_there_are():
     (found,) = (str(each.found) for each in mapped(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW))
-    assert found == "[0]: 5 is refused; allowed: what one of the mappers for 'one' matches: m"
+    assert found == "[0]: 5 is refused; allowed: a payload that a mapper for 'one' matches: m"
     (found,) = (str(each.found) for each in mapped(RuleSet(), {"a": 1}, "one", NOW))
     assert found.endswith("nothing: there is no mapper for 'one'; PUT one to /api/v1/mappers/ID")
     many = ready(*(mapper(id=f"m{number:02}") for number in range(MOST_NAMED + 2)))
@@ -184,7 +184,7 @@ def test_what_no_mapper_matches_is_refused_and_names_those_there_are():
 
 REFUSED = [
     (mapper({}), "fields", "length >= 1"),
-    (mapper({"connector": "x"}), "fields", "the address says connector"),
+    (mapper({"connector": "x"}), "fields", "the URL sets connector"),
     (mapper({"entity_id": "x"}), "fields", "not entity_id, late"),
     (mapper({"a..b": "x"}), "fields", "a field of an event"),
     (mapper({"extra.$a": "x"}), "fields", "a field of an event"),
@@ -226,18 +226,22 @@ def test_tests_that_hold():
 @pytest.mark.parametrize(
     ("test", "field", "told"),
     [
-        (trial(events=[{"state": 1}]), "events[0].state", "the test wants 1 and found 2"),
-        (trial(events=[{"state": True}], name="yes"), "events[0].state", "the test 'yes' wants True and found 2"),
-        (trial(events=[{"none": "x"}]), "events[0].none", "wants 'x' and found None"),
-        (trial(), "events", "wants 0 and found 1"),
-        (trial(events=[{}, {}]), "events", "wants 2 and found 1"),
-        (trial(refused="state"), "refused", "wants 'state' and found ''"),
+        (trial(events=[{"state": 1}]), "events[0].state", "the test expects 1 and found 2"),
+        (trial(events=[{"state": True}], name="yes"), "events[0].state", "the test 'yes' expects True and found 2"),
+        (trial(events=[{"none": "x"}]), "events[0].none", "expects 'x' and found None"),
+        (trial(), "events", "expects 0 and found 1"),
+        (trial(events=[{}, {}]), "events", "expects 2 and found 1"),
+        (trial(refused="state"), "refused", "expects 'state' and found ''"),
         (
             trial(payload={"host": ""}, events=[{}]),
             "refused",
-            "wants '' and found 'component' (component: ''",
+            "expects '' and found 'component' (component: ''",
         ),
-        (trial(payload={}, events=[{}]), "refused", "found 'payload' (payload: {} is refused; allowed: what pattern"),
+        (
+            trial(payload={}, events=[{}]),
+            "refused",
+            "found 'payload' (payload: {} is refused; allowed: a match of pattern",
+        ),
     ],
 )
 def test_a_test_that_fails_says_field_wanted_and_found(test, field, told):
@@ -280,7 +284,7 @@ def test_what_is_too_deep_to_be_looked_at_is_refused():
     mappers = ready(mapper(pattern={"deep.a": None}, fields=FIELDS | {"extra.deep": "$.deep"}))
     first, second = explain(mappers, payload, "one", NOW)
     assert (first["outcome"], second["outcome"]) == ("refused", "accepted")
-    assert "not so deep" in first["reason"]
+    assert "nested less deeply" in first["reason"]
     (shallow,) = explain(ready(mapper({"extra.deep": "$.deep"})), payload[0], "one", NOW)
     assert shallow["trail"][0]["changes"]["extra"]["to"].startswith("{'deep': ")
 

@@ -102,7 +102,7 @@ def test_an_unknown_engine(prefix):
     change(prefix, "amqp2engines.conf", "[engine:eventstore]", "[engine:eventstor]")
     found = texts(prefix)
     assert any("[engine:eventstor]: unknown engine eventstor; needed: eventstore" in text for text in found)
-    assert any("[engine:alarm] next: alarm is followed by eventstore, which is not there" in text for text in found)
+    assert any("[engine:alarm] next: alarm is followed by eventstore, which does not exist" in text for text in found)
 
 
 def test_e2_own_types_of_collectd_are_looked_into(prefix):
