@@ -25,7 +25,7 @@ class Roles:
         self.lowest = lowest
         self._own = Lookups(lambda _kind: database.ask(own_roles))
 
-    def perimeter(self, identity: Identity, right: str) -> Scope | None:
+    def scope(self, identity: Identity, right: str) -> Scope | None:
         """Return with which entities somebody may do something; None for all.
 
         Raises RequestError (403) for who may not do it, StoreError.

@@ -64,7 +64,7 @@ def _admit(endpoint: Endpoint, site: Site) -> Admitted:
     if endpoint.role is not None:
         identity = auth.identify(site.providers, request)
         if endpoint.right:
-            perimeter = site.roles.perimeter(identity, endpoint.right)
+            perimeter = site.roles.scope(identity, endpoint.right)
         if perimeter is not None and not endpoint.bounded:
             detail = f"this is about every entity, and the roles of {identity.name} have a perimeter"
             raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a perimeter"})

@@ -94,7 +94,7 @@ def _admission(call: Call) -> Callable[[], bool]:
     def is_admitted() -> bool:
         try:
             identity = auth.identify(site.providers, asked)
-            return identity.name == call.user and site.roles.perimeter(identity, right) == call.perimeter
+            return identity.name == call.user and site.roles.scope(identity, right) == call.perimeter
         except RequestError as error:
             return error.status not in (401, 403)
         except StoreError:
