@@ -7,9 +7,7 @@ it comes again.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from hashlib import blake2b
-from typing import Any
 
 import msgspec
 
@@ -17,9 +15,6 @@ from canopsis.core.events.event import Event, event_type
 
 Content = tuple[object, ...]
 """What counts of an event: not its time, for a source that sends again may stamp anew."""
-
-CONTENT_FIELDS = ("event_type", "entity_id", "state", "state_type", "output", "long_output", "author")
-"""The fields of a stored event that ``stored_content`` reads."""
 
 REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 """Warning on an event that came under the id of another."""
@@ -35,13 +30,6 @@ def content_of(event: Event) -> Content:
     state, state_type = getattr(event, "state", None), getattr(event, "state_type", None)
     kind = event_type(event)
     return (kind, event.entity_id, state, state_type, event.output, event.long_output, event.author)
-
-
-def stored_content(document: Mapping[str, Any]) -> Content:
-    """Return what counts of an event as ``event.to_document`` made it."""
-    get = document.get
-    texts = (get("output", ""), get("long_output", ""), get("author", ""))
-    return (get("event_type"), get("entity_id"), get("state"), get("state_type"), *texts)
 
 
 def derived_id(event_id: str, content: Content) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Literal
@@ -64,7 +63,6 @@ _WORD = re.compile(rf"(?:\"[^\"]*+\"|[^{_BLANK}]++|.)", re.DOTALL)
 _VALUE = re.compile(rf"(?P<value>{_NUMBER})(?P<unit>{_UNIT})?|{_UNKNOWN}")
 _GAP = re.compile(r"[\s,;]*+")
 _BARE_UNIT = re.compile(rf"(.+)\[({_UNIT})\]")
-_BARE_LABEL = re.compile(r"[A-Za-z0-9_/\\:.%{}?()-]+")
 _WHOLE_NUMBER = re.compile(_NUMBER)
 _WHOLE_UNIT = re.compile(_UNIT)
 _WHOLE_RANGE = re.compile(rf"(?P<inside>@)?(?:(?P<start>~|{_NUMBER})?(?P<colon>:))?(?P<end>{_NUMBER})?")
@@ -310,21 +308,6 @@ def _number(text: str) -> float:
 
 def _is_finite(value: float) -> bool:
     return -MAX_FLOAT <= value <= MAX_FLOAT
-
-
-def format(items: Iterable[PerfData]) -> str:
-    """Return ``items`` as a performance data string that ``parse`` reads back (types are not part of it)."""
-    return " ".join(map(_format_item, items))
-
-
-def _format_item(item: PerfData) -> str:
-    label = item.metric if _BARE_LABEL.fullmatch(item.metric) else "'" + item.metric.replace("'", "''") + "'"
-    rest = [item.warn or "", item.crit or "", _optional_text(item.min), _optional_text(item.max)]
-    return f"{label}={number_text(item.value)}{item.unit or ''};{';'.join(rest)}".rstrip(";")
-
-
-def _optional_text(value: float | None) -> str:
-    return "" if value is None else number_text(value)
 
 
 def number_text(value: float) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import datetime
 from typing import Annotated
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
@@ -62,15 +61,6 @@ def listing(db: Store, query: SessionQuery) -> Page:
 def _shown(session: Document) -> Document:
     known = {name: session.get(name, "") for name in ("user", "address", "browser")}
     return {"id": session["_id"], "created": session["created"], "expires": session["expires"]} | known
-
-
-def prolong(db: Store, token_sha256: str, lifetime: float) -> datetime | None:
-    """Let a session end ``lifetime`` seconds from now; return that time, None when it is over. Raises StoreError."""
-    with store_errors("writing sessions"):
-        found = db[COLLECTION].find_one_and_update(
-            {"_id": token_sha256} | _ALIVE, [{"$set": {"expires": _after(lifetime)}}], return_document=True
-        )
-    return found["expires"] if found else None
 
 
 def delete(db: Store, token_sha256: str) -> bool:

@@ -250,12 +250,6 @@ def adopt_roles(db: Store) -> None:
         db[COLLECTION].update_many(had, [{"$set": {"roles": ["$role"]}}])
 
 
-def delete(db: Store, name: str) -> bool:
-    """Delete a user and end their sessions; False when there is none. Raises what ``change`` raises."""
-    done = change(db, name, lambda _old: None)
-    return done is not None and done.before is not None
-
-
 def _one(db: Store, condition: Document) -> User | None:
     with store_errors("reading users"):
         found = db[COLLECTION].find_one(condition)

@@ -104,7 +104,7 @@ class TestKeys:
         assert with_key(web, "key of tomorrow") == 401
         assert act() == 403
         add_user(site_db, "disabled", roles=["reader"], enabled=False)
-        users.delete(site_db, "deleted")
+        users.change(site_db, "deleted", lambda _user: None)
         users.save(site_db, User(name="without", roles=["reader"]))
         second = add_user(site_db, "rotated", roles=["admin"])
         digest = hashlib.sha256(b"key of tomorrow").hexdigest()
@@ -143,7 +143,7 @@ class TestSessions:
         token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
         digest = hashlib.sha256(token.encode()).hexdigest()
         assert sessions.find(site_db, digest) is not None
-        assert sessions.prolong(site_db, digest, -1.0) is not None
+        site_db[sessions.COLLECTION].update_one({"_id": digest}, [{"$set": {"expires": "$created"}}])
         assert web.call("GET", "/api/v1/me", None, headers=headers).status == 401
 
     def test_it_lasts_as_long_as_the_file_says(self, web, site_db):
@@ -178,7 +178,7 @@ class TestSessions:
         headers = cookie_of(login(web, name))
         assert me(web, headers) == {200}
         if change in ("made anew", "deleted"):
-            users.delete(site_db, name)
+            users.change(site_db, name, lambda _user: None)
         if change == "disabled and enabled":
             users.save(site_db, msgspec.structs.replace(old, enabled=False))
             users.save(site_db, old)

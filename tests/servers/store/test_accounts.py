@@ -45,7 +45,7 @@ def test_two_administrators_cannot_take_each_other_away(store):
 
         def gone(name: str) -> bool:
             try:
-                return users.delete(store, name)
+                return users.change(store, name, lambda _user: None) is not None
             except InputError:
                 return False
 
@@ -129,7 +129,7 @@ def test_the_views_of_a_user_are_so_many_and_go_with_them(store, monkeypatch):
     with pytest.raises(InputError, match="at most 2 views"):
         views.put(store, view("third"), "bob", None)
     assert views.put(store, view("mine", title="again"), "bob", None) is not None
-    users.delete(store, "bob")
+    users.change(store, "bob", lambda _user: None)
     assert [each["_id"] for each in store.views.find()] == ["ours"]
 
 

@@ -78,8 +78,7 @@ def test_a_person_keeps_their_account_and_nobody_gets_anothers(store):
 
 def test_delete_a_user(store):
     users.save(store, ANN)
-    assert users.delete(store, "ann")
-    assert not users.delete(store, "ann")
+    users.change(store, "ann", lambda _user: None)
     assert users.listing(store) == []
 
 
@@ -95,19 +94,8 @@ def test_a_session_and_its_facts(store):
 def test_a_session_that_is_over_is_not_found(store):
     sessions.create(store, "t1", "ann", -1)
     assert sessions.find(store, "t1") is None
-    assert sessions.prolong(store, "t1", 60) is None
     sessions.create(store, "t2", "ann", 0.3)
     eventually(lambda: sessions.find(store, "t2") is None, 5.0)
-
-
-def test_a_session_is_prolonged(store):
-    sessions.create(store, "t1", "ann", 10)
-    until = sessions.prolong(store, "t1", 1000)
-    assert until is not None
-    assert until - datetime.now(UTC) > timedelta(seconds=900)
-    found = sessions.find(store, "t1")
-    assert found is not None
-    assert found["expires"] == until
 
 
 def test_sessions_end(store):

@@ -5,19 +5,11 @@ import pytest
 from core_samples import TYPES, act, check
 
 from canopsis.core.event_types.check import Check
-from canopsis.core.events.duplicates import CONTENT_FIELDS, content_of, derived_id, stored_content
-from canopsis.core.events.event import to_document
+from canopsis.core.events.duplicates import content_of, derived_id
 from canopsis.core.events.fields import event_id
 from canopsis.core.events.warnings import Warnings
 
 EVENTS = [check(2, 0, "e1", "x", long_output="y"), check(0, 0, "e1"), *(act(kind, 0, "e1") for kind in TYPES[1:])]
-
-
-@pytest.mark.parametrize("event", EVENTS)
-def test_b4_what_counts_of_a_stored_event_is_what_counted_when_it_came(event):
-    document = to_document(event)
-    assert stored_content(document) == content_of(event)
-    assert stored_content({name: document[name] for name in CONTENT_FIELDS if name in document}) == content_of(event)
 
 
 @pytest.mark.parametrize(

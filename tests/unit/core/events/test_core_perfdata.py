@@ -39,6 +39,15 @@ def items_of(value: object) -> list[PerfData]:
     return items
 
 
+def written(items: list[PerfData]) -> str:
+    """Return ``items`` as a plugin would print them."""
+    parts = [
+        (each.metric.replace("'", "''"), each.value, each.unit, each.warn, each.crit, each.min, each.max)
+        for each in items
+    ]
+    return " ".join("'{}'={}{};{};{};{};{}".format(*("" if part is None else part for part in each)) for each in parts)
+
+
 def simple(items: list[PerfData]) -> list[tuple[str, float]]:
     return [(item.metric, item.value) for item in items]
 
@@ -313,7 +322,7 @@ def test_c1_any_text_is_read(text):
 @given(st.text(alphabet="ab'\"=;:@~U0159.,eE-+%[] \t\u00a0", max_size=30))
 def test_texts_near_the_grammar_are_read(text):
     items, _ = read(text)
-    assert parse(perfdata.format(items)) == items
+    assert parse(written(items)) == items
 
 
 junk = st.sampled_from(["x=y", "a=", "=5", "m=NaN", '"a text"', "k=1.2.3", "s=1\u202f234", "t='x'", "12", "o'clock"])
@@ -350,21 +359,7 @@ perf_items = st.builds(
 
 @given(st.lists(perf_items, max_size=5))
 def test_what_is_formatted_is_parsed_back(items):
-    assert parse(perfdata.format(items)) == items
-
-
-@pytest.mark.parametrize(
-    ("item", "text"),
-    [
-        (PerfData("a", 5), "a=5"),
-        (PerfData("a", 0.25, "s"), "a=0.25s"),
-        (PerfData("a b", 5, "B", "10:20", None, 0, 100), "'a b'=5B;10:20;;0;100"),
-        (PerfData("it's", 5, None, None, "@5"), "'it''s'=5;;@5"),
-        (PerfData("a", 1e20, None, None, None, None, 1e-7), "a=1e+20;;;;1e-07"),
-    ],
-)
-def test_format_writes_the_shortest_text(item, text):
-    assert perfdata.format([item]) == text
+    assert parse(written(items)) == items
 
 
 @given(finite)
@@ -518,7 +513,7 @@ near_items = st.dictionaries(
 @given(anything | st.lists(near_items, max_size=3))
 def test_any_array_is_read(value):
     items, _ = read_array(value)
-    assert parse(perfdata.format(items)) == [PerfData(*_without_type(item)) for item in items]
+    assert parse(written(items)) == [PerfData(*_without_type(item)) for item in items]
 
 
 def _without_type(item: PerfData) -> tuple[Any, ...]:
