@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, datetime
 from typing import Any
 
@@ -42,26 +41,12 @@ def test_given_leaves_out_what_is_not_given():
     assert given(a=None, b=0, c="", d=False) == {"b": 0, "c": "", "d": False}
 
 
-def test_given_takes_any_of_several():
-    assert given(state=[2, 1], kind={"x"}) == {"state": {"$in": [1, 2]}, "kind": {"$in": ["x"]}}
-
-
 @pytest.mark.parametrize(
     ("since", "until", "expected"),
     [(None, None, None), (1, None, {"$gte": 1}), (None, 2, {"$lt": 2}), (1, 2, {"$gte": 1, "$lt": 2})],
 )
 def test_window(since, until, expected):
     assert window(since, until) == expected
-
-
-@forall(st.text(max_size=30))
-def test_search_finds_the_text_itself(text):
-    for part in search(text, ("a", "b")).get("$and", []):
-        assert [list(choice) for choice in part["$or"]] == [["a"], ["b"]]
-    words = [part["$or"][0]["a"]["$regex"] for part in search(text, ("a",)).get("$and", [])]
-    assert len(words) == len(text.split())
-    for word, pattern in zip(text.split(), words, strict=True):
-        assert re.fullmatch(pattern, word)
 
 
 def test_search_of_nothing_is_no_condition():

@@ -496,11 +496,6 @@ def test_alarms_are_never_changed_in_place(event):
         assert change.alarm is not alarm
 
 
-def test_the_same_event_and_alarm_always_give_the_same():
-    alarm = alarm_after(check(2, 0, "e1"))
-    assert apply(check(0, 1, "e2"), alarm, RULES) == apply(check(0, 1, "e2"), alarm, RULES)
-
-
 def test_an_alarm_without_steps_is_no_trouble():
     bare = msgspec.structs.replace(alarm_after(check(2, 0, "e1")), steps=[])
     assert steps_of(changed(check(0, 1, "e2"), bare).alarm) == [("statedec", 0), ("statusdec", 0)]

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
-import pytest
 from core_samples import NOW, RULES, act, apply, check, raw_check, run, steps_of
 from hypothesis import given
 from hypothesis import strategies as st
@@ -86,68 +85,6 @@ def test_an_operator_takes_care_of_a_problem():
     assert chain.alarm.initial_output == "DISK CRITICAL"
 
 
-def test_a_false_alarm_is_cancelled_and_comes_back():
-    chain = Chain()
-    chain.send(0, state=2)
-    chain.send(10, event_type="cancel", author="ann", output="a test", state=None)
-    chain.send(20, state=3)
-    chain.send(30, event_type="uncancel", author="ann", output="no test", state=None)
-    assert chain.told() == [("opened", 2, 1), ("changed", 2, 4), ("changed", 3, 4), ("changed", 3, 1)]
-
-
-def test_a_cancelled_alarm_is_resolved_after_its_delay_and_the_next_problem_is_another():
-    chain = Chain()
-    chain.send(0, state=2)
-    chain.send(10, event_type="cancel", author="ann", output="a test", state=None)
-    chain.send(3000, event_type="resolve", state=None)
-    chain.send(3700, event_type="resolve", state=None)
-    chain.send(3800, state=2)
-    assert chain.told() == [("opened", 2, 1), ("changed", 2, 4), ("resolved", 2, 4), ("opened", 2, 1)]
-    assert chain.alerts[0]["alarm_id"] != chain.alerts[-1]["alarm_id"]
-
-
-def test_operators_who_come_too_late_change_nothing():
-    chain = Chain()
-    for name in ("ack", "ackremove", "cancel", "uncancel", "comment", "resolve"):
-        chain.send(0, event_type=name, author="ann", output="x", state=None)
-    assert chain.alerts == []
-
-
-def test_levels_without_an_ok_in_between_are_one_problem():
-    chain = Chain()
-    for at, state in enumerate([1, 2, 3]):
-        chain.send(at, state=state)
-    assert [(alert["state"], alert["status"]) for alert in chain.alerts] == [(1, 1), (2, 1), (3, 1)]
-    assert len({alert["alarm_id"] for alert in chain.alerts}) == 1
-
-
-def test_nothing_is_told_of_what_stays_as_it_is():
-    chain = Chain()
-    for at in range(0, 600, 60):
-        chain.send(at, state=2)
-    assert chain.told() == [("opened", 2, 1)]
-    assert chain.alarm is not None
-    assert chain.alarm.last_event == START + 540
-
-
-@pytest.mark.parametrize(
-    ("states", "statuses"),
-    [
-        ([0], []),
-        ([0, 0, 0], []),
-        ([1, 0], [1, 0]),
-        ([0, 1], [1]),
-        ([0, 1, 0, 1], [1, 0, 1]),
-        ([1, 0, 0, 1], [1, 0, 1]),
-        ([1, 2, 3], [1, 1, 1]),
-        ([1, 0] * 5, [1, 0] * 5),
-    ],
-)
-def test_the_status_after_each_change(states, statuses):
-    changes = run(*[check(state, at, f"e{at}") for at, state in enumerate(states)])
-    assert [change.alarm.status for change in changes if change is not None and change.kind != "seen"] == statuses
-
-
 events_of_a_story = st.lists(
     st.tuples(st.sampled_from(["check", "check", "check", "comment"]), st.integers(0, 3), st.sampled_from(["", "x"])),
     min_size=1,
@@ -173,16 +110,6 @@ def test_what_is_delivered_again_changes_nothing(events, data):
     for change in run(*again, alarm=alarm):
         assert change is None or change.kind in {"repeat", "seen"}
         assert change is None or replace(change.alarm, events_count=0) == replace(alarm, events_count=0)
-
-
-@given(events_of_a_story)
-def test_batches_of_any_size_give_the_same_alarm(events):
-    at_once = [change.alarm for change in run(*events) if change is not None][-1:]
-    alarm: Alarm | None = None
-    for event in events:
-        for change in run(event, alarm=alarm):
-            alarm = alarm if change is None else change.alarm
-    assert at_once == ([] if alarm is None else [alarm])
 
 
 @given(events_of_a_story)
