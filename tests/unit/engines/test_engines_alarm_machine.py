@@ -30,7 +30,7 @@ from canopsis.core.alarms import steps as core_steps
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import alarm_id
 from canopsis.core.event_types.check import Check
-from canopsis.core.events.duplicates import Content, content_of, derived_id, stored_content
+from canopsis.core.events.duplicates import Content, content_of, derived_id
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
@@ -160,9 +160,7 @@ class Model:
 
     def read(self, event: Event, now: float):
         """Take an event in."""
-        document = json.loads(msgspec.json.encode(event)) | {"event_type": event.__struct_config__.tag}
-        state = (getattr(event, "state", None), getattr(event, "state_type", None))
-        content = stored_content(document | {"state": state[0], "state_type": state[1]})
+        content = content_of(event)
         is_first = event.event_id not in self.seen or self.seen[event.event_id] == content
         name = event.event_id if is_first else derived_id(event.event_id, content)
         if name not in self.seen:

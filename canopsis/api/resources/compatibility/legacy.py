@@ -23,7 +23,8 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one, page_of
 from canopsis.api.resources.events import EVENT
-from canopsis.core.entities.entity import EntityType, id_of
+from canopsis.core.entities.entity import id_of
+from canopsis.core.entities.subject import EntityType
 from canopsis.core.parameters import integer, text, words
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities, metrics
