@@ -1,5 +1,7 @@
 """Which entities a scope holds."""
 
+import re
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as some
@@ -27,6 +29,8 @@ WEB, DISKS = Scope((frozenset({"web*"}),)), Scope((frozenset({"*/disk"}),))
 def test_a_pattern_names_whole_names(pattern, held, not_held):
     found = Scope((frozenset({pattern}),))
     assert [each for each in [*held, *not_held] if found.holds(each)] == held
+    # MongoDB asks by these.
+    assert [each for each in [*held, *not_held] if all(re.search(wanted, each) for wanted in found.expressions)] == held
 
 
 def test_what_two_have_in_common():
