@@ -1,49 +1,64 @@
-"""What ``etc/webserver.conf`` says, as the application takes it."""
-
-from __future__ import annotations
+"""The settings of ``etc/webserver.conf``."""
 
 from dataclasses import dataclass, field
 from ipaddress import IPv4Network, IPv6Network
-from typing import TypeVar
+from typing import Annotated, TypeVar
 
 from canopsis.api.login_settings import LOGIN_SETTINGS, LoginSettings
 from canopsis.api.resources import SERVICES
 from canopsis.core.health import Process
+from canopsis.settings import setting
 
 Network = IPv4Network | IPv6Network
 
 L = TypeVar("L", bound=LoginSettings)
 
-DEFAULT_PROVIDERS = ("local", "authkey")
-PROVIDERS = (*DEFAULT_PROVIDERS, "basic", *LOGIN_SETTINGS)
-"""The ways to say who one is that ``[auth] providers`` may name: a module of ``canopsis.api.auth`` each."""
+PROVIDERS = ("local", "authkey", "basic", *LOGIN_SETTINGS)
+"""The login methods; each is a module of ``canopsis.api.auth.providers``."""
 
 
 @dataclass(frozen=True, slots=True)
 class WebSettings:
-    """The web application of a site.
+    """The web application of a site. Times are in seconds.
 
-    ``secret`` signs session cookies and is the same on all web hosts of a site. ``lifetime`` is
-    how long a session lasts, in seconds. ``chain`` are the engine processes that the site shall
-    have, empty on a host that does not know: then what the engines noted in the database counts.
-    ``stream_port`` is that of the process that serves streams.
-    ``trusted_proxies`` are those whose ``X-Forwarded-For`` is believed. ``allowed_origins`` are those of pages that may
-    call the API from a browser. ``url`` is the site as browsers see it, without a slash at its end; ``logins`` are the
-    settings of the providers from outside.
+    ``chain`` lists the expected engine processes; if it is empty, the list that the engines stored is used.
     """
 
-    secret: str = field(repr=False)
-    debug: bool = False
-    providers: tuple[str, ...] = DEFAULT_PROVIDERS
-    lifetime: float = 28800.0
+    secret: Annotated[
+        str, setting("Signs session cookies; must be the same on every web server.", section="session", secret=True)
+    ] = field(repr=False)
+    debug: Annotated[bool, setting("Log every request in detail.")] = False
+    providers: Annotated[
+        tuple[str, ...],
+        setting(
+            "Login methods, tried in this order; each external one has its own settings.",
+            "choices",
+            *PROVIDERS,
+            section="auth",
+        ),
+    ] = ("local", "authkey")
+    lifetime: Annotated[
+        float, setting("How long a session lasts; a plain number is seconds.", "duration", 60, 3.2e7, section="session")
+    ] = 28800.0
     services: frozenset[str] = frozenset(SERVICES)
     chain: tuple[Process, ...] = ()
-    trusted_proxies: tuple[Network, ...] = ()
-    allowed_origins: tuple[str, ...] = ()
-    stream_port: int = 8083
-    url: str = ""
+    trusted_proxies: Annotated[
+        tuple[Network, ...],
+        setting("Addresses or networks of reverse proxies whose X-Forwarded-For and -Proto are trusted.", "networks"),
+    ] = ()
+    allowed_origins: Annotated[
+        tuple[str, ...],
+        setting("Origins whose pages may call the API with a key (CORS), such as https://wall.example.org.", "origins"),
+    ] = ()
+    stream_port: Annotated[
+        int, setting("Port of the program webstream; live streams are redirected to it.", "integer", 1, 65535)
+    ] = 8083
+    url: Annotated[
+        str,
+        setting("Public URL, such as https://canopsis.example.org; cas and oidc need it.", "origin", section="auth"),
+    ] = ""
     logins: tuple[LoginSettings, ...] = field(default=(), repr=False)
 
     def login(self, kind: type[L]) -> L:
-        """Return the settings of a way to log in that is on."""
+        """Return the settings of an enabled login method."""
         return next(each for each in self.logins if isinstance(each, kind))

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from canopsis.engines.registry import own
 from canopsis.runtime.manifest import placed
-from canopsis.runtime.settings import ChainSettings, EngineSettings
+from canopsis.runtime.settings import BEAT_INTERVAL, PARTITIONS, ChainSettings, EngineSettings
 
 
-def default_chain(partitions: int = 8, beat_interval: float = 60.0) -> ChainSettings:
+def default_chain(partitions: int = PARTITIONS, beat_interval: float = BEAT_INTERVAL) -> ChainSettings:
     """Return the default chain."""
     engines = [
         EngineSettings(manifest.name, manifest.place.process, following, manifest.place.beat_interval or beat_interval)

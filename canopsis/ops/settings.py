@@ -4,12 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from canopsis.api.login_settings import COMING_BACK, LOGIN_SETTINGS
+from canopsis.api.login_settings import LOGIN_SETTINGS, REDIRECTING
 from canopsis.api.settings import WebSettings
 from canopsis.errors import ConfigError
 from canopsis.ops.configuration.files import load
 from canopsis.ops.configuration.ini import Problem, SectionValues, Values
-from canopsis.ops.configuration.model import AMQP, AUTH, CHAIN, ENGINE, STORAGE, WEBSERVER, engine_options
+from canopsis.ops.configuration.model import (
+    AMQP,
+    AUTH,
+    CHAIN,
+    ENGINE,
+    STORAGE,
+    WEBSERVER,
+    File,
+    engine_options,
+    fields_of,
+)
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
 from canopsis.store.mongo.settings import Retention, StoreSettings
@@ -18,20 +28,18 @@ from canopsis.transport.settings import AmqpSettings
 
 def amqp(prefix: Prefix, service: str) -> AmqpSettings:
     """Return the brokers as ``service`` (``engines``, ``webserver``) uses them. Raises ConfigError."""
-    master, user = _with_user(prefix, load(prefix, AMQP), service)
-    return AmqpSettings(vhost=master.pop("virtual_host"), user=user["userid"], password=user["password"], **master)
+    return AmqpSettings(**fields_of(AmqpSettings, _with_user(prefix, AMQP, service)))
 
 
 def storage(prefix: Prefix, service: str) -> StoreSettings:
     """Return the database as ``service`` (``engines``, ``webserver``) uses it. Raises ConfigError."""
-    master, user = _with_user(prefix, load(prefix, STORAGE), service)
-    return StoreSettings(user=user["username"], password=user["password"], **master)
+    return StoreSettings(**fields_of(StoreSettings, _with_user(prefix, STORAGE, service)))
 
 
 def retention(prefix: Prefix) -> Retention:
     """Return how long documents are kept. Raises ConfigError."""
     kept = load(prefix, STORAGE).sections["retention"]
-    seconds = {name: int(value) for name, value in kept.items() if name != "metrics"}
+    seconds = {name: int(value) for name, value in fields_of(Retention, kept).items()}
     # Events hold the values of metrics until their hour is compacted.
     return Retention(**seconds | {"events": max(seconds["events"], 3 * 3600)})
 
@@ -65,15 +73,8 @@ def webserver(prefix: Prefix) -> WebSettings:
         raise ConfigError("\n".join(map(str, problems)))
     values = found.sections
     return WebSettings(
-        secret=values["session"]["secret"],
-        lifetime=values["session"]["lifetime"],
-        debug=values["server"]["debug"],
-        trusted_proxies=values["server"]["trusted_proxies"],
-        allowed_origins=values["server"]["allowed_origins"],
-        stream_port=values["server"]["stream_port"],
-        providers=values["auth"]["providers"],
+        **fields_of(WebSettings, values["server"] | values["auth"] | values["session"]),
         services=frozenset(name for name, on in values["webservices"].items() if on),
-        url=values["auth"]["url"],
         logins=tuple(
             kind(**values[f"{AUTH}{name}"])
             for name, kind in LOGIN_SETTINGS.items()
@@ -90,7 +91,7 @@ def of_logins(values: Values, shown: str) -> Iterator[Problem]:
         if name in LOGIN_SETTINGS and section not in values.sections:
             text = f"the provider {name} is on, and this section is missing; `canopsis config explain {section}`"
             yield Problem(shown, section, "", text)
-        if name in COMING_BACK and not auth.get("url"):
+        if name in REDIRECTING and not auth.get("url"):
             yield Problem(shown, "auth", "url", f"missing: the provider {name} leads browsers back there")
         if name == "header" and not server.get("trusted_proxies"):
             yield Problem(shown, "server", "trusted_proxies", "missing: the provider header believes these alone")
@@ -102,6 +103,6 @@ def _engine(name: str, values: SectionValues) -> EngineSettings:
     return EngineSettings(name=name, options=options, **{key: values[key] for key in values.keys() - own})
 
 
-def _with_user(prefix: Prefix, values: Values, service: str) -> tuple[SectionValues, SectionValues]:
-    shown = prefix.shown(prefix.etc(values.file.name))
-    return dict(values.section("master", shown)), values.section(service, shown)
+def _with_user(prefix: Prefix, file: File, service: str) -> SectionValues:
+    values, shown = load(prefix, file), prefix.shown(prefix.etc(file.name))
+    return values.section("master", shown) | values.section(service, shown)

@@ -37,7 +37,7 @@ def about(doc: str) -> Meta:
 
 def seconds(low: float, high: float, doc: str) -> Meta:
     """Return the bounds and meaning of a ``float``; a file may give it with a unit (``5m``)."""
-    return Meta(ge=low, le=high, description=doc, extra={"kind": "time"})
+    return Meta(ge=low, le=high, description=doc, extra={"kind": "duration", "arguments": (low, high)})
 
 
 def count(low: int, high: int, doc: str) -> Meta:

@@ -5,15 +5,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from graphlib import TopologicalSorter
+from typing import TYPE_CHECKING, Annotated
 
 from canopsis.core.chain import WORKER, Link, faults
 from canopsis.errors import ConfigError
 from canopsis.runtime.manifest import Registry
+from canopsis.settings import setting
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
-from canopsis.transport.topology import Queue, Topology, site_topology
+
+if TYPE_CHECKING:
+    from canopsis.transport.topology import Queue, Topology
 
 FILE = "amqp2engines.conf"
+PARTITIONS = 8
+BEAT_INTERVAL = 60.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,19 +27,27 @@ class EngineSettings:
     """One ``[engine:NAME]`` section. ``beat_interval`` is in seconds; ``options`` are the engine's own."""
 
     name: str
-    process: str = WORKER
-    next: tuple[str, ...] = ()
-    beat_interval: float = 60.0
-    instances: int = 1
+    process: Annotated[
+        str, setting("The process it runs in. Events pass in memory within a process, by queue between two.", "name")
+    ] = WORKER
+    next: Annotated[tuple[str, ...], setting("The engines that receive its output; empty: the chain ends here.")] = ()
+    beat_interval: Annotated[
+        float, setting("Time between beats (periodic work, own metrics).", "duration", 1, 86400)
+    ] = BEAT_INTERVAL
+    instances: Annotated[
+        int, setting("Processes per host; the same for all engines of a process.", "integer", 1, 64)
+    ] = 1
     options: Mapping[str, object] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
 class ChainSettings:
-    """The chain of a site. ``partitions`` is how many queues the entities are spread over."""
+    """The chain of a site."""
 
     engines: tuple[EngineSettings, ...]
-    partitions: int = 8
+    partitions: Annotated[
+        int, setting("Number of queues that share the entities; fixed when the site is created.", "integer", 1, 256)
+    ] = PARTITIONS
 
     def engine(self, name: str) -> EngineSettings:
         """Return an engine of the chain by name. Raises KeyError."""
@@ -78,6 +92,8 @@ class ChainSettings:
 
     def topology(self, registry: Registry) -> Topology:
         """Return the queues of the site."""
+        from canopsis.transport.topology import Topology  # noqa: PLC0415 - `service` must not load kombu
+
         return Topology(tuple(queue for process in self.processes() for queue in self._queues(process, registry)))
 
     def documents(self, registry: Registry) -> dict[str, dict[str, object]]:
@@ -93,6 +109,8 @@ class ChainSettings:
         }
 
     def _queues(self, process: str, registry: Registry) -> tuple[Queue, ...]:
+        from canopsis.transport.topology import site_topology  # noqa: PLC0415 - `service` must not load kombu
+
         entries = [registry[name] for name in self.entries(process, registry)]
         raw = {each.name: each.binding for each in entries if each.input == "raw"}
         return site_topology(raw, [each.name for each in entries if each.input == "events"], self.partitions).queues

@@ -1,33 +1,35 @@
 """Where the brokers are and who we are to them."""
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass, field
+from typing import Annotated, Literal
+
+from canopsis.settings import CaFile, Password, Tls, setting, time_limit
 
 
 @dataclass(frozen=True, slots=True)
 class AmqpSettings:
-    """The brokers of a site. Times are in seconds.
+    """The brokers of a site. Times are in seconds. A broker may lower ``heartbeat``."""
 
-    ``hosts`` are (name or address, port); any of them will do. ``heartbeat`` is asked for and may
-    be lowered by the broker. ``write_timeout`` is how long a broker that does not read (memory or
-    disk alarm) may hold a writer up before the connection is given up.
-    ``queue_type`` is what our queues are declared as: ``quorum``, or ``classic`` for mirroring by policy.
-    """
-
-    hosts: tuple[tuple[str, int], ...] = (("127.0.0.1", 5672),)
-    vhost: str = "canopsis"
-    user: str = "guest"
-    password: str = field(default="", repr=False)
-    heartbeat: float = 30.0
-    connect_timeout: float = 5.0
-    write_timeout: float = 30.0
-    tls: bool = False
-    ca_file: str = ""
-    certificate_file: str = ""
-    key_file: str = ""
-    queue_type: str = "quorum"
+    hosts: Annotated[
+        tuple[tuple[str, int], ...], setting("The brokers; if one fails, another is tried.", "hosts", required=True)
+    ] = (("127.0.0.1", 5672),)
+    vhost: Annotated[str, setting("The site's virtual host in RabbitMQ.", "word", key="virtual_host")] = "canopsis"
+    user: Annotated[str, setting("The user name.", section="user", key="userid", required=True)] = "guest"
+    password: Password = field(default="", repr=False)
+    queue_type: Annotated[
+        Literal["quorum", "classic"],
+        setting("Type of the queues; a broker policy mirrors classic queues (RabbitMQ 3 only)."),
+    ] = "quorum"
+    heartbeat: Annotated[
+        float, setting("A connection is closed after two heartbeats of silence.", "duration", 5, 600)
+    ] = 30.0
+    connect_timeout: Annotated[float, time_limit("Timeout for connecting to one broker.")] = 5.0
+    write_timeout: Annotated[float, time_limit("How long a broker low on memory or disk may block a write.")] = 30.0
+    tls: Tls = False
+    ca_file: CaFile = ""
+    certificate_file: Annotated[str, setting("Client certificate, if the brokers require one.")] = ""
+    key_file: Annotated[str, setting("Private key of the client certificate.")] = ""
 
     @property
     def trusting(self) -> str:

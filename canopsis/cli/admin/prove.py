@@ -15,8 +15,8 @@ from canopsis.cli.common import DONE, NOT_DONE, USAGE, command, complain, murmur
 from canopsis.errors import CanopsisError, ConfigError, InputError, SiteError
 from canopsis.ops import settings
 from canopsis.ops.client.apiclient import Api
+from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.configuration import files
-from canopsis.ops.configuration.files import ClientSettings
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.prove import outages, plan, report

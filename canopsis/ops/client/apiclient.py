@@ -14,7 +14,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 from canopsis.core.retry_after import seconds_to_wait
 from canopsis.errors import SiteAwayError, SiteError
-from canopsis.ops.configuration.files import ClientSettings
+from canopsis.ops.client.settings import ClientSettings
 
 PREFIX = "/api/v1"
 

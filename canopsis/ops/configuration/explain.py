@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 
 from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError
-from canopsis.ops.configuration import value_types
 from canopsis.ops.configuration.ini import Values, nearest
 from canopsis.ops.configuration.model import (
     CHAIN,
@@ -134,7 +133,7 @@ def effective(values: Values) -> dict[str, dict[str, dict[str, str]]]:
         keys = keys_of(section, name) if section else {}
         shown[name] = {
             key: {
-                "value": MASK if keys[key].secret else _shown(keys[key], value),
+                "value": MASK if keys[key].secret else keys[key].kind.show(value),
                 "from": "file" if (name, key) in values.given else "default",
             }
             for key, value in found.items()
@@ -183,9 +182,3 @@ def _default(key: Key, quote: str = "") -> str:
     if key.default is None:
         return "none, must be given"
     return f"{quote}{key.default}{quote}" if key.default else "empty"
-
-
-def _shown(key: Key, value: object) -> str:
-    if key.kind.name == "time" and isinstance(value, int | float):
-        return value_types.seconds(value)
-    return value_types.show(value)

@@ -6,23 +6,12 @@ It imports no server's client library, so that ``service`` starts at once.
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, field
 
 from canopsis.errors import ConfigError, SiteError
+from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.configuration.ini import Values, demand, nearest, read
-from canopsis.ops.configuration.model import AMQP, CLIENT, FILES, HYPCONTROL, File
+from canopsis.ops.configuration.model import AMQP, CLIENT, FILES, HYPCONTROL, File, fields_of
 from canopsis.ops.prefix import Prefix, user_name
-
-
-@dataclass(frozen=True, slots=True)
-class ClientSettings:
-    """How to reach the API: any of ``urls``. ``source`` is the file this comes from; ``timeout`` is in seconds."""
-
-    urls: tuple[str, ...]
-    authkey: str = field(repr=False)
-    timeout: float = 30.0
-    ca_file: str = ""
-    source: str = CLIENT.name
 
 
 def load(prefix: Prefix, file: File) -> Values:
@@ -55,9 +44,7 @@ def client(prefix: Prefix) -> ClientSettings:
     if path.exists() and not os.access(path, os.R_OK):
         owner = user_name(prefix.owner)
         raise SiteError(f"{path} is for {owner} alone (it holds a key): run this as {owner} or as root")
-    values = dict(load(prefix, CLIENT).sections["api"])
-    urls = values.pop("url")
-    return ClientSettings(urls, **values, source=str(path))
+    return ClientSettings(**fields_of(ClientSettings, load(prefix, CLIENT).sections["api"]), source=str(path))
 
 
 def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:

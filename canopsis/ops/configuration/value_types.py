@@ -30,10 +30,14 @@ class ValueType:
     allowed: str
     read: Callable[[str], Any]
 
+    def show(self, value: object) -> str:
+        """Return ``value`` as a file would give it."""
+        return seconds(value) if self.name == "time" and isinstance(value, int | float) else show(value)
 
-def text(allowed: str = "one line of text") -> ValueType:
+
+def text() -> ValueType:
     """Return the kind of any text, which may be empty."""
-    return ValueType("text", allowed, str)
+    return ValueType("text", "one line of text", str)
 
 
 def word() -> ValueType:

@@ -1,40 +1,48 @@
-"""Where the database is, who we are to it, and how long documents are kept."""
-
-from __future__ import annotations
+"""The settings of ``etc/storage.conf``: the connection to MongoDB, and retention."""
 
 from dataclasses import dataclass, field
+from typing import Annotated
+
+from canopsis.settings import CaFile, Password, Tls, setting, time_limit
 
 DAY = 86400
+_LONGEST = 3.2e8
 
 
 @dataclass(frozen=True, slots=True)
 class StoreSettings:
-    """The replica set of a site. Times are in seconds.
+    """The replica set of a site. Times are in seconds."""
 
-    ``timeout`` bounds one operation with all its retries, ``selection_timeout`` the search for a
-    primary within it.
-    """
-
-    hosts: tuple[tuple[str, int], ...] = (("127.0.0.1", 27017),)
-    replica_set: str = "canopsis"
-    database: str = "canopsis"
-    user: str = ""
-    password: str = field(default="", repr=False)
-    auth_source: str = "admin"
-    timeout: float = 10.0
-    selection_timeout: float = 5.0
-    connect_timeout: float = 3.0
-    pool_size: int = 20
-    tls: bool = False
-    ca_file: str = ""
-    certificate_key_file: str = ""
+    hosts: Annotated[
+        tuple[tuple[str, int], ...],
+        setting("Members of the replica set; the others are discovered.", "hosts", required=True),
+    ] = (("127.0.0.1", 27017),)
+    replica_set: Annotated[str, setting("Name of the replica set.", "word")] = "canopsis"
+    database: Annotated[str, setting("Name of the database.", "word")] = "canopsis"
+    user: Annotated[str, setting("The user name.", section="user", key="username", required=True)] = ""
+    password: Password = field(default="", repr=False)
+    auth_source: Annotated[str, setting("The database that stores the users.", "word")] = "admin"
+    timeout: Annotated[float, time_limit("Timeout for one operation, including retries.")] = 10.0
+    selection_timeout: Annotated[float, time_limit("Timeout for finding a primary, within `timeout`.")] = 5.0
+    connect_timeout: Annotated[float, time_limit("Timeout for connecting to one member.")] = 3.0
+    pool_size: Annotated[int, setting("Maximum number of connections per process.", "integer", 1, 1000)] = 20
+    tls: Tls = False
+    ca_file: CaFile = ""
+    certificate_key_file: Annotated[str, setting("Client certificate and its private key, in one file.")] = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Retention:
-    """How long documents are kept, in seconds. The values of events live on in hourly documents."""
+    """How long documents are kept, in seconds."""
 
-    events: int = 30 * DAY
-    metrics_hourly: int = 400 * DAY
-    dead_letters: int = 30 * DAY
-    audit: int = 400 * DAY
+    events: Annotated[
+        int,
+        setting(
+            "Raw events; their metrics are kept separately. Less than 3h counts as 3h.", "duration", 3600, _LONGEST
+        ),
+    ] = 30 * DAY
+    metrics_hourly: Annotated[int, setting("Metric points, stored by the hour.", "duration", DAY, _LONGEST)] = 400 * DAY
+    dead_letters: Annotated[int, setting("Messages that could not be processed.", "duration", 3600, _LONGEST)] = (
+        30 * DAY
+    )
+    audit: Annotated[int, setting("The audit trail.", "duration", DAY, _LONGEST)] = 400 * DAY

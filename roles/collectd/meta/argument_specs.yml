@@ -19,7 +19,7 @@ argument_specs:
       collectd_amqp: {type: dict, no_log: true, description: "Parts of canopsis_amqp_url, brokers that are not ours; empty: ours."}
       collectd_amqp_hosts: {type: list, elements: str, description: "Brokers as host:port; default: the URL, or the group rabbitmq."}
       collectd_amqp_port: {type: int, description: Port of the brokers.}
-      collectd_amqp_vhost: {type: str, description: Virtual host of the site.}
+      collectd_amqp_vhost: {type: str, description: "The site's virtual host in RabbitMQ."}
       collectd_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
       collectd_amqp_password:
         {type: str, required: true, no_log: true, description: "Password of collectd; that of the URL, or rabbitmq_collectd_password."}

@@ -5,7 +5,7 @@ argument_specs:
     description: Writes the chain, brings the database to this release's shape and runs one program an engine process.
     options:
       engines_prefix: {type: path, description: The prefix of the site.}
-      engines_partitions: {type: int, description: "Queues that entities are spread over; fixed when a site is made."}
+      engines_partitions: {type: int, description: "Number of queues that share the entities; fixed when the site is created."}
       engines_chain:
         type: list
         elements: dict
@@ -15,10 +15,10 @@ argument_specs:
             type: str
             required: true
             description: Name of the engine.
-          process: {type: str, description: "Process it runs in; engines of one process pass events in memory."}
-          next: {type: list, elements: str, description: Engines that get what it lets through.}
-          beat_interval: {type: str, description: Time between two beats.}
-          instances: {type: int, description: Processes on each host.}
+          process: {type: str, description: "The process it runs in. Events pass in memory within a process, by queue between two."}
+          next: {type: list, elements: str, description: "The engines that receive its output; empty: the chain ends here."}
+          beat_interval: {type: str, description: "Time between beats (periodic work, own metrics)."}
+          instances: {type: int, description: "Processes per host; the same for all engines of a process."}
           options: {type: dict, description: Options of this engine.}
       engines_own:
         {type: list, elements: str, description: "Engines that the site's own packages give, by name: they may stand in the chain."}

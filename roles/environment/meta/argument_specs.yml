@@ -19,13 +19,13 @@ argument_specs:
       environment_secrets_generate: {type: bool, description: Make missing secrets in etc/secrets.yml; for a site of one host.}
       environment_amqp: {type: dict, no_log: true, description: "Parts of canopsis_amqp_url, brokers that are not ours; empty: ours."}
       environment_amqp_hosts: {type: list, elements: str, description: "Brokers as host:port; default: the URL, or the group rabbitmq."}
-      environment_amqp_vhost: {type: str, description: Virtual host of the site.}
+      environment_amqp_vhost: {type: str, description: "The site's virtual host in RabbitMQ."}
       environment_storage:
         {type: dict, no_log: true, description: "Parts of canopsis_mongodb_url, a database that is not ours; empty: ours."}
       environment_storage_hosts:
         {type: list, elements: str, description: "Databases as host:port; default: the URL, or the group mongodb."}
-      environment_storage_replica_set: {type: str, description: Name of the replica set.}
-      environment_storage_database: {type: str, description: Name of the database.}
+      environment_storage_replica_set: {type: str, description: "Name of the replica set."}
+      environment_storage_database: {type: str, description: "Name of the database."}
       environment_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
       environment_retention: {type: dict, description: "How long documents are kept: keys of [retention] in storage.conf."}
       environment_types_db:

@@ -8,8 +8,8 @@ argument_specs:
       mongodb_listen: {type: str, description: Address that mongod listens on.}
       mongodb_address: {type: str, description: Address by which the other members reach this one.}
       mongodb_port: {type: int, description: Port of mongod.}
-      mongodb_replica_set: {type: str, description: Name of the replica set.}
-      mongodb_database: {type: str, description: Name of the database of the site.}
+      mongodb_replica_set: {type: str, description: "Name of the replica set."}
+      mongodb_database: {type: str, description: "Name of the database."}
       mongodb_members: {type: list, elements: str, description: "Members as host:port; default: the group mongodb."}
       mongodb_data_path: {type: path, description: Where the data is.}
       mongodb_cache_gb: {type: float, description: "WiredTiger's cache in GB; 0: half of what other roles leave, at least 0.25."}

@@ -18,11 +18,11 @@ argument_specs:
       rabbitmq_expelled: {type: list, elements: str, description: Nodes that expel takes out of the cluster.}
       rabbitmq_lost: {type: list, elements: str, description: Nodes that recover gives up because they never come back.}
       rabbitmq_cluster_name: {type: str, description: Name of the cluster.}
-      rabbitmq_vhost: {type: str, description: Virtual host of the site.}
+      rabbitmq_vhost: {type: str, description: "The site's virtual host in RabbitMQ."}
       rabbitmq_ha_mode:
         type: str
         choices: [quorum, classic]
-        description: "How queues are kept on several nodes; classic: mirrored, RabbitMQ 3 only."
+        description: "Type of the queues; a broker policy mirrors classic queues (RabbitMQ 3 only)."
       rabbitmq_policies: {type: list, elements: dict, description: "Policies: name, pattern, definition, priority, apply-to."}
       rabbitmq_memory_watermark: {type: float, description: Share of the memory at which publishers are held.}
       rabbitmq_disk_free_limit: {type: str, description: Free space below which publishers are held.}

@@ -10,29 +10,31 @@ argument_specs:
       webserver_port: {type: int, description: "Port, in the gunicorn command of etc/supervisord.d/webserver.conf."}
       webserver_workers: {type: int, description: Processes of gunicorn.}
       webserver_threads: {type: int, description: Requests that each process works on at once.}
-      webserver_stream_port: {type: int, description: "Port of the live streams; by default the one after webserver_port."}
+      webserver_stream_port:
+        {type: int, description: "Port of the program webstream; live streams are redirected to it. Default: webserver_port + 1."}
       webserver_stream_threads:
         {type: int, description: "Threads of the process that serves live streams: 20 more than it can have streams."}
       webserver_providers:
         type: list
         elements: str
         choices: [local, authkey, basic, ldap, cas, oidc, header]
-        description: "Ways to log in, tried in this order."
-      webserver_url: {type: str, description: "The site as browsers see it, as in https://canopsis.example.org; cas and oidc need it."}
+        description: "Login methods, tried in this order; each external one has its own settings."
+      webserver_url: {type: str, description: "Public URL, such as https://canopsis.example.org; cas and oidc need it."}
       webserver_logins:
         {type: dict, description: "Settings of ldap, cas, oidc and header, by these names: the keys of [auth:NAME] in webserver.conf."}
       webserver_login_secrets: {type: dict, no_log: true, description: "Their secrets, as in {ldap: {bind_password: …}}."}
-      webserver_session_lifetime: {type: int, description: Seconds after which a session ends.}
+      webserver_session_lifetime: {type: int, description: "How long a session lasts; a plain number is seconds."}
       webserver_services: {type: dict, description: "Web services to turn off, as in {metrics: false}; every other one is on."}
-      webserver_debug: {type: bool, description: Whether every request is logged with its details.}
+      webserver_debug: {type: bool, description: "Log every request in detail."}
       webserver_trusted_proxies:
-        {type: list, elements: str, description: "Addresses or networks of reverse proxies whose X-Forwarded-For is believed."}
+        {type: list, elements: str, description: "Addresses or networks of reverse proxies whose X-Forwarded-For and -Proto are trusted."}
       webserver_allowed_origins:
-        {type: list, elements: str, description: "Sites whose pages may call the API from a browser, as in https://wall.example.org."}
+        {type: list, elements: str, description: "Origins whose pages may call the API with a key (CORS), such as https://wall.example.org."}
       webserver_admin_name: {type: str, description: Name of the administrator.}
       webserver_commands_name: {type: str, description: "Name of the operator as whom commands ask on hosts of brokers or collectd alone."}
       webserver_commands_authkey: {type: str, required: true, no_log: true, description: "Its key; empty when no host needs it."}
       webserver_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
-      webserver_session_secret: {type: str, required: true, no_log: true, description: "Signs the cookies; the same on every web host."}
+      webserver_session_secret:
+        {type: str, required: true, no_log: true, description: "Signs session cookies; must be the same on every web server."}
       webserver_admin_login_password: {type: str, required: true, no_log: true, description: Password of the administrator.}
       webserver_admin_authkey: {type: str, required: true, no_log: true, description: Key of the administrator for the API.}

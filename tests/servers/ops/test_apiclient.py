@@ -12,7 +12,7 @@ from http_server import reply, serving, speaking
 
 from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import Api
-from canopsis.ops.configuration.files import ClientSettings
+from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.host import probes
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix

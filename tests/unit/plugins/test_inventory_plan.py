@@ -8,11 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from ansible.module_utils.canopsis_inventory import PORTS, Inventory, check, is_ours, options_of
 from ansible.module_utils.canopsis_values import Option, is_address
-
-from canopsis.api.settings import PROVIDERS
 
 ROOT = Path(__file__).resolve().parents[3]
 TIERS = ("mongodb", "rabbitmq", "engines", "webserver", "collectd")
@@ -244,11 +241,6 @@ def test_the_ports_are_those_of_the_role():
     said = {name: int(port) for name, port in re.findall(r"'(\w+_port)': \w+ \| default\((\d+)\)", defaults)}
     said["webserver_stream_port"] = said["canopsis_web_port"] + 1
     assert said == {name: port for ports in PORTS.values() for name, port in ports.items()}
-
-
-def test_providers_are_those_there_are():
-    options = options_of(yaml.safe_load(path.read_text()) for path in ROOT.glob("roles/*/meta/argument_specs.yml"))
-    assert options["webserver_providers"].choices == PROVIDERS
 
 
 def test_options_come_from_the_specs():

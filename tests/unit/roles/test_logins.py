@@ -1,10 +1,8 @@
 """The variables of the ways to log in, as the web server reads them."""
 
-import tables
 from test_clusters_of_others import OWN, written
 
 from canopsis.api.login_settings import LdapSettings
-from canopsis.api.settings import PROVIDERS
 from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix
 
@@ -37,7 +35,3 @@ def test_the_settings_are_read_as_they_were_given(tmp_path):
             roles=(("cn=heads,dc=x", "admin"), ("ops", "operator"), ("ops", "noc")),
         ),
     )
-
-
-def test_the_role_offers_every_provider():
-    assert set(tables.options("webserver")["webserver_providers"]["choices"]) == set(PROVIDERS)
