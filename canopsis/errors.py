@@ -9,6 +9,7 @@
     │   └── InvalidRule       a rule that cannot be used: rule, field, value, allowed
     ├── RuleFailure           a rule could not do on an event what it says; the event goes on as the rule says
     ├── DeliveryError         a notification was not delivered: why, and whether trying again makes sense
+    ├── HttpError             an outgoing HTTP request got no response: why, and whether it was sent
     ├── ConfigError           a configuration file is wrong: file, section, key, what to do
     ├── TransportError        the broker did not take or give a message (try again)
     ├── StoreError            the database did not answer (try again)
@@ -79,6 +80,15 @@ class DeliveryError(CanopsisError):
         self.again = again
         self.after = after
         self.reached = reached
+        super().__init__(reason)
+
+
+class HttpError(CanopsisError):
+    """An outgoing request got no response. If it was ``sent``, the server may have acted. ``tls``: TLS failed."""
+
+    def __init__(self, reason: str, *, sent: bool, tls: bool = False) -> None:
+        self.sent = sent
+        self.tls = tls
         super().__init__(reason)
 
 

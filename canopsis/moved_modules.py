@@ -61,7 +61,7 @@ MOVED = {
     f"canopsis.{old}.{name.partition(':')[0]}": f"canopsis.{new}.{name.rpartition(':')[2]}"
     for old, new, names in _MOVES
     for name in names.split()
-}
+} | {"canopsis.notifiers.deadline": "canopsis.deadline"}
 
 
 class OldNames:

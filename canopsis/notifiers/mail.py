@@ -15,9 +15,10 @@ from msgspec import Meta, structs
 from canopsis.core.rules import mail_server
 from canopsis.core.rules.mail_server import ADDRESS, DEFAULT, MailServer
 from canopsis.core.rules.notification import Message
+from canopsis.deadline import ended_after
 from canopsis.errors import DeliveryError, InputError, bounded
-from canopsis.notifiers.deadline import ended_after
-from canopsis.notifiers.notifier import Lookup, Notifier, Receipt, Settings, secret, setting, tls_context
+from canopsis.http_client import tls_context
+from canopsis.notifiers.notifier import Lookup, Notifier, Receipt, Settings, secret, setting
 
 DOMAIN = "canopsis.invalid"
 """Behind the ``@`` of the ids of our messages, which lead nowhere."""

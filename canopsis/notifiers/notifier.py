@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ssl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -14,7 +13,8 @@ import msgspec
 from canopsis import extensions
 from canopsis.core.rules.notification import Message
 from canopsis.core.structs import prepare, refusal
-from canopsis.errors import DeliveryError, InputError, shorten
+from canopsis.errors import InputError, shorten
+from canopsis.http_client import host_of
 
 GROUP = "canopsis.notifiers"
 """The group of entry points under which a site's own package gives its notifiers: ``NAME = module:NOTIFIER``."""
@@ -139,23 +139,6 @@ def unmasked(given: object, shown: object, stored: object, field: str) -> object
     if given == shown:
         return stored
     raise InputError(field, MASK, "the secret itself: there is none that could be kept")
-
-
-def host_of(url: str) -> str:
-    """Return host and port of an address, without who logs in there."""
-    return urlsplit(url).netloc.rpartition("@")[2]
-
-
-def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
-    """Return how a receiver is trusted: by the certificates in ``ca_file``, or the host's. Raises DeliveryError."""
-    try:
-        context = ssl.create_default_context(cafile=ca_file or None)
-    except OSError as error:
-        raise DeliveryError(f"ca_file {ca_file} cannot be read: {error.strerror or error}", again=True) from None
-    if not verify:
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-    return context
 
 
 @cache

@@ -2,31 +2,16 @@
 
 from __future__ import annotations
 
-import http.client
 import re
-import time
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from typing import Annotated
 from urllib.parse import urlsplit
 
 import msgspec
 
-from canopsis import __version__
-from canopsis.core.retry_after import seconds_to_wait
 from canopsis.core.rules.notification import Message
-from canopsis.errors import DeliveryError, InputError, bounded
-from canopsis.notifiers.deadline import ended_after
-from canopsis.notifiers.notifier import (
-    Notifier,
-    Receipt,
-    Settings,
-    host_of,
-    secret,
-    secret_url,
-    setting,
-    tls_context,
-)
+from canopsis.errors import DeliveryError, HttpError, InputError, bounded
+from canopsis.http_client import Client, Response, host_of
+from canopsis.notifiers.notifier import Notifier, Receipt, Settings, secret, secret_url, setting
 
 MOST_SHOWN = 400
 """Characters of an answer that a receipt keeps."""
@@ -78,24 +63,12 @@ def deliver(message: Message, settings: WebhookSettings) -> Receipt:
 
 def post(settings: WebhookSettings, message_id: str, body: bytes) -> Receipt:
     """Post ``body``, JSON unless the headers of ``settings`` say otherwise. Raises DeliveryError."""
-    headers = {
-        "Content-Type": "application/json",
-        "User-Agent": f"canopsis/{__version__}",
-        "Idempotency-Key": message_id,
-    }
-    given = {name.lower() for name in settings.headers}
-    headers = {name: value for name, value in headers.items() if name.lower() not in given} | settings.headers
-    parts = urlsplit(settings.url)
-    target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-    connection = _connection(settings)
-    with _failures(host_of(settings.url), settings.timeout), closing(connection):
-        connection.connect()
-        sock = connection.sock
-        with ended_after(settings.timeout, lambda: sock):
-            connection.request("POST", target, body, headers)
-            response = connection.getresponse()
-            said = response.read(4 * MOST_SHOWN).decode("utf-8", "replace")
-    return _judged(response, said.strip())
+    headers = {"Content-Type": "application/json", "Idempotency-Key": message_id, **settings.headers}
+    client = Client(settings.timeout, settings.ca_file, settings.verify, max_bytes=4 * MOST_SHOWN)
+    try:
+        return _receipt(client.request("POST", settings.url, body, headers))
+    except HttpError as error:
+        raise DeliveryError(f"{host_of(settings.url)}: {error}", again=True) from None
 
 
 def body_of(message: Message) -> bytes:
@@ -106,18 +79,9 @@ def body_of(message: Message) -> bytes:
     return msgspec.json.encode({**own, "happened": message.happened, **message.alert})
 
 
-def _connection(settings: WebhookSettings) -> http.client.HTTPConnection:
-    parts = urlsplit(settings.url)
-    host = parts.hostname or ""
-    if parts.scheme == "http":
-        return http.client.HTTPConnection(host, parts.port, timeout=settings.timeout)
-    context = tls_context(settings.ca_file, settings.verify)
-    return http.client.HTTPSConnection(host, parts.port, timeout=settings.timeout, context=context)
-
-
-def _judged(response: http.client.HTTPResponse, said: str) -> Receipt:
+def _receipt(response: Response) -> Receipt:
     """Return the receipt of an answer. Raises DeliveryError."""
-    status = response.status
+    status, said = response.status, response.content.decode("utf-8", "replace").strip()
     receipt = f"{status} {response.reason}{': ' if said else ''}{bounded(said, MOST_SHOWN)}"
     if 200 <= status < 300:
         if found := _FAILURE.search(said):
@@ -126,27 +90,11 @@ def _judged(response: http.client.HTTPResponse, said: str) -> Receipt:
         return receipt
     if 300 <= status < 400:
         raise DeliveryError(f"{receipt} (another address is meant: put it into url)", again=False)
-    raise DeliveryError(receipt, again=_is_later(status), after=_wait_of(response))
+    raise DeliveryError(receipt, again=_is_later(status), after=min(response.retry_after or 0.0, _LONGEST_WAIT))
 
 
 def _is_later(status: int) -> bool:
     return status >= 500 or status in _AGAIN
-
-
-def _wait_of(response: http.client.HTTPResponse) -> float:
-    return min(seconds_to_wait(response.headers.get("Retry-After", ""), time.time()) or 0.0, _LONGEST_WAIT)
-
-
-@contextmanager
-def _failures(host: str, timeout: float) -> Iterator[None]:
-    try:
-        yield
-    except TimeoutError:
-        raise DeliveryError(f"{host} gave no answer in {timeout:g} s", again=True) from None
-    except (OSError, http.client.HTTPException) as error:
-        # The text of an exception may hold the address, and that a token.
-        why = (error.strerror if isinstance(error, OSError) else "") or type(error).__name__
-        raise DeliveryError(f"{host}: {why}", again=True) from None
 
 
 NOTIFIER = Notifier("webhook", "HTTP POST of JSON, or of what a template makes.", WebhookSettings, deliver)

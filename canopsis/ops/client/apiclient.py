@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import http.client
 import json
-import ssl
-import time
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from dataclasses import dataclass
+from http import HTTPStatus
 from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
-from canopsis.core.retry_after import seconds_to_wait
-from canopsis.errors import SiteAwayError, SiteError
+from canopsis.errors import HttpError, SiteAwayError, SiteError
+from canopsis.http_client import Client
 from canopsis.ops.client.settings import ClientSettings
 
 PREFIX = "/api/v1"
@@ -38,7 +35,7 @@ class Answer:
     @property
     def good(self) -> bool:
         """Whether the request was done."""
-        return self.status < http.client.BAD_REQUEST
+        return self.status < HTTPStatus.BAD_REQUEST
 
     def json(self) -> Any:  # noqa: ANN401 - JSON is anything
         """Return the content. Raises SiteError when it is not JSON (something else answers there)."""
@@ -60,11 +57,13 @@ class Answer:
 
 
 class Api:
-    """The way to the API, a connection a call; not to be shared by threads. Who answered is asked first again."""
+    """Calls the API, starting with the web server that answered last. Not thread-safe."""
 
     def __init__(self, settings: ClientSettings) -> None:
         self._settings = settings
         self._urls = list(settings.urls)
+        connect_timeout = min(settings.timeout, _CONNECT_TIMEOUT) if len(self._urls) > 1 else None
+        self._client = Client(settings.timeout, settings.ca_file, connect_timeout=connect_timeout, streaming=True)
 
     def call(
         self,
@@ -85,7 +84,7 @@ class Api:
         if body is not None:
             headers["Content-Type"] = content_type
         answer = self._ask(method, target, body, headers)
-        if answer.status == http.client.UNAUTHORIZED:
+        if answer.status == HTTPStatus.UNAUTHORIZED:
             raise SiteError(f"{self._urls[0]} refuses the authkey in {self._settings.source}: {answer.problem()}")
         return answer
 
@@ -104,83 +103,35 @@ class Api:
         found = {}
         for url in self._urls[1:]:
             try:
-                self._connected(url).close()
-            except SiteError as error:
-                # What to do is the same for all of them, and said by who asks.
-                found[url] = str(error).removesuffix(f"; {_NEXT}")
+                self._client.connect(url).close()
+            except HttpError as error:
+                found[url] = self._reason(url, error)
         return found
 
-    def _new_connection(self, url: str) -> http.client.HTTPConnection:
-        parts = urlsplit(url)
-        host, port, timeout = parts.hostname or "", parts.port, self._settings.timeout
-        if len(self._urls) > 1:
-            timeout = min(timeout, _CONNECT_TIMEOUT)
-        if parts.scheme == "http":
-            return http.client.HTTPConnection(host, port, timeout=timeout)
-        try:
-            context = ssl.create_default_context(cafile=self._settings.ca_file or None)
-        except OSError as error:
-            where = f"{url}: ca_file {self._settings.ca_file} in {self._settings.source}"
-            raise SiteError(f"{where} cannot be read: {error.strerror or error}") from None
-        return http.client.HTTPSConnection(host, port, timeout=timeout, context=context)
-
-    def _connected(self, url: str) -> http.client.HTTPConnection:
-        """Return a connection that is made. Raises SiteError."""
-        connection = self._new_connection(url)
-        with self._errors(url, connection.timeout or self._settings.timeout):
-            connection.connect()
-        connection.sock.settimeout(self._settings.timeout)
-        return connection
-
-    def _any(self) -> tuple[str, http.client.HTTPConnection]:
-        """Return the first web server that takes a connection, and that. Raises SiteError naming all that do not.
-
-        Nothing was sent then: only so is another one asked, for who got a request may have done it.
-        """
-        failures = []
-        for url in tuple(self._urls):
-            try:
-                connection = self._connected(url)
-            except SiteError as error:
-                failures.append(error)
-                continue
-            self._urls.sort(key=lambda each: each != url)
-            return url, connection
-        kind = SiteAwayError if any(isinstance(each, SiteAwayError) for each in failures) else SiteError
-        raise kind("; ".join(map(str, failures)))
-
-    @contextmanager
-    def _errors(self, where: str, timeout: float) -> Iterator[None]:
-        try:
-            yield
-        except TimeoutError:
-            raise SiteAwayError(f"{where} gave no answer in {timeout:g} s; {_NEXT}") from None
-        except ssl.SSLError as error:
-            raise SiteError(f"{where}: {error}; see ca_file in {self._settings.source}") from None
-        except (OSError, http.client.HTTPException) as error:
-            raise SiteAwayError(f"no API at {where} ({_reason(error)}); {_NEXT}") from None
-
     def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> Answer:
-        where, connection = self._any()
-        try:
-            with self._errors(where, self._settings.timeout):
-                connection.request(method, quote(urlsplit(where).path, safe=_SAFE) + target, body, dict(headers))
-                response = connection.getresponse()
-                content = response.read()
-        finally:
-            connection.close()
-        return Answer(
-            response.status, response.reason, content, response.headers.get_content_type(), _seconds(response)
-        )
+        """Try the next web server only if nothing was sent: one that got the request may have carried it out."""
+        failures = {}
+        for url in tuple(self._urls):
+            parts = urlsplit(url)
+            base = parts._replace(path=quote(parts.path, safe=_SAFE)).geturl()
+            try:
+                # The slash keeps a path from becoming part of the host name.
+                got = self._client.request(method, f"{base}/{target.removeprefix('/')}", body, headers)
+            except HttpError as error:
+                if error.sent:
+                    raise self._failure({url: error}) from None
+                failures[url] = error
+            else:
+                self._urls.sort(key=lambda each: each != url)
+                wait = 0.0 if got.retry_after is None else max(got.retry_after, 1.0)
+                return Answer(got.status, got.reason, got.content, got.content_type, wait)
+        raise self._failure(failures)
 
+    def _failure(self, failures: Mapping[str, HttpError]) -> SiteError:
+        reasons = "; ".join(self._reason(url, error) for url, error in failures.items())
+        if all(error.tls for error in failures.values()):
+            return SiteError(reasons)
+        return SiteAwayError(f"{reasons}; see: service webserver status")
 
-_NEXT = "see: service webserver status"
-
-
-def _reason(error: Exception) -> str:
-    return (error.strerror if isinstance(error, OSError) else "") or str(error) or type(error).__name__
-
-
-def _seconds(response: http.client.HTTPResponse) -> float:
-    seconds = seconds_to_wait(response.headers.get("Retry-After", ""), time.time())
-    return 0.0 if seconds is None else max(seconds, 1.0)
+    def _reason(self, url: str, error: HttpError) -> str:
+        return f"{url}: {error}; see ca_file in {self._settings.source}" if error.tls else f"no API at {url} ({error})"

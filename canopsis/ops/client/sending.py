@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import random
 import threading
@@ -10,6 +9,7 @@ import time
 import uuid
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from http import HTTPStatus
 from itertools import islice
 from typing import Any, TypeVar
 
@@ -23,8 +23,8 @@ PATIENCE = 30.0
 """Seconds for which a request is repeated when the site asks for that, unless the caller chooses."""
 
 _PAUSE = 2.0
-_TAKEN = (http.client.ACCEPTED, http.client.MULTI_STATUS)
-_JUDGED = (*_TAKEN, http.client.BAD_REQUEST, http.client.REQUEST_ENTITY_TOO_LARGE)
+_TAKEN = (HTTPStatus.ACCEPTED, HTTPStatus.MULTI_STATUS)
+_JUDGED = (*_TAKEN, HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
 _LATER = (408, 429, 502, 503, 504)
 """Statuses by which the site, or a proxy before it, says that it cannot now."""
 
@@ -80,7 +80,7 @@ class Sender:
         if not left:
             return
         answer = self._post(list(left.values()))
-        if answer.status == http.client.REQUEST_ENTITY_TOO_LARGE and len(left) > 1:
+        if answer.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(left) > 1:
             self._send_halves(left, results)
             return
         told = _told(answer)

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import http.client
 import re
 import socket
-import ssl
 from collections.abc import Callable
+from http import HTTPStatus
 from pathlib import Path
 
-from canopsis.errors import ConfigError
+from canopsis.errors import ConfigError, HttpError
+from canopsis.http_client import Client
 from canopsis.ops.configuration import files
 from canopsis.ops.configuration.value_types import host_port
 from canopsis.ops.host.programs import ProgramFile
@@ -77,35 +77,16 @@ def _port(host: str, port: int) -> Probe:
 def _healthz(host: str, port: int, certificate: Path | None) -> Probe:
     host = _EVERY_ADDRESS.get(host, host)
     where = f"{'https' if certificate else 'http'}://{host_port(host, port)}{_HEALTHZ}"
+    client = Client(_TIMEOUT, str(certificate or ""), pinned=True, max_bytes=0)
 
     def probe() -> str:
         try:
-            status = _status(host, port, certificate)
-        except (OSError, http.client.HTTPException) as error:
+            status = client.request("GET", where).status
+        except HttpError as error:
             return f"{where}: {error}"
-        return "" if status == http.client.OK else f"{where} answers {status}"
+        return "" if status == HTTPStatus.OK else f"{where} answers {status}"
 
     return probe
-
-
-def _status(host: str, port: int, certificate: Path | None) -> int:
-    connection = http.client.HTTPConnection(host, port, timeout=_TIMEOUT)
-    if certificate:
-        connection = http.client.HTTPSConnection(host, port, timeout=_TIMEOUT, context=_trusting(certificate))
-    try:
-        connection.request("GET", _HEALTHZ)
-        return connection.getresponse().status
-    finally:
-        connection.close()
-
-
-def _trusting(certificate: Path) -> ssl.SSLContext:
-    """Trust the very certificate that the server is told to show: who asks is this host itself, by any name."""
-    context = ssl.create_default_context(cafile=str(certificate))
-    context.check_hostname = False
-    # The certificate is no authority, and nobody else holds its key.
-    context.verify_flags |= ssl.VerifyFlags.VERIFY_X509_PARTIAL_CHAIN
-    return context
 
 
 def is_here(host: str) -> bool:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Protocol
 
 from canopsis.errors import SiteError
@@ -77,9 +77,9 @@ def ask(call: Caller, asked: Asked) -> str:
     wanted = asked.wanted
     given = {"action": wanted.action, "parameters": wanted.parameters, "alarm_ids": list(asked.ids.values())}
     answer = call("POST", f"{PREFIX}/alarms/actions", json.dumps({**given, "task_id": wanted.task_id}).encode())
-    if answer.status > http.client.INTERNAL_SERVER_ERROR or answer.status == http.client.TOO_MANY_REQUESTS:
+    if answer.status > HTTPStatus.INTERNAL_SERVER_ERROR or answer.status == HTTPStatus.TOO_MANY_REQUESTS:
         raise SiteError(answer.problem())
-    if answer.status != http.client.ACCEPTED:
+    if answer.status != HTTPStatus.ACCEPTED:
         return f"task {wanted.task_id} was refused: {answer.problem()}"
     task = answer.json()["data"][0]
     asked.author = str(task["author"])

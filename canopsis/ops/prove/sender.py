@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import threading
 import time
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any
 
 from canopsis.errors import SiteError
@@ -175,20 +175,20 @@ class Sender:
             if event["event_id"] in taken:
                 self.tally.accepted[script].append(event)
                 self.tally.sent += 1
-        if answer.status < http.client.INTERNAL_SERVER_ERROR and answer.status != http.client.TOO_MANY_REQUESTS:
+        if answer.status < HTTPStatus.INTERNAL_SERVER_ERROR and answer.status != HTTPStatus.TOO_MANY_REQUESTS:
             refused = [each["event_id"] for each in events if each["event_id"] not in taken]
             self.tally.refused += [f"event {each} was refused: {answer.problem()}" for each in refused]
             return []
-        if answer.status == http.client.INTERNAL_SERVER_ERROR:
+        if answer.status == HTTPStatus.INTERNAL_SERVER_ERROR:
             self.tally.refused.append(f"the API answered {answer.problem()}")
         return [each for each in left if each[1]["event_id"] not in taken]
 
 
 def _taken(answer: Answer, events: Sequence[Event]) -> set[str]:
     """Return the ids of the events that were accepted: all of them, or those that a 207 names."""
-    if answer.status == http.client.ACCEPTED:
+    if answer.status == HTTPStatus.ACCEPTED:
         return {event["event_id"] for event in events}
-    if answer.status != http.client.MULTI_STATUS:
+    if answer.status != HTTPStatus.MULTI_STATUS:
         return set()
     results: list[dict[str, Any]] = answer.json()["data"]
     return {str(each["event_id"]) for each in results if each.get("status") == "accepted"}

@@ -99,7 +99,7 @@ def test_nobody_there_and_nobody_who_answers(receiver):
     assert (str(error), error.again) == (f"127.0.0.1:{port}: Connection refused", True)
     receiver.statuses.append(0)
     error = failure(receiver.url, timeout=0.3)
-    assert (str(error), error.again) == (f"127.0.0.1:{receiver.port} gave no answer in 0.3 s", True)
+    assert (str(error), error.again) == (f"127.0.0.1:{receiver.port}: no answer in 0.3 s", True)
 
 
 def test_one_who_sends_a_byte_now_and_then_holds_nobody_up():

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import json
+import select
 import socket
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from http_server import reply, serving, speaking
 
-from canopsis.errors import SiteError
+from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.client.apiclient import Api
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.host import probes
@@ -34,6 +36,14 @@ def client(port: int, path: str = "", **settings: object) -> Api:
     return Api(ClientSettings((f"http://127.0.0.1:{port}{path}",), "the-key", **settings))
 
 
+@pytest.fixture
+def away():
+    """The URL of a port of this test that refuses connections."""
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{bound.getsockname()[1]}"
+
+
 def test_a_request_as_it_arrives():
     with serving(echo) as port:
         seen = client(port).data("POST", "/api/v1/events", b'{"a": 1}')
@@ -53,6 +63,7 @@ def test_a_request_as_it_arrives():
         ("/api/v1/alarms?limit=5", None, "/api/v1/alarms?limit=5"),
         ("/api/v1/alarms/a b", None, "/api/v1/alarms/a%20b"),
         ("/api/v1/alarms/é\n", None, "/api/v1/alarms/%C3%A9%0A"),
+        ("x", None, "/x"),
         ("/x%2Fy", None, "/x%2Fy"),
     ],
 )
@@ -68,8 +79,8 @@ def test_one_client_asks_many_times():
         assert [api.data("GET", f"/{number}")["path"] for number in range(3)] == ["/0", "/1", "/2"]
 
 
-def test_a_proxy_of_the_environment_is_not_asked(monkeypatch):
-    monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
+def test_a_proxy_of_the_environment_is_not_asked(monkeypatch, away):
+    monkeypatch.setenv("http_proxy", away)
     with serving(echo) as port:
         assert client(port).data("GET", "/")["path"] == "/"
 
@@ -96,25 +107,28 @@ def test_retry_after(given, seconds):
         assert client(port).call("GET", "/x").retry_after == seconds
 
 
-def test_nobody_there_names_the_url_and_what_to_do():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
-        text = rf"no API at http://127.0.0.1:{port} \(Connection refused\); see: service webserver status"
-        with pytest.raises(SiteError, match=text):
-            client(port).call("GET", "/")
+def test_nobody_there_names_every_url_and_what_to_do(away):
+    text = rf"no API at {away}/a .*; no API at {away}/b \(Connection refused\); see: service webserver status"
+    with pytest.raises(SiteAwayError, match=text):
+        Api(ClientSettings((f"{away}/a", f"{away}/b"), "the-key")).call("GET", "/")
 
 
-def test_g4_another_web_server_is_asked_when_one_takes_no_connection():
-    with socket.socket() as probe, serving(echo) as port:
-        probe.bind(("127.0.0.1", 0))
-        away, here = f"http://127.0.0.1:{probe.getsockname()[1]}", f"http://127.0.0.1:{port}/canopsis"
-        api = Api(ClientSettings((away, here), "the-key"))
+def test_another_web_server_is_asked_when_one_takes_no_connection(away):
+    with serving(echo) as port:
+        api = Api(ClientSettings((away, f"http://127.0.0.1:{port}/canopsis"), "the-key"))
         assert api.data("GET", "/x")["path"] == "/canopsis/x"
-        assert list(api.silent()) == [away]
-        assert "Connection refused" in api.silent()[away]
-        with pytest.raises(SiteError, match=rf"no API at {away} .*; no API at http://127.0.0.1:1 "):
-            Api(ClientSettings((away, "http://127.0.0.1:1"), "the-key")).data("GET", "/x")
+    assert api.silent() == {away: f"no API at {away} (Connection refused)"}
+
+
+def test_a_download_may_outlast_the_timeout():
+    def slowly(request: BaseHTTPRequestHandler):
+        reply(request, 200, b"", Content_Length="15")
+        for _ in range(15):
+            select.select([request.connection], [], [], 0.1)  # until the client hangs up, or the next byte is due
+            request.wfile.write(b"x")
+
+    with serving(slowly) as port:
+        assert client(port, timeout=1).call("GET", "/").content == b"x" * 15
 
 
 def test_g4_who_got_a_request_and_said_nothing_may_have_done_it():
@@ -131,14 +145,8 @@ def test_g4_who_got_a_request_and_said_nothing_may_have_done_it():
     assert asked == []
 
 
-def test_a6_those_that_take_no_connection_are_named():
-    with serving(lambda request: reply(request, 200, b"{}")) as port:
-        api = Api(ClientSettings(("http://127.0.0.1:1", f"http://127.0.0.1:{port}"), "key"))
-        assert api.call("GET", "/").status == 200
-        assert api.silent() == {"http://127.0.0.1:1": "no API at http://127.0.0.1:1 (Connection refused)"}
-
-
-def test_a_name_that_is_none():
+def test_a_name_that_is_none(monkeypatch):
+    monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=socket.gaierror(-2, "Name or service not known")))
     api = Api(ClientSettings(("http://no.invalid:80",), "key"))
     with pytest.raises(SiteError, match=r"no API at http://no\.invalid:80"):
         api.call("GET", "/")
@@ -147,9 +155,7 @@ def test_a_name_that_is_none():
 def test_one_that_says_nothing():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
-        with pytest.raises(
-            SiteError, match=rf"http://127.0.0.1:{port} gave no answer in 0.2 s; see: service webserver"
-        ):
+        with pytest.raises(SiteError, match=rf"http://127.0.0.1:{port} \(no answer in 0.2 s\); see: service webserver"):
             client(port, timeout=0.2).call("GET", "/")
 
 
@@ -181,11 +187,9 @@ def test_https_to_one_that_does_not_speak_it():
             api.call("GET", "/")
 
 
-def test_a_ca_file_that_is_not_there():
-    api = Api(ClientSettings(("https://127.0.0.1:1",), "key", ca_file="/nowhere.pem", source="client.conf"))
-    with pytest.raises(
-        SiteError, match=r"https://127\.0\.0\.1:1: ca_file /nowhere\.pem in client\.conf cannot be read"
-    ):
+def test_a_ca_file_that_is_not_there(away):
+    api = Api(ClientSettings((away.replace("http", "https"),), "key", ca_file="/nowhere.pem", source="client.conf"))
+    with pytest.raises(SiteError, match=r"ca_file /nowhere\.pem cannot be read: .*; see ca_file in client\.conf"):
         api.call("GET", "/")
 
 

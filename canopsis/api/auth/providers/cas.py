@@ -13,10 +13,11 @@ from defusedxml.ElementTree import fromstring
 
 from canopsis.api.auth import Parts, RedirectLogin, unauthorized
 from canopsis.api.auth.external_users import Accounts, Asking, Person
-from canopsis.api.auth.providers.fetch import fetch, host_of
+from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import CasSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError
+from canopsis.http_client import host_of
 from canopsis.store.access.users import User
 
 _SPACE = "{http://www.yale.edu/tp/cas}"

@@ -13,11 +13,12 @@ from authlib.oauth2.rfc7636 import create_s256_code_challenge
 
 from canopsis.api.auth import Parts, RedirectLogin, unauthorized
 from canopsis.api.auth.external_users import Accounts, Asking, Person, refused, texts
-from canopsis.api.auth.providers.fetch import fetch, host_of
+from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.auth.providers.oidc_issuer import Claims, Issuer, no_proof
 from canopsis.api.login_settings import OidcSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError, shorten
+from canopsis.http_client import host_of
 from canopsis.store.access.users import User
 
 _FORM = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}
