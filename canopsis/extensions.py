@@ -54,7 +54,7 @@ def of_site(group: str, kind: type[T], taken: dict[str, T], name: str) -> Found[
         where = f"{point.value} of the package {point.dist.name if point.dist else '?'}"
         if point.name in found.things:
             of_ours = ": it comes with Canopsis" if point.name in taken else ""
-            found.broken[f"{point.name} ({where})"] = f"another one has this name{of_ours}"
+            found.broken[f"{point.name} ({where})"] = f"the name is already taken{of_ours}"
             continue
         try:
             thing = point.load()

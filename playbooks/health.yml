@@ -76,5 +76,5 @@
         that: health_findings | length == 0
         quiet: true
         fail_msg: |-
-          The site is not well:
+          The site is not healthy:
           {{ health_findings | canopsis_findings_table }}

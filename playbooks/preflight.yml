@@ -15,7 +15,7 @@
         quiet: true
         fail_msg: >-
           The inventory has no host in the group canopsis: inventories/small shows how its tiers mongodb, rabbitmq,
-          engines, webserver and collectd stand below it.
+          engines, webserver and collectd are nested in it.
       tags: [preflight, always]
 
 - name: Preflight

@@ -15,8 +15,8 @@
         that: canopsis_confirm_recover | default('') == canopsis_prefix | default('/opt/canopsis')
         quiet: true
         fail_msg: >-
-          This makes what is left of the clusters go on alone; what only a lost member knew is given up.
-          Hosts that never come back are left out by --limit '!HOST'. To go on give
+          This continues with the surviving cluster members; data that only a lost member had is lost.
+          Hosts that never come back are left out by --limit '!HOST'. To continue, pass
           -e canopsis_confirm_recover={{ canopsis_prefix | default('/opt/canopsis') }}
 
 - name: MongoDB

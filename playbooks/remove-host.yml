@@ -51,7 +51,7 @@
       ansible.builtin.assert:
         that: not ansible_playbook_python.startswith((canopsis_prefix | default('/opt/canopsis')) ~ '/')
         quiet: true
-        fail_msg: This ansible-playbook is a part of the site itself. Run it from a controller of its own.
+        fail_msg: This ansible-playbook is a part of the site itself. Run it from a separate controller.
 
     # Without it nothing can be stopped by name any more; an interrupted run may have got that far.
     - name: Look whether the package canopsis is still there
@@ -194,5 +194,5 @@
       ansible.builtin.debug:
         msg: >-
           {{ canopsis_target }} has left. Take it out of the inventory and run site.yml, which tells the other hosts.
-          {{ 'Status misses its engines until `canopsis engine forget ' ~ canopsis_target ~ '` on a host of engines.'
+          {{ 'The status reports its engines as missing until `canopsis engine forget ' ~ canopsis_target ~ '` on a host of engines.'
              if canopsis_target_dead | default(false) | bool and canopsis_target in groups['engines'] | default([]) else '' }}

@@ -14,7 +14,7 @@
         that: canopsis_confirm_uninstall | default('') == canopsis_prefix | default('/opt/canopsis')
         quiet: true
         fail_msg: >-
-          This stops and removes the site in {{ canopsis_prefix | default('/opt/canopsis') }}. To go on give
+          This stops and removes the site in {{ canopsis_prefix | default('/opt/canopsis') }}. To continue, pass
           -e canopsis_confirm_uninstall={{ canopsis_prefix | default('/opt/canopsis') }}
 
     - name: Refuse to remove the Ansible that runs this

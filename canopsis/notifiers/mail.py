@@ -44,8 +44,8 @@ class MailSettings(Settings, frozen=True):
         list[str], Meta(description="The recipients, one address per line.", min_length=1, max_length=MOST_RECEIVERS)
     ]
     server: Annotated[str, setting("The id of a mail server of the site; empty: default.", max_length=64)] = ""
-    sender: Annotated[str, setting("The sender; empty: that of the site's mail server.")] = ""
-    host: Annotated[str, setting("A mail server for this rule alone; empty: that of the site.")] = ""
+    sender: Annotated[str, setting("The sender; empty: the mail server's default sender.")] = ""
+    host: Annotated[str, setting("A mail server for this rule only; empty: the site's mail server.")] = ""
     port: Annotated[mail_server.Port, _WITH_HOST] = 25
     security: Annotated[mail_server.Security, _WITH_HOST] = "starttls"
     user: Annotated[mail_server.User, _WITH_HOST] = ""
@@ -58,7 +58,7 @@ class MailSettings(Settings, frozen=True):
         """Raise InputError for what the types do not tell."""
         for at, address in enumerate(self.to):
             if not ADDRESS.fullmatch(address):
-                raise InputError(f"to[{at}]", address, "an address such as ops@example.org, without a name beside it")
+                raise InputError(f"to[{at}]", address, "an address such as ops@example.org, without a display name")
         own = {name: getattr(self, name) for name in _CONNECTION}
         if self.host and self.server:
             raise InputError("server", self.server, "either server or host, not both")
@@ -69,7 +69,7 @@ class MailSettings(Settings, frozen=True):
             mail_server.check_sender(self.sender)
         for name, value in own.items():
             if value != getattr(MailSettings(self.to), name):
-                raise InputError(name, value, "only beside host; without one, set it in the mail server of the site")
+                raise InputError(name, value, "only together with host; otherwise set it in the site's mail server")
 
     def completed(self, lookup: Lookup) -> Self:
         """Return the settings with the site's mail server, unless they have a host. Raises InputError."""

@@ -138,7 +138,7 @@ def unmasked(given: object, shown: object, stored: object, field: str) -> object
         return given
     if given == shown:
         return stored
-    raise InputError(field, MASK, "the secret itself: there is none that could be kept")
+    raise InputError(field, MASK, "the secret itself, because none is stored")
 
 
 @cache

@@ -43,7 +43,7 @@ class WebhookSettings(Settings, frozen=True):
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell."""
-        allowed = "http:// or https:// with a host, without a user in it (a header Authorization says who we are)"
+        allowed = "http:// or https:// with a host, without credentials (put them in an Authorization header)"
         try:
             parts = urlsplit(self.url)
             good = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
@@ -53,7 +53,7 @@ class WebhookSettings(Settings, frozen=True):
             raise InputError("url", "", allowed)
         for name, value in self.headers.items():
             if not _NAME.fullmatch(name) or name.lower() in _OURS or not _VALUE.fullmatch(value):
-                raise InputError(f"headers.{name}", "", f"names and values of HTTP, none of {', '.join(sorted(_OURS))}")
+                raise InputError(f"headers.{name}", "", f"valid HTTP headers, except {', '.join(sorted(_OURS))}")
 
 
 def deliver(message: Message, settings: WebhookSettings) -> Receipt:
@@ -89,7 +89,7 @@ def _receipt(response: Response) -> Receipt:
             raise DeliveryError(receipt, again=code in _FAILURES_AGAIN or (code.isdecimal() and _is_later(int(code))))
         return receipt
     if 300 <= status < 400:
-        raise DeliveryError(f"{receipt} (another address is meant: put it into url)", again=False)
+        raise DeliveryError(f"{receipt} (redirects are not followed: set url to the new address)", again=False)
     raise DeliveryError(receipt, again=_is_later(status), after=min(response.retry_after or 0.0, _LONGEST_WAIT))
 
 
@@ -97,4 +97,4 @@ def _is_later(status: int) -> bool:
     return status >= 500 or status in _AGAIN
 
 
-NOTIFIER = Notifier("webhook", "HTTP POST of JSON, or of what a template makes.", WebhookSettings, deliver)
+NOTIFIER = Notifier("webhook", "HTTP POST of JSON, or of a rendered template.", WebhookSettings, deliver)

@@ -25,6 +25,6 @@ def problems(prefix: Prefix) -> Iterator[Problem]:
             continue  # a host without this server
         if disk not in seen and free < FULL:
             what = f"is full, {free >> 20} MB are free: servers that write there stop"
-            todo = f"make room: old logs and backups are in {prefix.path}/var/log and {prefix.path}/var/backups"
+            todo = f"free some space: old logs and backups are in {prefix.path}/var/log and {prefix.path}/var/backups"
             yield Problem("degraded", f"the disk of {path}", what, todo)
         seen.add(disk)

@@ -64,7 +64,7 @@ def _read(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> 
             ready = [key for key, _ in selector.select(max(0.0, deadline - time.monotonic()))]
             if [key.fileobj for key in ready] == [end]:
                 break
-            note = "" if ready else f"it did not end in {timeout:g} s"
+            note = "" if ready else f"it did not exit within {timeout:g} s"
             for key in ready:
                 if key.fileobj is end:
                     continue
@@ -81,7 +81,7 @@ def _await(process: subprocess.Popen[bytes], deadline: float, timeout: float) ->
     try:
         process.wait(max(_GRACE, deadline - time.monotonic()))
     except subprocess.TimeoutExpired:
-        return f"it closed its output but did not end in {timeout:g} s"
+        return f"it closed its output but did not exit within {timeout:g} s"
     return ""
 
 
@@ -95,9 +95,9 @@ def _kill(process: subprocess.Popen[bytes]) -> None:
 
 def _by_exit_code(code: int, output: str, broken: int) -> Ran:
     if code < 0:
-        return Ran(broken, output, f"it was ended by signal {_signal(-code)}")
+        return Ran(broken, output, f"it was killed by signal {_signal(-code)}")
     if code > UNKNOWN:
-        return Ran(broken, output, f"it ended with exit code {code}; a plugin ends with 0 to 3")
+        return Ran(broken, output, f"it exited with code {code}; a plugin must exit with 0 to 3")
     return Ran(code, output, "" if output else "it printed nothing")
 
 

@@ -89,12 +89,12 @@ def of_logins(values: Values, shown: str) -> Iterator[Problem]:
     for name in auth.get("providers", ()):
         section = f"{AUTH}{name}"
         if name in LOGIN_SETTINGS and section not in values.sections:
-            text = f"the provider {name} is on, and this section is missing; `canopsis config explain {section}`"
+            text = f"the provider {name} is enabled, but this section is missing; `canopsis config explain {section}`"
             yield Problem(shown, section, "", text)
         if name in REDIRECTING and not auth.get("url"):
-            yield Problem(shown, "auth", "url", f"missing: the provider {name} leads browsers back there")
+            yield Problem(shown, "auth", "url", f"missing: the provider {name} redirects browsers to this URL")
         if name == "header" and not server.get("trusted_proxies"):
-            yield Problem(shown, "server", "trusted_proxies", "missing: the provider header believes these alone")
+            yield Problem(shown, "server", "trusted_proxies", "missing: the provider header accepts only these proxies")
 
 
 def _engine(name: str, values: SectionValues) -> EngineSettings:

@@ -83,7 +83,7 @@ class Publishing:
                     message.exchange, message.routing_key, message.body, mandatory=message.exchange == EVENTS
                 )
             except InputError as error:
-                _LOG.error("a message of a beat cannot travel: %s", error)
+                _LOG.error("cannot publish a message of a beat: %s", error)
         publisher.flush()
 
     def depth(self, queues: Iterable[str]) -> int:
@@ -153,7 +153,7 @@ class Beats:
             for beating in self._beatings:
                 leases.release_beat(self._db, beating.engine.name, self._instance.id)
         except StoreError as error:
-            _LOG.warning("the beats' leases end by themselves: %s", error)
+            _LOG.warning("cannot release the beats' leases; they will expire: %s", error)
 
     def failures(self) -> dict[str, str]:
         """Return why the beat of each engine failed the last time, of those that did. Any thread may ask."""
@@ -200,7 +200,7 @@ class Beats:
             _LOG.debug("%s: %s", name, error)
             return bounded(str(error))
         except Exception as error:  # noqa: BLE001 - a bug in one beat must not end all the others
-            _LOG.exception("%s failed; the next one comes", name)
+            _LOG.exception("%s failed and will run again", name)
             return reason_of(error)
         return ""
 
@@ -210,7 +210,7 @@ class Beats:
         if leases.take_beat(self._db, name, holder, max(2 * beating.interval, 10.0)):
             return True
         if beating.unsent:
-            _LOG.warning("the beat of %s is another instance's now: %s messages go", name, len(beating.unsent))
+            _LOG.warning("the beat of %s moved to another instance: dropping %s messages", name, len(beating.unsent))
             beating.unsent.clear()
         return False
 

@@ -128,7 +128,7 @@ def _sorted(before: Mapping[str, set[str]]) -> list[str]:
         sorter.prepare()
     except CycleError as error:
         circle = " -> ".join(reversed(error.args[1]))
-        raise ConfigError(f"the places of these engines contradict each other: {circle}") from None
+        raise ConfigError(f"the positions of these engines contradict each other: {circle}") from None
     ready: list[str] = []
     while sorter.is_active():
         ready = sorted([*ready, *sorter.get_ready()])

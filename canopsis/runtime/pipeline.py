@@ -226,7 +226,7 @@ def _check_balance(stage: Stage, batch: Batch, effects: Effects) -> None:
     incoming = effects.incoming if stage.input == "raw" else len(batch.events)
     if out != incoming:
         rule = "each is forwarded, moved, dropped or dead"
-        raise CanopsisError(f"{stage.name} took {incoming} events and answers for {out}: {rule}")
+        raise CanopsisError(f"{stage.name} took {incoming} events but accounts for {out}: {rule}")
 
 
 def _dead_unit(stage: Stage, unit: Unit, error: Exception) -> Dead:

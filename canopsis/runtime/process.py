@@ -167,6 +167,6 @@ def _await_signal(stop: threading.Event) -> None:
     signal.sigwait(_STOPPING)
     stop.set()
     if not threading.Event().wait(DRAIN_SECONDS):
-        _LOG.warning("not finished within %s s: what is not acknowledged goes back to the queues", DRAIN_SECONDS)
+        _LOG.warning("not finished within %s s: unacknowledged messages return to the queues", DRAIN_SECONDS)
         logging.shutdown()
         os._exit(0)

@@ -156,7 +156,7 @@ class Runner:
     def put_aside(self, delivery: Delivery, reason: str, alive: Callable[[], object]) -> bool:
         """Make a dead letter of a message that cannot be handled at all; False when ``stop`` came first."""
         engine = self.intake.engine_of(delivery.queue)
-        _LOG.error("a message of %s is put aside: %s", delivery.queue, reason)
+        _LOG.error("a message of %s becomes a dead letter: %s", delivery.queue, reason)
         self._pipeline.forget(None)
         letter = minimal(engine, delivery.body, reason, time.time(), (delivery.exchange, delivery.routing_key))
         if self._store.write({dead_letters.COLLECTION: [letter]}, alive) is None:
@@ -318,7 +318,9 @@ class _Session:
         try:
             if deaths < MOST_DEATHS:
                 return self._handle([delivery])
-            return self._put_aside(delivery, f"processes die of it: {deaths} ended while they handled it alone")
+            return self._put_aside(
+                delivery, f"poison message: {deaths} processes died while handling only this message"
+            )
         finally:
             # Not reached by a process that dies.
             self._runner.end_trial(key)

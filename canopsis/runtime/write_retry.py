@@ -54,7 +54,7 @@ class SafeStore:
         except StoreError as error:
             if not self.wait(error, alive):
                 return None
-            raise Fenced(f"what is written is read again: {error}") from error
+            raise Fenced(f"reloading the stored state: {error}") from error
         rest = self._until_done(left, alive)
         return None if rest is None else bad + rest
 

@@ -178,7 +178,7 @@ class Connection:
 
     def _on_unblocked(self) -> None:
         self.blocked = ""
-        _LOG.warning("the broker takes messages again")
+        _LOG.warning("the broker accepts messages again")
 
 
 def connect(settings: AmqpSettings, name: str = "canopsis") -> Connection:

@@ -145,4 +145,4 @@ def _discard(delivery: Delivery) -> None:
 
 
 def _unused(message: object) -> None:
-    raise TransportError(f"a delivery went past the short way: {message!r}")
+    raise TransportError(f"a delivery bypassed the fast path: {message!r}")

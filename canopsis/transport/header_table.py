@@ -129,7 +129,7 @@ def _bounded(read: Callable[[bytes, int, int, int], object]) -> Callable[[bytes,
 
 
 def _told(data: bytes, at: int, end: int) -> str:
-    return f"{end - at} bytes that are no AMQP value: {data[at : min(end, at + _SHOWN)]!r}"
+    return f"{end - at} bytes that are not an AMQP value: {data[at : min(end, at + _SHOWN)]!r}"
 
 
 _LONG: dict[int, Callable[[bytes, int, int, int], object]] = {

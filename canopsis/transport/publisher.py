@@ -43,7 +43,7 @@ class ConfirmingPublisher:
         connection.wire.ack_sinks[self._number] = self._on_ack
         self._channel.events["basic_nack"].add(self._on_nack)
         self._channel.events["basic_return"].add(self._on_return)
-        with connection.errors("cannot ask for confirms"):
+        with connection.errors("cannot enable publisher confirms"):
             self._channel.confirm_select()
 
     @property

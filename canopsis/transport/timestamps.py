@@ -37,7 +37,7 @@ def stamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
         finally:
             connection.close()
     except TransportError as error:
-        _LOG.warning("whether the broker stamps messages is not known, so no stamp is believed: %s", error)
+        _LOG.warning("cannot tell whether the broker adds timestamps, so they are ignored: %s", error)
         return False
 
 

@@ -143,7 +143,7 @@ def inspect(connection: Connection, queue: str) -> tuple[int, int] | None:
     Both are 0 for a quorum queue whose leader is busy, see ``depth``. Raises TransportError.
     """
     channel = connection.channel()
-    with connection.errors(f"cannot look at {queue}"):
+    with connection.errors(f"cannot inspect {queue}"):
         try:
             found = channel.queue_declare(queue, passive=True)
             return int(found.message_count), int(found.consumer_count)

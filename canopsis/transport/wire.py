@@ -157,7 +157,7 @@ def read_properties(header: bytes) -> tuple[str, str, Mapping[str, object]]:
     try:
         return _read_properties(header)
     except (IndexError, struct.error):
-        return "", "", {UNREADABLE: f"{len(header)} bytes that are no properties: {header[:64]!r}"}
+        return "", "", {UNREADABLE: f"{len(header)} bytes of invalid properties: {header[:64]!r}"}
 
 
 def _read_properties(header: bytes) -> tuple[str, str, Mapping[str, object]]:

@@ -95,4 +95,4 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # it has no types
         if not left or seconds < EVERY / 2:
             return ""
         more = f" and {len(left) - _NAMED} more" if len(left) > _NAMED else ""
-        return f"  {self._task}: {seconds:.0f} s, still at it on {', '.join(left[:_NAMED])}{more}"
+        return f"  {self._task}: {seconds:.0f} s, still running on {', '.join(left[:_NAMED])}{more}"

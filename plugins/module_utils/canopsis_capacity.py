@@ -113,7 +113,7 @@ def _disk(found: Found, needed: Needed) -> list[Finding]:
     what = f"disk of {needed.data_path}"
     have = f"{found.free / GB:.1f} GB free and {found.held / GB:.1f} GB in use by it on {found.mount}"
     if found.database and found.free < needed.running_gb * GB:
-        ask = f"{needed.running_gb:g} GB free for a database that is there"
+        ask = f"{needed.running_gb:g} GB free for an existing database"
         return [Finding(found.name, what, have, ask, "preflight_disk_running_gb")]
     if not found.database and found.free + found.held < needed.disk_gb * GB:
         return [Finding(found.name, what, have, f"{needed.disk_gb:g} GB", "preflight_disk_gb")]

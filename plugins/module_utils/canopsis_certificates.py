@@ -65,14 +65,14 @@ def _why(leaf: Leaf | None, names: Collection[str], signer: str, asked: Asked) -
     if leaf is None:
         return "there is none"
     if not leaf.matches:
-        return "its key is another's"
+        return "its key does not match"
     if leaf.issuer != signer:
         return "another authority signed it"
     if lacking := missing_names(leaf, names):
         return f"it does not name {', '.join(lacking)}"
     if leaf.ends - asked.window <= asked.now:
-        return f"it ends on {leaf.ends:{_DAY}}"
-    return "renewal was asked for" if asked.renew else ""
+        return f"it expires on {leaf.ends:{_DAY}}"
+    return "renewal was requested" if asked.renew else ""
 
 
 def missing_names(leaf: Leaf, names: Collection[str]) -> list[str]:
@@ -89,9 +89,9 @@ def _wrong(leaf: Leaf, names: Collection[str], now: datetime) -> Iterator[str]:
     if not leaf.matches:
         yield "tls_key is not the key of tls_certificate"
     if leaf.begins > now:
-        yield f"tls_certificate begins on {leaf.begins:{_DAY}} only"
+        yield f"tls_certificate is not valid before {leaf.begins:{_DAY}}"
     if leaf.ends <= now:
-        yield f"tls_certificate ended on {leaf.ends:{_DAY}}"
+        yield f"tls_certificate expired on {leaf.ends:{_DAY}}"
     if lacking := missing_names(leaf, names):
         yield f"tls_certificate does not name {', '.join(lacking)}"
     if not leaf.issuer:
@@ -110,14 +110,14 @@ def rotation(step: str, current: bool, following: bool, old: bool) -> str:
         return "create"
     if step == "trust":
         if old:
-            raise ValueError("the change of the authority before is not ended: run tls_ca_step=retire first")
+            raise ValueError("the previous change of authority is not finished: run tls_ca_step=retire first")
         return "" if following else "add"
     if step == "sign":
         if not following and not old:
-            raise ValueError("no host trusts a further authority yet: run tls_ca_step=trust first")
+            raise ValueError("no host trusts a new authority yet: run tls_ca_step=trust first")
         return "switch" if following else ""
     if step == "retire" and following:
-        raise ValueError("certificates are signed by the old authority still: run tls_ca_step=sign first")
+        raise ValueError("certificates are still signed by the old authority: run tls_ca_step=sign first")
     return "retire" if step == "retire" and old else ""
 
 
@@ -125,10 +125,10 @@ def authority_note(ends: datetime, asked: Asked, longest: timedelta) -> str:
     """Return what is to be said of an authority that ends before a certificate of ``longest`` would."""
     if ends <= asked.now:
         raise ValueError(
-            f"the authority ended on {ends:{_DAY}}: remove authority.pem, and all hosts get new certificates"
+            f"the authority expired on {ends:{_DAY}}: remove authority.pem, and all hosts get new certificates"
         )
     if ends - asked.now < longest:
-        return f"the authority ends on {ends:{_DAY}}: change it with tls_ca_step=trust, then sign, then retire"
+        return f"the authority expires on {ends:{_DAY}}: change it with tls_ca_step=trust, then sign, then retire"
     return ""
 
 

@@ -40,7 +40,7 @@ def wrong_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> 
         if name not in names:
             found.append((f"unknown engine {name}", nearest(name, names)))
         elif not isinstance(said, Mapping) or not isinstance(said.get("options", {}), Mapping):
-            found.append((f"{name}: {said!r}", "a dictionary of what differs, its options a dictionary too"))
+            found.append((f"{name}: {said!r}", "a dictionary of overrides, in which options is a dictionary too"))
         elif set(said) - set(SETTINGS):
             strange = ", ".join(sorted(map(str, set(said) - set(SETTINGS))))
             found.append(

@@ -15,7 +15,7 @@ SCHEMES = {
 OPTIONS = {"amqp": set(), "mongodb": {"replicaSet", "authSource", "tls"}}
 HIGHEST_PORT = 65535
 ENCODE = (
-    "percent-encode what is special in user and password: @ is %40, / is %2F, : is %3A, # is %23, ? is %3F, % is %25"
+    "percent-encode special characters in the credentials: @ is %40, / is %2F, : is %3A, # is %23, ? is %3F, % is %25"
 )
 _URL = re.compile(r"(?P<cluster>[^/?#]*)(?:/(?P<name>[^?#]*))?(?:\?(?P<query>[^#]*))?(?P<fragment>#.*)?", re.DOTALL)
 
@@ -30,10 +30,10 @@ def parse(url: str, kind: str) -> dict[str, Any]:
     scheme, separator, rest = url.partition("://")
     if not separator or scheme not in SCHEMES or SCHEMES[scheme][0] != kind:
         allowed = " or ".join(f"{name}://" for name, what in SCHEMES.items() if what[0] == kind)
-        raise ValueError(f"begins otherwise than allowed: {allowed}")
+        raise ValueError(f"has the wrong scheme; allowed: {allowed}")
     found = _URL.fullmatch(rest)
     if not found or found["fragment"] is not None or "@" in f"{found['name']}{found['query']}":
-        raise ValueError(f"has a sign where none can be; {ENCODE}")
+        raise ValueError(f"has a misplaced character; {ENCODE}")
     credentials, at, addresses = found["cluster"].rpartition("@")
     user, _, password = credentials.partition(":")
     if at and not (user and password):
@@ -61,13 +61,13 @@ def _decoded(text: str, what: str) -> str:
     if re.search(r"%(?![0-9A-Fa-f]{2})", text):
         raise ValueError(f"has a % in its {what} without two digits after it; {ENCODE}")
     if not text.isprintable() or " " in text:
-        raise ValueError(f"has blanks or control signs in its {what}; percent-encode a blank as %20")
+        raise ValueError(f"has spaces or control characters in its {what}; encode a space as %20")
     try:
         meant = unquote(text, errors="strict")
     except UnicodeDecodeError as error:
-        raise ValueError(f"has in its {what} what is not UTF-8; {ENCODE}") from error
+        raise ValueError(f"has invalid UTF-8 in its {what}; {ENCODE}") from error
     if not one_line(meant):
-        raise ValueError(f"has in its {what} a line break, or a blank at an end: no configuration file holds that")
+        raise ValueError(f"has a line break, or a leading or trailing space, in its {what}; remove it")
     return meant
 
 
@@ -87,5 +87,5 @@ def _options(query: str, kind: str) -> dict[str, str]:
         raise ValueError(f"has an option that is not allowed; allowed: {allowed}; {ENCODE}")
     wrong = sorted(name for name, value in options.items() if not one_line(value))
     if wrong:
-        raise ValueError(f"has a line break, or a blank at an end, in its option {wrong[0]}")
+        raise ValueError(f"has a line break, or a leading or trailing space, in its option {wrong[0]}")
     return options

@@ -80,15 +80,17 @@ def _nodes(cluster: Mapping[str, Any] | None, wanted: Wanted) -> Iterator[Findin
     running, members = set(cluster["running_nodes"]), set(cluster["disk_nodes"])
     for node in sorted(set(wanted.nodes) | members):
         if node not in members:
-            yield Finding(node, "broker", "no member of the cluster", "a member", "site.yml")
+            yield Finding(node, "broker", "not a member of the cluster", "a member", "site.yml")
         elif node not in running:
             yield Finding(node, "broker", "does not run", "running", "var/log/rabbitmq/ there")
         elif node not in wanted.nodes:
-            yield Finding(node, "broker", "a member that no group names", "a host of group rabbitmq", "remove-host.yml")
+            yield Finding(
+                node, "broker", "a member that is in no inventory group", "a host of group rabbitmq", "remove-host.yml"
+            )
     if cluster.get("partitions"):
         yield Finding("rabbitmq", "cluster", "it is split", "one cluster", "the network between the brokers")
     for alarm in cluster.get("alarms", ()):
-        found = f"alarm {alarm.get('type', alarm)} on {alarm.get('node', '?')}: publishers are held"
+        found = f"alarm {alarm.get('type', alarm)} on {alarm.get('node', '?')}: publishers are blocked"
         yield Finding("rabbitmq", "cluster", found, "no alarm", "memory and disk there")
 
 

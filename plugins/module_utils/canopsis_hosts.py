@@ -84,7 +84,7 @@ def _names(seen: Mapping[str, Seen]) -> Iterator[Finding]:
             if not addresses:
                 yield Finding(host, f"name {name}", "unknown here", "an address", "canopsis_address or /etc/hosts")
             elif not any(ip_address(address).version == IPV4 for address in addresses):
-                needed = "an IPv4 address: servers listen on those"
+                needed = "an IPv4 address: the servers listen only on IPv4"
                 yield Finding(host, f"name {name}", ", ".join(addresses), needed, "canopsis_address or /etc/hosts")
     for name in sorted({name for each in seen.values() for name in each.names}):
         yield from _one_name(name, {host: _reachable(each.names.get(name, ())) for host, each in seen.items()})
@@ -124,7 +124,7 @@ def _hostnames(seen: Mapping[str, Seen]) -> Iterator[Finding]:
         others = [other for other in seen if other != host and seen[other].hostname == each.hostname]
         if each.hostname and others:
             found = f"{each.hostname}, as {', '.join(others)}"
-            yield Finding(host, "hostname", found, "a name of its own (hostnamectl set-hostname)", "name of the host")
+            yield Finding(host, "hostname", found, "a unique name (hostnamectl set-hostname)", "name of the host")
 
 
 def _nodes(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
@@ -132,7 +132,7 @@ def _nodes(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
     for host, node in limits.nodes.items():
         held = seen[host].nodes if host in seen else ()
         if held and node not in held:
-            found = f"{node}, and the data here is of {', '.join(held)}"
+            found = f"{node}, but the data here belongs to {', '.join(held)}"
             yield Finding(host, "node name", found, "its old name", "rabbitmq_nodename, or the name of the host")
 
 
@@ -142,7 +142,7 @@ def _letters(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
     for address in sorted(set(limits.addresses.values()) - known):
         for old in sorted(name for name in known if name.lower() == address.lower()):
             found = f"{address}, which the running site knows as {old}"
-            yield Finding("inventory", "name", found, "the same capital and small letters", "name of the host")
+            yield Finding("inventory", "name", found, "the same upper and lower case", "name of the host")
 
 
 def _clocks(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
@@ -174,7 +174,7 @@ def _one_release(versions: Mapping[str, str]) -> str:
     counts = Counter(versions.values())
     kept = min(counts, key=lambda version: (-counts[version], _parts(version)))
     others = " and ".join(host for host, version in versions.items() if version != kept)
-    return f"one release, they form no cluster: take {others} out of the group, or have RabbitMQ {kept} there"
+    return f"one release per cluster: take {others} out of the group, or install RabbitMQ {kept} there"
 
 
 def _parts(version: str) -> tuple[int, ...]:

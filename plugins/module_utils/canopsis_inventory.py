@@ -196,7 +196,7 @@ def _unknown(host: str, name: str, options: Mapping[str, Option]) -> Finding:
     if meant:
         return Finding(host, "variable", f"unknown variable {name}", f"did you mean {meant}?", name)
     found = f"{name} is not read by any role"
-    return Finding(host, "variable", found, "a name that does not begin like ours", name, "warning")
+    return Finding(host, "variable", found, "a name without a Canopsis prefix", name, "warning")
 
 
 def _broken(inventory: Inventory) -> Iterator[Finding]:
@@ -242,11 +242,11 @@ def _addresses(inventory: Inventory) -> Iterator[Finding]:
         others = [other for other in addresses if other != host and addresses[other] == address]
         if others:
             found = f"{address}, as {', '.join(others)}"
-            yield Finding(host, "address", found, "an address of its own", "canopsis_address")
+            yield Finding(host, "address", found, "a unique address", "canopsis_address")
         elif len(addresses) > 1 and LOOPBACK.match(address):
             yield Finding(host, "address", address, "an address that other hosts reach", "canopsis_address")
         elif not inventory.of(host).get("canopsis_address") and not is_address(address):
-            needed = "a name or an IPv4 address in canopsis_address: the others reach it by that"
+            needed = "a name or an IPv4 address in canopsis_address: other hosts connect to it"
             yield Finding(host, "address", address, needed, "canopsis_address")
 
 
@@ -261,7 +261,7 @@ def _nodes(inventory: Inventory) -> Iterator[Finding]:
     dotted = sorted(host for host, name in names.items() if "." in name)
     if dotted and len(dotted) < len(names):
         found = f"with dots on {', '.join(dotted)}, without on {', '.join(sorted(set(names) - set(dotted)))}"
-        needed = "all with or all without: neither finds the other. Full names or addresses on all hosts"
+        needed = "long and short names cannot be mixed. Use full names or addresses on all hosts"
         yield Finding("inventory", "node names", found, needed, "canopsis_address")
 
 
@@ -290,7 +290,7 @@ def _shadows(inventory: Inventory) -> Iterator[Finding]:
         known = {**defaults, **inventory.of(host)}
         for name, site in SHADOWS.items():
             if name in known and str(known[name]) != str(known.get(site, "")):
-                needed = f"{site} in its place: other roles read that one"
+                needed = f"{site} instead: other roles read that variable"
                 yield Finding(host, "variable", f"{name} is {known[name]}", needed, name)
 
 
@@ -311,11 +311,11 @@ def _alone(inventory: Inventory) -> Iterator[Finding]:
     local = [host for host in many if inventory.of(host).get("ansible_connection") == "local"]
     if len(local) > 1:
         found = f"{', '.join(local)} are all this machine"
-        yield Finding("inventory", "connection", found, "ssh: a host each", "ansible_connection")
+        yield Finding("inventory", "connection", found, "ssh, with one machine per host", "ansible_connection")
     makes = [host for host in many if str(inventory.of(host).get(GENERATES)).lower() in ("true", "yes", "on")]
     if makes:
         needed = "false: `canopsis-deploy secrets init` makes them once for all hosts"
-        found = f"each of {len(makes)} hosts makes secrets of its own"
+        found = f"each of {len(makes)} hosts would generate different secrets"
         yield Finding("inventory", "secrets", found, needed, GENERATES)
 
 
@@ -356,7 +356,7 @@ def _url(url: str, variable: str, kind: str, measured: bool, many: bool) -> Iter
     ports = sorted({host.rpartition(":")[2] for host in hosts})
     if kind == "amqp" and measured and len(ports) > 1:
         yield Finding(
-            "inventory", "URL", ", ".join(ports), "one port for all brokers: collectd knows but one", variable
+            "inventory", "URL", ", ".join(ports), "one port for all brokers: collectd supports only one", variable
         )
 
 
@@ -366,7 +366,7 @@ def _counts(inventory: Inventory) -> Iterator[Finding]:
         count = len(inventory.members(group))
         if count and count % 2 == 0 and not inventory.even:
             level = "error" if count == PAIR else "warning"
-            needed = "an odd number: half of them cannot go on alone"
+            needed = "an odd number: half of the members is not a majority"
             yield Finding("inventory", f"members of {group}", str(count), needed, f"group {group}", level)
 
 
@@ -417,7 +417,9 @@ def _archive(inventory: Inventory) -> Iterator[Finding]:
         known = inventory.of(host)
         if known.get("mongodb_source") == "archive" and not known.get("mongodb_archive"):
             needed = "the URL of MongoDB's mongodb-linux-….tgz, or its path on the controller"
-            yield Finding(host, "archive", "mongodb_source is archive, and there is none", needed, "mongodb_archive")
+            yield Finding(
+                host, "archive", "mongodb_source is archive, but no archive is given", needed, "mongodb_archive"
+            )
 
 
 def _bundles(inventory: Inventory) -> Iterator[Finding]:
@@ -425,7 +427,7 @@ def _bundles(inventory: Inventory) -> Iterator[Finding]:
     for host in inventory.hosts:
         bundle = str(inventory.of(host).get("canopsis_bundle") or "")
         if bundle in inventory.absent:
-            needed = "the whole path of a file on this controller; ./build-install.sh bundle makes it"
+            needed = "the absolute path of a file on this controller; ./build-install.sh bundle makes it"
             yield Finding(host, "bundle", f"no file {bundle}", needed, "canopsis_bundle")
 
 
@@ -434,7 +436,7 @@ def _own_packages(inventory: Inventory) -> Iterator[Finding]:
     for host in inventory.hosts:
         folder = str(inventory.of(host).get("environment_own_packages") or "")
         if folder in inventory.absent:
-            needed = "the whole path of a folder of wheels on this controller, or no variable"
+            needed = "the absolute path of a folder of wheels on this controller, or no variable"
             yield Finding(host, "own packages", f"no folder {folder}", needed, "environment_own_packages")
 
 

@@ -65,7 +65,7 @@ def _text(lines: list[str]) -> str:
 def reason_to_skip(*, managed: bool, root: bool, container: bool) -> str:
     """Return why this host's kernel is left alone; '' when it is not."""
     if container:
-        return "in a container the kernel is its host's: set it there"
+        return "a container shares its host's kernel: configure it there"
     if not managed:
         return "mongodb_manage_kernel is false"
     return "" if root else "not root: the user of the connection needs sudo, or set mongodb_manage_kernel to false"

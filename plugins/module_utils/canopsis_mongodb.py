@@ -233,13 +233,13 @@ class ReplicaSet:
             self.client(self.params["local"]).admin.command("replSetInitiate", config)
         except OperationFailure as error:
             if error.code == ALREADY_INITIALIZED:
-                raise RefusedError(f"{address} is in a set already and says so late: run site.yml again") from error
+                raise RefusedError(f"{address} turns out to be in a set already: run site.yml again") from error
             if error.code == UNMAPPED:
-                raise RefusedError(f"{address} is not this host by its own resolver: set canopsis_address") from error
+                raise RefusedError(f"{address} does not resolve to this host here: set canopsis_address") from error
             raise
         if not await_true(lambda: bool(self.hello(address).get("isWritablePrimary")), self.params["timeout"]):
             raise RefusedError(
-                f"{address} is no primary {self.params['timeout']:g} s after replSetInitiate; see its log"
+                f"{address} is not primary {self.params['timeout']:g} s after replSetInitiate; see its log"
             )
 
     def _add(self, address: str) -> None:
@@ -252,7 +252,7 @@ class ReplicaSet:
 
     def _await_data(self, address: str) -> None:
         if not await_true(lambda: self._has_data(address), self.params["sync_timeout"]):
-            raise RefusedError(f"{address} has not the data yet; run site.yml again when its initial sync is over")
+            raise RefusedError(f"{address} has not synced yet; run site.yml again when its initial sync is over")
 
     def _has_data(self, address: str) -> bool:
         said = self.hello(address)
@@ -289,14 +289,14 @@ class ReplicaSet:
             config.update(members=change(config["members"]), version=config["version"] + 1)
             admin.command("replSetReconfig", config)
 
-        self._through_primary(attempt, "the set takes no new configuration")
+        self._through_primary(attempt, "the set rejects the new configuration")
         if not await_true(self._committed, self.params["timeout"]):
             raise RefusedError("a majority of the set has not taken the new configuration: see its members' logs")
 
     def _committed(self) -> bool:
         answer = self._through_primary(
             lambda admin: admin.command("replSetGetConfig", commitmentStatus=True),
-            "the set does not tell its configuration",
+            "cannot read the set's configuration",
         )
         return bool(answer["commitmentStatus"])
 
@@ -335,7 +335,7 @@ class ReplicaSet:
             config.update(members=members, version=config["version"] + 1)
             admin.command("replSetReconfig", config, force=True)
 
-        self._patiently(attempt, f"{address} takes no configuration of the survivors")
+        self._patiently(attempt, f"{address} rejects the configuration of the survivors")
         self.primary()
 
     # -- users --
@@ -391,7 +391,7 @@ class ReplicaSet:
                 if not check_mode:
                     _set_user(admin, verb, users[name])
 
-        self._through_primary(attempt, "the set takes no users")
+        self._through_primary(attempt, "cannot write users to the set")
         return list(done)
 
     def _differing(self, admin: Any, users: dict[str, Any]) -> list[tuple[str, str]]:  # noqa: ANN401

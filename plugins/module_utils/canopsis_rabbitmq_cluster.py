@@ -151,7 +151,7 @@ def _refuse_nodes(observed: Sequence[Node], running: Sequence[Node], seed: Node,
     full = [node for node in outside if node.holds and node.name not in reset]
     if full:
         counts = ", ".join(f"{node.name} ({node.holds})" for node in full)
-        return f"{counts} would lose what they hold by joining {seed.name}: name them in rabbitmq_reset_hosts to agree"
+        return f"{counts} would lose their data by joining {seed.name}: name them in rabbitmq_reset_hosts to agree"
     other = next((node for node in outside if _series(node) != _series(seed)), None)
     if other:
         return (
@@ -176,7 +176,7 @@ def _notes(observed: Sequence[Node], seed: Node) -> tuple[str, ...]:
         f"{name} is still a member but in no inventory group; it stays until it is removed"
         for name in sorted(set(seed.members) - wanted)
     ]
-    down = [f"{node.name} is a member and does not run" for node in observed if not node.running]
+    down = [f"{node.name} is a member but is not running" for node in observed if not node.running]
     return (*stray, *down)
 
 
@@ -254,7 +254,7 @@ def _remove(seed: Node, target: str, queues: Queues) -> Plan:
 def _refuse_removal(seed: Node, target: str, queues: Queues) -> str:
     staying = _without(seed.members, target)
     if not staying:
-        return f"{target} is the last broker: without it no event is taken. playbooks/uninstall.yml removes a site"
+        return f"{target} is the last broker: the site needs one for events. playbooks/uninstall.yml removes a site"
     if target == seed.name:
         return f"{target} cannot expel itself: run this on a host that stays"
     down = sorted(set(staying) - set(seed.up))
@@ -262,7 +262,7 @@ def _refuse_removal(seed: Node, target: str, queues: Queues) -> str:
         return f"without {target} too few brokers run, {', '.join(down)} being down: bring them back first"
     sole = sorted(name for (_, name), nodes in queues.classic.items() if set(nodes) == {target})
     if sole and target in seed.up:
-        return f"{', '.join(sole)} would go with {target}, no other broker has a copy: empty and delete them first"
+        return f"{', '.join(sole)} would be lost with {target}, which has the only copy: empty and delete them first"
     return ""
 
 

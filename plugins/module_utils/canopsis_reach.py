@@ -13,21 +13,21 @@ NOISE = re.compile(r"Task failed: |Failed to connect to the host via ssh: |Warni
 SSH = (
     (
         r"permission denied|authentication fail|too many authentication|no more authentication",
-        "SSH has to let {user} in: give ansible_user in group_vars/canopsis/main.yml, or bring its key (ssh-copy-id)",
+        "SSH access for {user}: set ansible_user in group_vars/canopsis/main.yml, or copy its key (ssh-copy-id)",
         "ansible_user",
     ),
     (
         r"host key for (?P<name>\S+) has changed",
-        "the key that is known here. Where the host was made anew: ssh-keygen -R '{name}', then log in by ssh once",
+        "the known host key. If the host was reinstalled: ssh-keygen -R '{name}', then log in by ssh once",
         "known_hosts",
     ),
-    (r"host key verification", "its key known here: log in by ssh once", "known_hosts"),
+    (r"host key verification", "a known host key: log in by ssh once", "known_hosts"),
     (
         r"could not resolve|name or service not known|nodename nor servname",
-        "an address that this controller knows",
+        "an address that this controller resolves",
         "ansible_host",
     ),
-    (r"", "a host that is up and takes SSH from here", "ansible_host"),
+    (r"", "a host that is up and accepts SSH from here", "ansible_host"),
 )
 ROOT = (
     r"sudo|\bsu\b|become|privilege|a password is required|not allowed to execute",
@@ -47,7 +47,7 @@ def unseen(host: str, result: Mapping[str, Any], user: str) -> list[Finding]:
     if "findings" in result:
         return []
     said = " ".join(str(result.get(part, "")) for part in ("module_stderr", "module_stdout", "msg"))
-    text = NOISE.sub("", " ".join(said.split())) or "it does not say why"
+    text = NOISE.sub("", " ".join(said.split())) or "no reason was given"
     cases = SSH if result.get("unreachable") else FAILED
     matches = ((re.search(case[0], text, re.IGNORECASE), case[1], case[2]) for case in cases)
     names, needed, variable = next((each[0].groupdict(), each[1], each[2]) for each in matches if each[0])

@@ -127,7 +127,7 @@ def _two_sets(set_name: str, living: Sequence[Member]) -> str:
     if not apart:
         return ""
     sets = ", ".join(f"{member.address} ({member.set_id or ' '.join(member.config)})" for member in living)
-    return f"two different sets called {set_name}: {sets}; wipe the data path of the members that are to go"
+    return f"two different sets called {set_name}: {sets}; wipe the data path of the members to discard"
 
 
 def _blank(observed: Sequence[Member], living: Sequence[Member]) -> str:
@@ -148,7 +148,7 @@ def _leaderless(living: Sequence[Member], observed: Sequence[Member]) -> str:
     well = {member.address for member in observed if member.well}
     away = [address for address in known if address not in well]
     return (
-        f"the set has no primary, {len(known) - len(away)} of {len(known)} members are well: bring back a majority "
+        f"the set has no primary, {len(known) - len(away)} of {len(known)} members are healthy: bring back a majority "
         f"of its members first ({', '.join(away) or 'see their logs'}); {RECOVER}"
     )
 
@@ -228,10 +228,10 @@ def _quorum(leaving: Sequence[str], observed: Sequence[Member], primary: Member)
     well = {member.address for member in observed if member.well}
     dead = [address for address in voters if address not in well]
     if leaving and not voters:
-        return f"{', '.join(leaving)} would take the last member with a vote away: add another host first"
+        return f"{', '.join(leaving)} would remove the last voting member: add another host first"
     if leaving and len(voters) - len(dead) <= len(voters) // 2:
         return (
-            f"without {', '.join(leaving)} only {len(voters) - len(dead)} of {len(voters)} votes are well: "
+            f"without {', '.join(leaving)} only {len(voters) - len(dead)} of {len(voters)} voters are healthy: "
             f"bring back {', '.join(dead)} first, or remove them too"
         )
     return ""
@@ -252,7 +252,7 @@ def plan_recovery(observed: Sequence[Member]) -> Plan:
         return Plan(refusal=refusal)
     having = [member for member in living if member.well]
     if not having:
-        return Plan(refusal=f"no member that answers has its data whole ({_names(living)}): see var/log/mongodb.log")
+        return Plan(refusal=f"no member that answers has complete data ({_names(living)}): see var/log/mongodb.log")
     newest = max(having, key=lambda member: (member.newest, member.address))
     kept = tuple(sorted(member.address for member in living))
     lost = sorted(set(newest.config) - set(kept))

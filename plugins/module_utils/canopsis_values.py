@@ -94,7 +94,7 @@ MEANT = {
     "list": "a list",
     "dict": "a dictionary",
     "str": "a text",
-    "path": "an absolute path without blanks",
+    "path": "an absolute path without spaces",
 }
 
 
@@ -119,7 +119,7 @@ _SIZE = _like(r"\d+(\.\d+)? ?([kKMG]i?B?)?", "a size such as 500MB")
 _SECRET = (_is_secret, "a value that cannot be guessed: `canopsis-deploy secrets init` makes one")
 _LINE = (
     one_line,
-    "one line, without control characters and without blanks at its ends: no configuration file holds those",
+    "one line, without control characters or leading and trailing spaces, to fit in a configuration file",
 )
 KINDS: dict[str, Rule] = {
     **dict.fromkeys(("bool", "list", "dict", "str", "raw"), (lambda _: True, "")),
@@ -129,11 +129,11 @@ KINDS: dict[str, Rule] = {
 VALUES: dict[str, tuple[Rule, ...]] = {
     "canopsis_prefix": (
         _like(r"/[^\s%]*", MEANT["path"]),
-        (_is_own_folder, "a folder that only the site lives in, such as /opt/canopsis"),
+        (_is_own_folder, "a folder used only by the site, such as /opt/canopsis"),
         (lambda text: len(text.encode()) <= LONGEST_PREFIX, f"at most {LONGEST_PREFIX} bytes, for the sockets in it"),
     ),
     "canopsis_user": (
-        _like(r"[^\s:/,]+", "a name of a user, without blanks, colons and slashes"),
+        _like(r"[^\s:/,]+", "a user name without spaces, colons or slashes"),
         (lambda text: text != "root", "an ordinary user"),
     ),
     "canopsis_address": ((lambda text: not text or is_address(text), "a name or an IPv4 address, without a port"),),
@@ -158,6 +158,6 @@ VALUES: dict[str, tuple[Rule, ...]] = {
         _LINE,
         _like(r"|.{8,1024}", "8 to 1024 characters"),
     ),
-    "webserver_admin_authkey": (_SECRET, _like(r"|[!-~]{16,256}", "16 to 256 letters, digits and signs of ASCII")),
+    "webserver_admin_authkey": (_SECRET, _like(r"|[!-~]{16,256}", "16 to 256 printable ASCII characters")),
 }
 """Rules of single variables; the first that refuses says what is allowed."""

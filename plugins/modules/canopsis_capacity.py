@@ -23,7 +23,7 @@ from ansible.module_utils.canopsis_hosts import broker_version
 DOCUMENTATION = r"""
 ---
 module: canopsis_capacity
-short_description: What a host is, and what of it does not do for its roles
+short_description: Inspect a host and check it against its roles
 description:
   - Looks at disk, memory, working set, ports, Python, processor and open files. Changes nothing.
   - Says what is to be held against other hosts - names as they resolve, clock, system, release of RabbitMQ.

@@ -143,7 +143,7 @@ def key_of(text: str, path: Path) -> Any:  # noqa: ANN401 - cryptography may be 
     except TypeError as error:
         raise RefusedError(f"{path}: the key has a password; services start without a terminal to type it") from error
     except ValueError as error:
-        raise RefusedError(f"{path}: no private key in PEM in it") from error
+        raise RefusedError(f"{path}: contains no PEM private key") from error
 
 
 def certificates_of(text: str, path: Path) -> list[Any]:
@@ -151,7 +151,7 @@ def certificates_of(text: str, path: Path) -> list[Any]:
     try:
         return list(x509.load_pem_x509_certificates(blocks(text, key=False).encode()))
     except ValueError as error:
-        raise RefusedError(f"{path}: no certificate in PEM in it") from error
+        raise RefusedError(f"{path}: contains no PEM certificate") from error
 
 
 def read(path: Path) -> str:
@@ -310,14 +310,14 @@ class Folder:
         return signer
 
     def _switch(self, current: Signer, following: Signer) -> None:
-        self.write("old.pem", current.pem, "trust the authority of before as old.pem")
+        self.write("old.pem", current.pem, "trust the previous authority as old.pem")
         self.steps.append("sign with next.pem from now on")
         if not self.check_mode:
             (self.path / "next.pem").replace(self.path / "authority.pem")
         self.old, self.current, self.following = current, following, None
 
     def _retire(self) -> None:
-        self.steps.append("trust old.pem no longer")
+        self.steps.append("stop trusting old.pem")
         self.old = None
         if not self.check_mode:
             (self.path / "old.pem").unlink()
@@ -386,9 +386,9 @@ def theirs(params: dict[str, Any], now: datetime) -> dict[str, Any]:
             wrong.append(f"{host}: {error}")
     wrong += problems(hosts, leaves, now)
     if wrong:
-        raise RefusedError("certificates that are given are refused:\n" + "\n".join(wrong))
+        raise RefusedError("the supplied certificates are invalid:\n" + "\n".join(wrong))
     notes = [
-        f"the certificate of {host} ends on {leaf.ends:%Y-%m-%d}: give another in tls_certificate and tls_key"
+        f"the certificate of {host} expires on {leaf.ends:%Y-%m-%d}: give another in tls_certificate and tls_key"
         for host, leaf in leaves.items()
         if leaf.ends - timedelta(params["renewal_days"]) <= now
     ]

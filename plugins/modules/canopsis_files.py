@@ -155,7 +155,7 @@ def told(error: OSError, root: str) -> str:
     """Return what to tell of a path below ``root`` that cannot be written; a full disk does not say which."""
     if error.filename is None:
         return f"{root}: {error.strerror}"
-    return f"{error.filename}: {error.strerror}; look at owner and mode of it and of {Path(error.filename).parent}"
+    return f"{error.filename}: {error.strerror}; check its owner and mode, and those of {Path(error.filename).parent}"
 
 
 def main() -> None:

@@ -84,7 +84,7 @@ def main() -> None:
     try:
         module.exit_json(**run(module))
     except (ValueError, OSError) as error:
-        module.fail_json(msg=f"{module.params['path']}: {error}; put the file right or restore it from a copy")
+        module.fail_json(msg=f"{module.params['path']}: {error}; correct the file or restore it from a copy")
 
 
 if __name__ == "__main__":

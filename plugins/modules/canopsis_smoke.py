@@ -132,7 +132,7 @@ def post(site: Site, resource: str, state: int, deadline: float) -> None:
                 ) from error
         except OSError as error:
             if time.monotonic() >= deadline:
-                raise FailedError(f"{site.url} takes no event: {error}; see var/log/webserver.log") from error
+                raise FailedError(f"{site.url} does not accept events: {error}; see var/log/webserver.log") from error
         pause.wait(0.2)
 
 

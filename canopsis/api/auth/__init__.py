@@ -125,7 +125,7 @@ def identify(providers: Sequence[Provider], request: Request) -> Identity:
         if found is not None:
             return found
     challenges = ", ".join(each.challenge for each in providers if each.challenge)
-    raise unauthorized(f"say who you are: {', or '.join(each.says for each in providers)}", challenges)
+    raise unauthorized(f"authentication is required: {', or '.join(each.says for each in providers)}", challenges)
 
 
 def of_user(user: User, via: Via, session: str = "") -> Identity | None:

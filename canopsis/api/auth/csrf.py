@@ -27,5 +27,5 @@ def demand_same_site(request: Request, identity: Identity, trusted: tuple[Networ
         return
     if identity.via in ("basic", "header") and not origin and "Sec-Fetch-Site" not in request.headers:
         return
-    detail = f"a write that a browser proves who it is of takes the header {CSRF_HEADER}, or an Origin of this site"
+    detail = f"a write request from a browser needs the header {CSRF_HEADER}, or an Origin of this site"
     raise RequestError(403, detail, {"field": CSRF_HEADER, "value": None, "allowed": "any text"})

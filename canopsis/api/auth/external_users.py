@@ -48,12 +48,12 @@ class Accounts:
         Raises RequestError (403) when they have no place here, StoreError.
         """
         if not person.subject:
-            raise refused(person, "it has no id that stays")
+            raise refused(person, "it has no stable id")
         if len(person.name) > users.MOST_NAME or not re.match(users.NAME, person.name):
-            raise refused(person, f"its name {shorten(person.name)} cannot be one here; allowed: {users.NAMES}")
+            raise refused(person, f"its name {shorten(person.name)} is not a valid user name; allowed: {users.NAMES}")
         roles = self._settings.roles_of(person.groups)
         if not roles:
-            none = "none of its groups gives a role here" if person.groups else "it comes without groups"
+            none = "none of its groups gives a role here" if person.groups else "it has no groups"
             raise refused(person, f"{none}, see roles and default_role in [auth:{person.source}] of webserver.conf")
         wanted = User(
             name=person.name,
@@ -97,12 +97,12 @@ def texts(value: object) -> list[str]:
 
 def refused(person: Person, why: str) -> RequestError:
     """Return the error of somebody who is known there and has no place here."""
-    _LOG.warning("%s, whom %s knows, is not let in: %s", shorten(person.name), person.source, why)
-    return RequestError(403, f"{person.source} knows you, but this account is not let in: {why}")
+    _LOG.warning("%s, authenticated by %s, is denied access: %s", shorten(person.name), person.source, why)
+    return RequestError(403, f"{person.source} authenticated you, but this account is denied access: {why}")
 
 
 def _away(source: str, error: LoginServerError) -> RequestError:
     if _SELDOM.allows(source):
         _LOG.warning("nobody can log in by %s now: %s", source, error)
-    why = f"cannot be used as it is: {error.cure}" if error.cure else "does not answer now: try again"
+    why = f"is misconfigured: {error.cure}" if error.cure else "does not answer now: try again"
     return RequestError(503, f"the login server of {source} {why}", headers={"Retry-After": "5"})

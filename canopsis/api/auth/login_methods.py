@@ -40,7 +40,7 @@ class LoginMethods:
         """Return the sessions. Raises RequestError (404) where nobody can log in."""
         if self.sessions is None:
             raise RequestError(
-                404, "logging in is turned off: etc/webserver.conf, section [auth], has no way to log in"
+                404, "logging in is turned off: etc/webserver.conf, section [auth], enables no login method"
             )
         return self.sessions
 

@@ -119,8 +119,8 @@ class Sender:
 def _unconfirmed(events: Sequence[Event], answer: Answer) -> str:
     others = f" and {len(events) - 1} more" if len(events) > 1 else ""
     return (
-        f"event {events[0]['event_id']}{others} may count or not: {answer.problem()}; "
-        "sent again with the same event_id it counts once; see: canopsis status"
+        f"event {events[0]['event_id']}{others} may or may not be stored: {answer.problem()}; "
+        "resending with the same event_id is safe; see: canopsis status"
     )
 
 
@@ -147,6 +147,6 @@ def _result(event_id: str, told: Mapping[str, Any], answer: Answer) -> Result:
     if answer.status in _TAKEN and told.get("status") != "refused":
         warnings = tuple(str(text) for text in told.get("warnings", ()))
         return Result(str(told.get("event_id", event_id)), warnings=warnings)
-    hint = ", which is not how the API takes events: check url in client.conf" if answer.good and not told else ""
+    hint = ", which is not a response of the event API: check url in client.conf" if answer.good and not told else ""
     error = str(told.get("detail") or answer.problem() + hint)
     return Result(event_id, error, str(told.get("field", "")), unread=answer.status not in _JUDGED)

@@ -22,7 +22,7 @@ from canopsis.sources import webhook
 OWN = "own packages"
 """What stands in the place of the file in a problem of a site's own packages."""
 
-_NEXT = "put a mended wheel into etc/packages and install canopsis again"
+_NEXT = "put a corrected wheel into etc/packages and install canopsis again"
 
 
 def problems(prefix: Prefix) -> list[Problem]:

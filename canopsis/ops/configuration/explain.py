@@ -150,7 +150,7 @@ def reference() -> str:
             parts.append(f"### [{section.title()}]\n\n{section.doc}\n\n{_table(section.keys)}")
             if section.name == ENGINE:
                 parts += (
-                    f"### [{ENGINE}{engine}]\n\nBeside the keys of every engine:\n\n{_table(options)}"
+                    f"### [{ENGINE}{engine}]\n\nIn addition to the keys of every engine:\n\n{_table(options)}"
                     for engine, options in engine_options().items()
                 )
     return "\n".join(parts)
@@ -162,7 +162,7 @@ Made by `canopsis config explain --markdown` from the model that also reads and 
 
 Files are INI: `[section]`, then `key = value`; a line that begins with `#` or `;` is a comment. They are in `etc/`
 of the prefix and are written by the roles only: change a variable and run `site.yml` again. `canopsis config check`
-tells every problem at once, `canopsis config show` what is in effect, `canopsis config explain KEY` what a key means.
+lists all problems, `canopsis config show` prints the values in effect, `canopsis config explain KEY` explains a key.
 A time is a number of seconds, or a number with `s`, `m`, `h` or `d`.
 """
 
@@ -180,5 +180,5 @@ def _table(keys: tuple[Key, ...]) -> str:
 
 def _default(key: Key, quote: str = "") -> str:
     if key.default is None:
-        return "none, must be given"
+        return "none (required)"
     return f"{quote}{key.default}{quote}" if key.default else "empty"

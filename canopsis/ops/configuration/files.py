@@ -43,7 +43,7 @@ def client(prefix: Prefix) -> ClientSettings:
     path = prefix.etc(CLIENT.name)
     if path.exists() and not os.access(path, os.R_OK):
         owner = user_name(prefix.owner)
-        raise SiteError(f"{path} is for {owner} alone (it holds a key): run this as {owner} or as root")
+        raise SiteError(f"{path} is readable only by {owner} (it holds a key): run this as {owner} or as root")
     return ClientSettings(**fields_of(ClientSettings, load(prefix, CLIENT).sections["api"]), source=str(path))
 
 

@@ -96,9 +96,9 @@ def _parse(content: str) -> dict[str, dict[str, str]]:
 
 def _syntax(error: configparser.Error) -> str:
     if isinstance(error, configparser.DuplicateOptionError):
-        return f"line {error.lineno}: [{error.section}] {error.option} stands here a second time"
+        return f"line {error.lineno}: [{error.section}] {error.option} appears twice"
     if isinstance(error, configparser.DuplicateSectionError):
-        return f"line {error.lineno}: [{error.section}] stands here a second time"
+        return f"line {error.lineno}: [{error.section}] appears twice"
     if isinstance(error, configparser.MissingSectionHeaderError):
         return f"line {error.lineno} comes before any [section]"
     # The line itself may hold a secret: its number is enough.

@@ -47,7 +47,7 @@ def word() -> ValueType:
 
 def token() -> ValueType:
     """Return the kind of a secret that travels in an HTTP header."""
-    return ValueType("text", "letters, digits and signs of ASCII without blanks", _token)
+    return ValueType("text", "printable ASCII characters without spaces", _token)
 
 
 def boolean() -> ValueType:
@@ -117,27 +117,25 @@ def files() -> ValueType:
 
 def urls() -> ValueType:
     """Return the kind of a list of addresses of HTTP servers."""
-    allowed = "http://HOST:PORT or https://HOST:PORT, with a path or without, no user and password"
+    allowed = "http://HOST:PORT or https://HOST:PORT, with an optional path, without credentials"
     return ValueType("URLs", f"{allowed}; several separated by commas", _urls)
 
 
 def origins() -> ValueType:
     """Return the kind of a list of origins of web pages, as browsers send them, which may be empty."""
-    allowed = "https://HOST or http://HOST in small letters, with :PORT where that is not the usual one; no path, no *"
+    allowed = "https://HOST or http://HOST in lower case, with :PORT unless it is the default; no path, no *"
     return ValueType("origins", f"{allowed}; several separated by commas", _origins)
 
 
 def server() -> ValueType:
     """Return the kind of the address of an HTTP server that secrets are sent to."""
-    return ValueType(
-        "URL", "https://HOST with a port and a path or without; http:// for this host itself alone", _server
-    )
+    return ValueType("URL", "https://HOST with optional port and path; http:// only for localhost", _server)
 
 
 def directories() -> ValueType:
     """Return the kind of a list of LDAP servers."""
-    allowed = "ldaps://HOST, or ldap://HOST, which is encrypted by start TLS unless it is this host itself"
-    return ValueType("URLs", f"{allowed}; with :PORT or without; several separated by commas", _directories)
+    allowed = "ldaps://HOST, or ldap://HOST, which uses StartTLS except on localhost"
+    return ValueType("URLs", f"{allowed}; :PORT is optional; several separated by commas", _directories)
 
 
 def grants() -> ValueType:
@@ -152,9 +150,7 @@ def template() -> ValueType:
 
 def origin() -> ValueType:
     """Return the kind of the address of a site as browsers see it, which may be empty."""
-    return ValueType(
-        "origin", "https://HOST or http://HOST, with :PORT where that is not the usual one", _optional_origin
-    )
+    return ValueType("origin", "https://HOST or http://HOST, with :PORT unless it is the default", _optional_origin)
 
 
 def seconds(value: float) -> str:

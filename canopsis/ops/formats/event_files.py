@@ -60,7 +60,7 @@ def read_csv(lines: Iterable[str]) -> Iterator[Found]:
 
     ``tags`` holds several, separated by blanks. Raises InputError when there is no header.
     """
-    allowed = "a line with names of fields, each once, component among them"
+    allowed = "a line of unique field names that includes component"
     for row in spreadsheets.rows(lines, lambda names: "component" in map(_field, names), allowed):
         yield Unreadable(row.line, row.problem) if row.problem else _of_row(row)
 
@@ -111,4 +111,4 @@ def _decode(line: str) -> object:
 
 
 def _refuse(name: str) -> object:
-    raise ValueError(f"{name} is not a number of JSON")
+    raise ValueError(f"{name} is not a JSON number")

@@ -88,7 +88,7 @@ def is_sum(cell: str) -> bool:
 
 def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
     """Return the rows of a sheet by their first cell, each with its other cells. Raises InputError."""
-    allowed = "names of columns, each once; the first column has the keys"
+    allowed = "unique column names; the first column has the keys"
     found: dict[str, dict[str, str]] = {}
     for row in rows(lines, lambda names: len(names) > 1, allowed):
         key, *values = row.cells.values() or [""]

@@ -76,7 +76,7 @@ class _Reader:
         merged: dict[str, Any] = {}
         for key, value in node.value:
             if not isinstance(key, yaml.ScalarNode):
-                raise yaml.constructor.ConstructorError(None, None, "a key is a text", key.start_mark)
+                raise yaml.constructor.ConstructorError(None, None, "a key must be a string", key.start_mark)
             if key.value == "<<" and not key.style:
                 for each in value.value if isinstance(value, yaml.SequenceNode) else [value]:
                     merged = self.value(each) | merged

@@ -83,7 +83,7 @@ def shutdown(prefix: Prefix, say: Say) -> bool:
             Supervisor(prefix.socket).shutdown()
         stuck = _await_end(prefix)
         if stuck is not None:
-            raise SiteError(f"supervisord (pid {stuck.pid}) does not end; see {_log(prefix)}")
+            raise SiteError(f"supervisord (pid {stuck.pid}) does not exit; see {_log(prefix)}")
         left = orphans.end(prefix, programs.read_all(prefix), say)
         return there or bool(left)
 
@@ -142,7 +142,7 @@ def _await_earlier(prefix: Prefix, say: Say) -> None:
     found = running(prefix)
     if found is None:
         return
-    say(f"waiting for supervisord (pid {found.pid}), which starts or ends just now")
+    say(f"waiting for supervisord (pid {found.pid}), which is starting or stopping")
     # Its process is looked for each time: a last child of a dead one becomes a program meanwhile.
     until(lambda: answers(prefix) or running(prefix) is None, _PATIENCE)
     if Supervisor(prefix.socket).is_ending():
@@ -151,7 +151,7 @@ def _await_earlier(prefix: Prefix, say: Say) -> None:
     if silent:
         raise SiteError(
             f"supervisord (pid {silent}) runs but does not answer on {prefix.socket}; see {_log(prefix)}; "
-            f"end it with: kill -9 {silent}, and run this again: what it runs is stopped cleanly then"
+            f"end it with: kill -9 {silent}, and run this again: its programs are then stopped cleanly"
         )
 
 
@@ -214,7 +214,7 @@ def _spawn(prefix: Prefix, output: IO[str], environment: dict[str, str]) -> subp
     except OSError as error:
         who = user_name(os.geteuid())
         raise SiteError(
-            f"{who} cannot run {sys.executable} in {prefix.path}: {error.strerror}; look at its mode"
+            f"{who} cannot run {sys.executable} in {prefix.path}: {error.strerror}; check its permissions"
         ) from error
 
 
@@ -253,7 +253,7 @@ def _why_not(prefix: Prefix, output: IO[str]) -> str:
     output.seek(0)
     lines = [line for line in output.read().splitlines() if not line.startswith("For help, use")]
     said = " ".join(lines) or "it said nothing"
-    return f"supervisord does not come up: {said}\n  configuration: {prefix.supervisord_conf}\n  log: {_log(prefix)}"
+    return f"supervisord failed to start: {said}\n  configuration: {prefix.supervisord_conf}\n  log: {_log(prefix)}"
 
 
 def _log(prefix: Prefix) -> Path:
@@ -269,7 +269,7 @@ def _lock(prefix: Prefix, say: Say) -> Iterator[None]:
             say("waiting for another command that starts or stops supervisord")
             if not until(lambda: _try_lock(file), _LONGEST_STOP):
                 raise SiteError(
-                    f"another command has held {file.name} for {_LONGEST_STOP:g} s; see who with: fuser {file.name}"
+                    f"another command has held {file.name} for {_LONGEST_STOP:g} s; find it with: fuser {file.name}"
                 )
         yield
 

@@ -31,7 +31,7 @@ def keep(prefix: Prefix, say: Say, pause: float = PAUSE) -> None:
         lived = _await_end(prefix)
         if not prefix.pid_file.exists():
             return
-        say("supervisord was killed: bringing it back, with all it ran")
+        say("supervisord was killed: restarting it and its programs")
         if lived < pause:
             until(lambda: daemon.answers(prefix), pause)
         while not _revive(prefix, say):

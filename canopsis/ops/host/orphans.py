@@ -64,7 +64,7 @@ def end(
     patience = max((_patience(_name(process), files) for process in helpers.values()), default=0.0)
     leftover = processes.end(processes.end(helpers, signal.SIGTERM, patience), signal.SIGKILL, 5.0)
     if leftover:
-        raise SiteError(f"processes {leftover} do not end, even when killed; look at them with ps, then try again")
+        raise SiteError(f"processes {leftover} do not exit, even when killed; inspect them with ps, then try again")
     return names
 
 

@@ -124,13 +124,13 @@ def _without_supervisord(prefix: Prefix, files: Mapping[str, ProgramFile], servi
     wanted = programs.members(service, files) if service else sorted(files)
     silent = daemon.hanging(prefix)
     if silent:
-        why = f"supervisord (pid {silent}) ends just now or does not answer"
+        why = f"supervisord (pid {silent}) is shutting down or does not answer"
         return [State(name, "UNKNOWN", why, False) for name in wanted]
     left = {p.environment.get(orphans.PROCESS_NAME): p.pid for p in orphans.heads(orphans.find(prefix))}
     return [
         State(name, "ORPHAN", f"pid {left[name]}, without supervisord; start the service to recover", False, left[name])
         if name in left
-        else State(name, "STOPPED", "supervisord does not run", False)
+        else State(name, "STOPPED", "supervisord is not running", False)
         for name in wanted
     ]
 
@@ -214,7 +214,7 @@ class Watch:
         """Return why the program is not up, with the end of its log."""
         tries = f" ({len(self.attempts)} attempts)" if len(self.attempts) > 1 else ""
         why = program.error or (self.missing if program.state == RUNNING else program.description) or "no reason given"
-        head = f"{program.name} does not come up: {program.state}{tries}, {why}"
+        head = f"{program.name} failed to start: {program.state}{tries}, {why}"
         log = newest_log(self.prefix, self.file, program)
         if log is None:
             return f"{head}\n  it has written no log; its command is in {self.prefix.shown(self.file.path)}"
@@ -222,7 +222,7 @@ class Watch:
 
     def outcome(self, program: Program, seconds: float) -> Outcome:
         """Return what to tell when the program is ready."""
-        note = "; its file has changed: restart it to put that into effect" if self.stale else ""
+        note = "; its file has changed: restart it to apply the change" if self.stale else ""
         if self.was_running:
             return Outcome(program.name, f"{program.name}: already running (pid {program.pid}){note}", False)
         text = f"{program.name}: running (pid {program.pid}, {seconds:.1f} s){note}"

@@ -79,7 +79,7 @@ class Supervisor:
         except Fault as fault:
             if fault.faultCode != Faults.SHUTDOWN_STATE:
                 raise
-            raise SiteError(f"supervisord on {self._path} ends just now: run this again when it has ended") from fault
+            raise SiteError(f"supervisord on {self._path} is shutting down: try again when it has stopped") from fault
 
     def _exchange(self, method: str, *params: object) -> Any:  # noqa: ANN401 - whatever the method returns
         try:
@@ -169,7 +169,7 @@ class Supervisor:
             self._exchange("shutdown")
         except Fault as fault:
             if fault.faultCode != Faults.SHUTDOWN_STATE:
-                raise SiteError(f"supervisord on {self._path} refuses to end: {fault.faultString}") from fault
+                raise SiteError(f"supervisord on {self._path} refuses to shut down: {fault.faultString}") from fault
 
     def wait(self, name: str, states: frozenset[str], timeout: float) -> Program:
         """Return ``name`` once its state is among ``states``, or as it is after ``timeout`` seconds."""

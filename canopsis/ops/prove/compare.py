@@ -84,7 +84,7 @@ def of_outcomes(entity_id: str, must: Entity, logged: Sequence[Fields]) -> Diffe
 def of_snoozes(entity_id: str, seen: Sequence[Alarm], delays: Delays, now: float) -> Differences:
     """Return which alarms must be back from their snooze, and are not."""
     late = [alarm.id for alarm in seen if is_overdue(alarm, now, delays)]
-    texts = [f"{entity_id}: alarm {each} is snoozed still, though its time is over" for each in late]
+    texts = [f"{entity_id}: alarm {each} is still snoozed after the snooze expired" for each in late]
     return Differences(lost=len(texts), texts=tuple(texts)[:_KEPT])
 
 

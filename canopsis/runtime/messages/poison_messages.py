@@ -62,4 +62,4 @@ def end_all(db: Store, keys: Iterable[str]) -> None:
         for key in keys:
             poison_messages.end(db, key)
     except StoreError as error:
-        _LOG.warning("the mark of a trial stays: %s", error)
+        _LOG.warning("cannot clear the mark of a suspected poison message: %s", error)

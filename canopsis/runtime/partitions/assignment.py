@@ -109,7 +109,7 @@ class Lease:
             else:
                 leases.withdraw(self._db, who.process, who.host, who.number)
         except StoreError as error:
-            _LOG.warning("the lease ends by itself: %s", error)
+            _LOG.warning("cannot release the lease; it will expire: %s", error)
 
     def _keep(self) -> None:
         while not self._stop.is_set():

@@ -90,7 +90,7 @@ def test_g10_a_new_process_shows_in_a_dry_run_of_its_tag(hosts: dict[str, Any]) 
     two = (*WITH_LETTERS, "-e", json.dumps({"engines_instances": {"letters": 2}}))
     output = plays.succeed("site.yml", "--check", "--diff", "--tags", "engines", *two)
     assert "start engine-letters-2" in output, output
-    assert "engine-worker" not in output[output.index("Have the engines running") :].split("TASK")[0]
+    assert "engine-worker" not in output[output.index("Start the engines") :].split("TASK")[0]
     assert running(hosts["site1"]) == before
     plays.succeed("site.yml", "--tags", "engines", *two)
     assert restarted(before, running(hosts["site1"])) == {"engine-letters", "engine-letters-2"}
@@ -102,7 +102,7 @@ def test_a_password_that_drifted_is_the_one_change_of_a_dry_run(hosts: dict[str,
     site.as_user(hosts["site1"], f"{site.PREFIX}/bin/rabbitmqctl --silent change_password collectd drifted-by-hand")
     output = plays.succeed("site.yml", "--check", "--diff", *WITH_LETTERS)
     assert plays.changes(output) == {"localhost": 0, "site1": 1}, output
-    assert "collectd" in output[output.index("Have the virtual host") :].split("TASK")[0]
+    assert "collectd" in output[output.index("Set up the virtual host") :].split("TASK")[0]
     assert secrets["rabbitmq_collectd_password"] not in output and "drifted-by-hand" not in output
     before = running(hosts["site1"])
     assert plays.changes(plays.succeed("site.yml", *WITH_LETTERS))["site1"] == 1

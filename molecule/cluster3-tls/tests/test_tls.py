@@ -112,7 +112,7 @@ def by_command(host: Any, path: str) -> int:
 @pytest.mark.parametrize(("wanted", "clear"), [("false", True), ("true", False)], ids=["off", "on again"])
 def test_the_whole_site_is_switched_over(hosts: dict[str, Any], wanted: str, clear: bool) -> None:
     given = ("site.yml", "-e", f"canopsis_tls={wanted}")
-    assert "site3 would no longer understand it" in plays.refuse(*given, "--limit", "site1,site2")
+    assert "site3 could no longer connect" in plays.refuse(*given, "--limit", "site1,site2")
     plays.succeed(*given)
     answers = [
         hosts["site1"].run(f"{site.PYTHON} - <<'END'\n{CLEAR[name]}\nEND\n").stdout for name in ("API", "broker")

@@ -122,7 +122,7 @@ def test_a_node_with_less_than_a_quarter_of_the_floor_free_is_refused(hosts: dic
     outside.leave(hosts["site3"], "/srv", 4)
     before = site.fingerprint(hosts["site3"])
     line = refusal("site.yml", *MOVED, data=OTHER, of=alone)
-    assert lacking(line, "site3", "4.0 GB free", "on /srv", "5 GB free for a database that is there") == [], line
+    assert lacking(line, "site3", "4.0 GB free", "on /srv", "5 GB free for an existing database") == [], line
     assert lacking(line, "preflight_disk_running_gb") == [], line
     assert site.difference(before, site.fingerprint(hosts["site3"])) == []
 

@@ -38,7 +38,7 @@ def refusal() -> str:
 def test_a_broker_of_another_release_is_refused_before_any_change(host: Any, place: site.Place, refusal: str) -> None:
     assert "Nothing was changed." in refusal, refusal
     assert f"{'4.0' if release(host) == '13' else '3.10'} on {place.name}" in refusal, refusal
-    assert "take site4 out of the group, or have RabbitMQ 3.10 there" in refusal
+    assert "take site4 out of the group, or install RabbitMQ 3.10 there" in refusal
     assert "group rabbitmq" in refusal
     assert re.search(r"changed=[1-9]", refusal) is None
     assert place.has("rabbitmq") == host.file(f"{site.PREFIX}/etc/rabbitmq").exists

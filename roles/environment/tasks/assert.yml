@@ -7,7 +7,7 @@
     quiet: true
     fail_msg: >-
       environment_user is {{ environment_user }} and environment_prefix is {{ environment_prefix }}:
-      the site never runs as root, and its prefix is an absolute path without blanks. Change canopsis_user or canopsis_prefix.
+      the site never runs as root, and its prefix is an absolute path without spaces. Change canopsis_user or canopsis_prefix.
 
 # A folder that is not found would look like one that is empty, and take every package away.
 - name: Refuse a folder of own packages that is not on the controller
@@ -17,5 +17,5 @@
       or ((environment_own_packages | expanduser) is abs and (environment_own_packages | expanduser) is directory)
     quiet: true
     fail_msg: >-
-      environment_own_packages is {{ environment_own_packages }}: needed is the whole path of a folder of wheels on the controller.
-      Make it, empty for no packages, or leave the variable out.
+      environment_own_packages is {{ environment_own_packages }}: it must be the absolute path of a folder of wheels on the controller.
+      Create the folder (it may be empty), or leave the variable out.

@@ -5,8 +5,8 @@
     that: canopsis_confirm_recover | default('') == mongodb_prefix
     quiet: true
     fail_msg: >-
-      This goes on without the members of the replica set that do not answer; what only they had is lost. When they can
-      never come back give -e canopsis_confirm_recover={{ mongodb_prefix }}
+      This drops the unreachable members of the replica set; data that only they had is lost. If they will
+      never come back, pass -e canopsis_confirm_recover={{ mongodb_prefix }}
 
 - name: Go on with the members that answer
   canopsis_replica_set:

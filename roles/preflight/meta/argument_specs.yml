@@ -15,5 +15,5 @@ argument_specs:
       preflight_secrets_generated: {type: bool, description: Whether the role environment makes the secrets; then none is asked for.}
       preflight_systems: {type: list, elements: str, description: "Systems that do, as name and version; empty: any."}
       preflight_clock_seconds: {type: float, description: Seconds that the clock of a host may be off the controller's.}
-      preflight_even_members: {type: bool, description: Whether two members of a cluster are meant; half of them cannot go on alone.}
+      preflight_even_members: {type: bool, description: Whether two members of a cluster are meant; half of the members is not a majority.}
       preflight_report: {type: str, description: A file on the controller that gets all findings as JSON; empty writes none.}

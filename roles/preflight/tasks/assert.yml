@@ -19,7 +19,7 @@
     that: preflight_all | selectattr('level', 'equalto', 'error') | length == 0
     quiet: true
     fail_msg: |-
-      Nothing was changed. These hosts do not do; put each right or change the variable named:
+      Nothing was changed. These checks failed; fix each problem or change the variable shown:
       {{ preflight_all | canopsis_findings_table }}
   vars:
     preflight_all: "{{ preflight_site + (ansible_play_hosts | canopsis_findings_of(hostvars)) }}"

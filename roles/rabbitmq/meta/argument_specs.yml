@@ -24,8 +24,8 @@ argument_specs:
         choices: [quorum, classic]
         description: "Type of the queues; a broker policy mirrors classic queues (RabbitMQ 3 only)."
       rabbitmq_policies: {type: list, elements: dict, description: "Policies: name, pattern, definition, priority, apply-to."}
-      rabbitmq_memory_watermark: {type: float, description: Share of the memory at which publishers are held.}
-      rabbitmq_disk_free_limit: {type: str, description: Free space below which publishers are held.}
+      rabbitmq_memory_watermark: {type: float, description: Share of the memory at which publishers are blocked.}
+      rabbitmq_disk_free_limit: {type: str, description: Free space below which publishers are blocked.}
       rabbitmq_cpu_percent:
         type: int
         description: "Part of the host's CPUs that the broker works on, one at least; default: half where it is not alone."

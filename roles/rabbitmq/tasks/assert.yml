@@ -10,7 +10,7 @@
     that: rabbitmq_nodes | select('search', '@.*[.]') | length in [0, rabbitmq_nodes | length]
     quiet: true
     fail_msg: >-
-      {{ rabbitmq_nodes | join(', ') }}: names with dots and names without find no way to each other. Make
+      {{ rabbitmq_nodes | join(', ') }}: names with dots and names without cannot reach each other. Make
       canopsis_address (or rabbitmq_nodename) of all hosts alike.
 
 - name: Look for the data of a node

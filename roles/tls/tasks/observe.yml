@@ -43,7 +43,7 @@
     that: tls_switched | length == 0 or (tls_left_out | length == 0 and ansible_run_tags | list == ['all'])
     quiet: true
     fail_msg: >-
-      canopsis_tls changes what {{ tls_switched | join(' and ') }} speaks, and {{ tls_left_out | join(', ') or 'a part of this run' }}
-      would no longer understand it: run site.yml over all hosts, without --limit and --tags.
+      canopsis_tls changes the protocol of {{ tls_switched | join(' and ') }}, and {{ tls_left_out | join(', ') or 'a part of this run' }}
+      could no longer connect: run site.yml over all hosts, without --limit and --tags.
   vars:
     tls_left_out: "{{ groups['canopsis'] | difference(ansible_play_hosts_all) }}"

@@ -462,7 +462,7 @@ def test_the_last_to_stop_is_made_to_boot_without_the_others(brokers):
         broker.start()
     with pytest.raises(MODULE.RefusedError, match=r"rabbit3@localhost did not come up.*playbooks/recover\.yml"):
         brokers.have(first, timeout=1)
-    assert brokers.have(first, awaited=[])["notes"] == [f"{third.node} is a member and does not run"]
+    assert brokers.have(first, awaited=[])["notes"] == [f"{third.node} is a member but is not running"]
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
     with pytest.raises(MODULE.RefusedError, match="too few brokers run, rabbit3@localhost being down"):
         brokers.have(first, expelled=[second.node])

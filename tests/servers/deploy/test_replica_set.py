@@ -293,7 +293,7 @@ def test_g3_an_election_during_an_action_is_waited_for(site, monkeypatch):
 def test_a_lost_majority_is_recovered_and_a_lone_member_not_expelled(site):
     one, two, three = (host.address for host in site.grow(3))
     site.run()
-    assert "votes are well" not in "".join(site.run(recover=True))
+    assert "voters are healthy" not in "".join(site.run(recover=True))
     assert site.notes[0].startswith("the set has a primary")
     lost = [site.at(address) for address in (one, two)]
     for host in lost:
@@ -303,7 +303,7 @@ def test_a_lost_majority_is_recovered_and_a_lone_member_not_expelled(site):
     assert "playbooks/recover.yml" in site.refused(on=[three], expelled=[one])
     assert site.run(on=[three], recover=True, timeout=10.0) == [f"force {three} with {three}"]
     assert [note.split(";")[0] for note in site.notes] == [f"{one} is dropped", f"{two} is dropped"]
-    assert "last member with a vote" in site.refused(on=[three], expelled=[three])
+    assert "last voting member" in site.refused(on=[three], expelled=[three])
     lost[0].wipe()
     assert [line.split(" (")[0] for line in site.run(on=[one, three])] == [f"add {one}", f"vote {one}"]
     assert site.votes() == {one: 1, three: 1}

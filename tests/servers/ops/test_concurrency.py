@@ -160,7 +160,7 @@ def test_a_stop_in_the_middle_of_a_start(slow):
         assert slow.command("service", "mongodb", "stop").returncode == 0
         done = checked(starting)
     assert done.returncode == 1
-    assert "mongodb does not come up: STOPPED" in done.stderr
+    assert "mongodb failed to start: STOPPED" in done.stderr
     assert copies(slow) == {}
 
 
@@ -226,11 +226,11 @@ class TestLeaving:
     def test_status(self, leaving):
         done = leaving.command("service", "collectd", "status")
         assert (done.returncode, done.stderr) == (1, "")
-        assert "ends just now or does not answer" in done.stdout
+        assert "is shutting down or does not answer" in done.stdout
         (leaving.prefix.path / "gate").touch()
 
     def test_what_asks_it(self, leaving):
-        with pytest.raises(SiteError, match="ends just now: run this again when it has ended"):
+        with pytest.raises(SiteError, match="is shutting down: try again when it has stopped"):
             supervisor.Supervisor(leaving.prefix.socket).programs()
         (leaving.prefix.path / "gate").touch()
 

@@ -13,7 +13,7 @@ from servers import free_port
 
 from canopsis.errors import ConfigError
 from canopsis.ops.host import daemon, orphans, programs, services
-from canopsis.ops.host import hypcontrol as site
+from canopsis.ops.host import hypcontrol
 from canopsis.ops.wait import until
 
 STAMP = """
@@ -81,7 +81,7 @@ def test_start_runs_everything(site):
 
 
 def site_start(host: Host) -> bool:
-    return site.start(host.prefix, host.say)
+    return hypcontrol.start(host.prefix, host.say)
 
 
 def test_start_twice_leaves_everything_alone(site):
@@ -104,7 +104,7 @@ def test_stop_ends_everything_and_supervisord(site):
 
 
 def stop(host: Host) -> bool:
-    return site.stop(host.prefix, host.say)
+    return hypcontrol.stop(host.prefix, host.say)
 
 
 def test_sections_start_in_order_and_stop_in_reverse(site):
@@ -129,7 +129,7 @@ def test_a_failed_section_ends_the_start(site):
     assert not site_start(site)
     assert any(line.startswith("  OK  mongodb: ") for line in site.said)
     (failure,) = [line for line in site.said if line.startswith("  KO  ")]
-    assert "rabbitmq-server does not come up" in failure
+    assert "rabbitmq-server failed to start" in failure
     assert "| port taken" in failure
     assert site.pids().keys() == {"mongodb"}
 
@@ -278,7 +278,7 @@ class TestCommand:
         host.program("webserver", "raise SystemExit('broken')", startsecs=10, startretries=0)
         done = host.command("hypcontrol", "start")
         assert done.returncode == 1
-        assert "  KO  webserver does not come up" in done.stdout
+        assert "  KO  webserver failed to start" in done.stdout
 
     def test_wrong_usage_and_configuration_have_exit_code_2(self, site):
         assert site.command("hypcontrol").returncode == 2

@@ -100,7 +100,7 @@ def test_a_failing_program_shows_the_end_of_its_log(host):
     with pytest.raises(SiteError) as caught:
         services.start(host.prefix, "webserver", host.say)
     text = str(caught.value)
-    assert "webserver does not come up: " in text
+    assert "webserver failed to start: " in text
     assert "(3 attempts)" in text
     assert f"log: {host.prefix.log / 'webserver.log'}, which ends with:" in text
     assert "    | no such table: users" in text
@@ -128,7 +128,7 @@ def test_a_failed_program_starts_once_it_is_mended(host):
 def test_a_program_that_ends_by_itself_has_failed(host):
     host.program("mongodb", "print('nothing to do')", autorestart="false")
     host.write("etc/mongodb.conf", f"port = {free_port()}\n")
-    with pytest.raises(SiteError, match=r"mongodb does not come up: EXITED(.|\n)*nothing to do"):
+    with pytest.raises(SiteError, match=r"mongodb failed to start: EXITED(.|\n)*nothing to do"):
         services.start(host.prefix, "mongodb", host.say)
 
 
@@ -144,7 +144,7 @@ def test_a_program_that_runs_but_does_not_answer_is_not_ready(host):
     host.program("mongodb")
     host.write("etc/mongodb.conf", f"net:\n  port: {port}\n")
     with pytest.raises(
-        SiteError, match=rf"after 1 s: mongodb does not come up: RUNNING, 127.0.0.1:{port}: Connection refused"
+        SiteError, match=rf"after 1 s: mongodb failed to start: RUNNING, 127.0.0.1:{port}: Connection refused"
     ):
         services.start(host.prefix, "mongodb", host.say, timeout=1)
 
@@ -202,7 +202,7 @@ def test_a_changed_file_waits_for_a_restart(host):
     services.start(host.prefix, "collectd", host.say)
     host.program("collectd", environment="COLOUR=blue")
     (outcome,) = services.start(host.prefix, "collectd", host.say)
-    assert outcome.text.endswith("its file has changed: restart it to put that into effect")
+    assert outcome.text.endswith("its file has changed: restart it to apply the change")
     services.restart(host.prefix, "collectd", host.say)
     (pid,) = host.pids()["collectd"]
     assert b"COLOUR=blue" in (processes.PROC / str(pid) / "environ").read_bytes()
@@ -246,7 +246,7 @@ def test_two_starts_at_once_make_one_supervisord(site):
 def test_supervisord_that_cannot_start_says_why(host):
     host.program("collectd", startsecs="soon")
     with pytest.raises(
-        SiteError, match=r"supervisord does not come up: .*'soon' in section 'program:collectd'(.|\n)*log: "
+        SiteError, match=r"supervisord failed to start: .*'soon' in section 'program:collectd'(.|\n)*log: "
     ):
         services.start(host.prefix, "collectd", host.say)
 
@@ -317,7 +317,7 @@ class TestCommand:
         host.program("webserver", "raise SystemExit('broken')", startsecs=10, startretries=0)
         done = host.command("service", "webserver", "start")
         assert done.returncode == 1
-        assert done.stderr.startswith("error: webserver does not come up")
+        assert done.stderr.startswith("error: webserver failed to start")
         assert "| broken" in done.stderr
 
     @pytest.mark.long

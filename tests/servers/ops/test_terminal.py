@@ -242,7 +242,7 @@ class TestFeeding:
         api.status = 503
         done = host.command("send_event", "--retry-for", "0", "--component", "c")
         assert done.returncode == 1
-        assert "may count or not: 503 Service Unavailable: the broker is away" in done.stderr
+        assert "may or may not be stored: 503 Service Unavailable: the broker is away" in done.stderr
         assert api.events == []
 
 

@@ -217,7 +217,7 @@ class TestResults:
     def test_a_broker_that_is_away(self, api, capsys):
         api.refuse(503, "the broker does not take messages now")
         assert send_event.main(["--component", "a"]) == 1
-        assert "may count or not: 503 Refused: the broker does not take messages now" in capsys.readouterr().err
+        assert "may or may not be stored: 503 Refused: the broker does not take messages now" in capsys.readouterr().err
 
 
 PLUGIN = "print('DISK CRITICAL - full | /=95%;80;90;0;100'); print('more'); raise SystemExit(2)"
@@ -275,7 +275,7 @@ class TestCheck:
         plugin = ["--", "sh", "-c", "echo so far; exec sleep 1000"]
         assert check.main(["--timeout", "1.5", *plugin]) == 0
         (event,) = sent(taking)
-        assert (event["state"], event["output"], event["long_output"]) == (3, "so far", "it did not end in 1.5 s")
+        assert (event["state"], event["output"], event["long_output"]) == (3, "so far", "it did not exit within 1.5 s")
 
     def test_performance_data_that_cannot_be_read_never_cost_the_state(self, taking):
         run_check("print('OK | a=b=c;;;;;;; \"')")

@@ -51,7 +51,7 @@ class FakeHost:
 
     def _act(self, name: str, *, up: bool) -> Outcome:
         if name in self.broken:
-            raise SiteError(f"{name} does not come up: FATAL\n  log: x")
+            raise SiteError(f"{name} failed to start: FATAL\n  log: x")
         changed = (name in self.running) != up
         (self.running.add if up else self.running.discard)(name)
         return Outcome(name, f"{name}: {'running' if up else 'stopped'}", changed, 0.5)
@@ -103,7 +103,7 @@ class TestService:
     def test_a_failure(self, host, capsys):
         host.broken = {"mongodb"}
         assert service.main(["mongodb", "start"]) == 1
-        assert capsys.readouterr().err == "error: mongodb does not come up: FATAL\n  log: x\n"
+        assert capsys.readouterr().err == "error: mongodb failed to start: FATAL\n  log: x\n"
 
     @pytest.mark.parametrize(("running", "code"), [({"mongodb"}, 0), (set(), 1)])
     def test_status(self, host, running, code, capsys):
@@ -168,7 +168,7 @@ class TestHypcontrol:
         assert hypcontrol.main(["start"]) == 1
         assert host.running == {"mongodb"}
         out = capsys.readouterr().out
-        assert "  KO  rabbitmq-server does not come up: FATAL\n  log: x\n" in out
+        assert "  KO  rabbitmq-server failed to start: FATAL\n  log: x\n" in out
         assert "middleware" not in out
 
     def test_a_failed_stop_stops_the_others(self, host):

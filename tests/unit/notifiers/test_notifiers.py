@@ -79,7 +79,7 @@ class TestSecrets:
         ("mail", MAIL | {"to": ["b"]}, "settings.to[0]", "such as ops@example.org"),
         ("mail", MAIL | {"server": "default"}, "settings.server", "not both"),
         ("mail", MAIL | {"security": "none"}, "settings.user", "sent unencrypted"),
-        ("mail", {"to": MAIL["to"], "verify": False}, "settings.verify", "only beside host"),
+        ("mail", {"to": MAIL["to"], "verify": False}, "settings.verify", "only together with host"),
         ("mail", {"to": MAIL["to"], "sender": "me"}, "settings.sender", "such as ops@example.org"),
         ("mail", MAIL | {"host": "a b"}, "settings.host", "a name or an address"),
     ],

@@ -39,9 +39,9 @@ def test_a_program_that_does_not_run_tells_what_to_do(name):
 
 def test_f7_after_a_reboot_one_command_is_advised():
     names = ["mongodb", "rabbitmq-server", "engine-cleaner", "engine-worker", "webserver"]
-    programs = [State(name, "STOPPED", "supervisord does not run", False) for name in names]
+    programs = [State(name, "STOPPED", "supervisord is not running", False) for name in names]
     assert of_programs(programs, ["mongodb", "rabbitmq-server", "amqp2engines", "webserver"]) == [
-        f"this host: {', '.join(names)}: STOPPED (supervisord does not run); do: hypcontrol start"
+        f"this host: {', '.join(names)}: STOPPED (supervisord is not running); do: hypcontrol start"
     ]
 
 

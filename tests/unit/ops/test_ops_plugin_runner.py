@@ -27,9 +27,9 @@ def test_the_state_is_the_exit_code(state):
 @pytest.mark.parametrize(
     ("code", "output", "note"),
     [
-        ("print('x'); raise SystemExit(4)", "x", "it ended with exit code 4; a plugin ends with 0 to 3"),
-        ("print('x'); raise SystemExit(255)", "x", "it ended with exit code 255; a plugin ends with 0 to 3"),
-        ("import os; print('x', flush=True); os.kill(os.getpid(), 9)", "x", "it was ended by signal SIGKILL"),
+        ("print('x'); raise SystemExit(4)", "x", "it exited with code 4; a plugin must exit with 0 to 3"),
+        ("print('x'); raise SystemExit(255)", "x", "it exited with code 255; a plugin must exit with 0 to 3"),
+        ("import os; print('x', flush=True); os.kill(os.getpid(), 9)", "x", "it was killed by signal SIGKILL"),
     ],
 )
 def test_other_exits_are_unknown(code, output, note):
@@ -89,7 +89,7 @@ def test_a_plugin_that_does_not_end_is_killed_with_all_it_started(tmp_path):
     mark = tmp_path / "pids"
     code = f"sleep 1000 & echo $$ $! > '{mark}'; echo so far; wait"
     begin = time.monotonic()
-    assert plugin_runner.run(["sh", "-c", code], 2.5) == Ran(3, "so far", "it did not end in 2.5 s")
+    assert plugin_runner.run(["sh", "-c", code], 2.5) == Ran(3, "so far", "it did not exit within 2.5 s")
     assert time.monotonic() - begin < 60
     for pid in mark.read_text().split():
         assert processes.await_end(int(pid), 20)
@@ -97,7 +97,7 @@ def test_a_plugin_that_does_not_end_is_killed_with_all_it_started(tmp_path):
 
 def test_a_plugin_that_closes_its_output_and_stays_is_killed():
     ran = plugin_runner.run(["sh", "-c", "echo x; exec >&- 2>&-; exec sleep 1000"], 1.5)
-    assert ran == Ran(3, "x", "it closed its output but did not end in 1.5 s")
+    assert ran == Ran(3, "x", "it closed its output but did not exit within 1.5 s")
 
 
 @pytest.mark.parametrize("stream", ["stdout", "stderr"])

@@ -93,7 +93,7 @@ def test_a_way_to_log_in_has_its_section(prefix):
 @pytest.mark.parametrize(
     ("given", "missing"),
     [
-        ("providers = ldap", r"\[auth:ldap\]: the provider ldap is on, and this section is missing"),
+        ("providers = ldap", r"\[auth:ldap\]: the provider ldap is enabled, but this section is missing"),
         ("providers = cas\n[auth:cas]\nurl = https://a", r"\[auth\] url: missing"),
         ("providers = header", r"\[server\] trusted_proxies: missing"),
     ],

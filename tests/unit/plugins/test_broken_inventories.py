@@ -100,7 +100,7 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
     "one address twice": (
         "small",
         gives_to("canopsis2", ansible_host="canopsis1"),
-        ("canopsis1, as canopsis1", "an address of its own", "canopsis_address"),
+        ("canopsis1, as canopsis1", "a unique address", "canopsis_address"),
     ),
     "loopback": (
         "large",
@@ -176,7 +176,7 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
     "URL of another kind": (
         "small",
         lacks("mongodb", canopsis_mongodb_url="http://databases"),
-        ("it begins otherwise than", "mongodb://host", URL),
+        ("it has the wrong scheme", "mongodb://host", URL),
     ),
     "URL with a wrong port": (
         "small",
@@ -214,14 +214,14 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
         ("engines_prefix is /srv/engines", "canopsis_prefix in its place", "engines_prefix"),
     ),
     "relative prefix": ("small", gives(canopsis_prefix="canopsis"), ("'canopsis'", "an absolute", "canopsis_prefix")),
-    "prefix /": ("small", gives(canopsis_prefix="/"), ("'/'", "only the site lives in", "canopsis_prefix")),
-    "prefix of others": ("large", gives(canopsis_prefix="/opt/"), ("'/opt/'", "only the site", "canopsis_prefix")),
+    "prefix /": ("small", gives(canopsis_prefix="/"), ("'/'", "only by the site", "canopsis_prefix")),
+    "prefix of others": ("large", gives(canopsis_prefix="/opt/"), ("'/opt/'", "only by the site", "canopsis_prefix")),
     "long prefix": ("local", gives(canopsis_prefix="/" + 90 * "p"), ("ppp", "at most 83 bytes", "canopsis_prefix")),
     "user root": ("small", gives(canopsis_user="root"), ("'root'", "an ordinary user", "canopsis_user")),
     "no name of a user": (
         "large",
         gives(canopsis_user="a user"),
-        ("'a user'", "without blanks, colons", "canopsis_user"),
+        ("'a user'", "without spaces, colons", "canopsis_user"),
     ),
     "differs": (
         "large",
@@ -272,7 +272,7 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
     "blank at an end": (
         "large",
         gives(rabbitmq_collectd_password="closed "),
-        ("another value", "without blanks at its ends", "rabbitmq_collectd_password"),
+        ("another value", "trailing spaces", "rabbitmq_collectd_password"),
     ),
     "two lines": (
         "small",
@@ -282,7 +282,7 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
     "key of blanks": (
         "small",
         gives(webserver_admin_authkey="sixteen or more signs"),
-        ("another value", "signs of ASCII", "webserver_admin_authkey"),
+        ("another value", "printable ASCII", "webserver_admin_authkey"),
     ),
     "each host makes its own": (
         "small",

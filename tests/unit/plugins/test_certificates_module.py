@@ -145,7 +145,7 @@ def test_a_certificate_near_its_end_is_made_anew(make):
     first = make()
     assert not make(later=LATER - timedelta(14))["changed"]
     renewed = make(later=LATER)
-    assert [line.partition(":")[2][:12] for line in renewed["steps"]] == [" it ends on "] * 2
+    assert [line.partition(":")[2][:15] for line in renewed["steps"]] == [" it expires on "] * 2
     assert renewed["authorities"] == first["authorities"]
     assert not set(renewed["certificates"].values()) & set(first["certificates"].values())
 
@@ -183,19 +183,19 @@ def test_a_mixed_up_key_is_made_anew(make, folder):
     certificate = found["n1.pem"].partition("-----BEGIN PRIVATE")[0]
     key = "-----BEGIN PRIVATE" + found["n2.pem"].partition("-----BEGIN PRIVATE")[2]
     (folder / "n1.pem").write_text(certificate + key)
-    assert make()["steps"] == ["make the certificate of n1: its key is another's"]
+    assert make()["steps"] == ["make the certificate of n1: its key does not match"]
 
 
 def test_a_broken_file_is_named(make, module, folder):
     make()
     (folder / "n1.pem").write_text("half a file")
-    with pytest.raises(module.RefusedError, match=r"n1\.pem: no certificate in PEM"):
+    with pytest.raises(module.RefusedError, match=r"n1\.pem: contains no PEM certificate"):
         make()
 
 
 def test_an_authority_that_ended_is_refused(make):
     make(ca_days=40)
-    with pytest.raises(ValueError, match="the authority ended on"):
+    with pytest.raises(ValueError, match="the authority expired on"):
         make(later=timedelta(41))
 
 
@@ -295,7 +295,7 @@ def test_one_that_ends_soon_is_told(give):
 
 
 def test_one_that_ended_is_refused(give, module):
-    with pytest.raises(module.RefusedError, match="n1: tls_certificate ended on"):
+    with pytest.raises(module.RefusedError, match="n1: tls_certificate expired on"):
         give(later=timedelta(398))
 
 
@@ -355,7 +355,7 @@ def test_a_key_with_a_password_is_refused(give, module, tmp_path, folder):
         give(given={"n1": {"certificate": str(folder / "n1.pem"), "key": str(path)}})
 
 
-@pytest.mark.parametrize(("content", "why"), [(None, "No such file"), ("x", "no certificate in PEM")])
+@pytest.mark.parametrize(("content", "why"), [(None, "No such file"), ("x", "contains no PEM certificate")])
 def test_a_file_that_is_no_certificate_is_named(give, module, tmp_path, content, why):
     path = tmp_path / "theirs.pem"
     if content is not None:

@@ -39,13 +39,13 @@ def test_a_good_certificate_stays():
     ("leaf", "why"),
     [
         (None, "there is none"),
-        (replace(GOOD, matches=False), "its key is another's"),
+        (replace(GOOD, matches=False), "its key does not match"),
         (replace(GOOD, issuer="theirs"), "another authority signed it"),
         (replace(GOOD, issuer=""), "another authority signed it"),
         (replace(GOOD, names=frozenset({"n1"})), "it does not name 10.0.0.1"),
         (replace(GOOD, names=frozenset()), "it does not name n1, 10.0.0.1"),
-        (replace(GOOD, ends=NOW - timedelta(1)), "it ends on 2026-02-28"),
-        (replace(GOOD, ends=NOW + timedelta(30)), "it ends on 2026-03-31"),
+        (replace(GOOD, ends=NOW - timedelta(1)), "it expires on 2026-02-28"),
+        (replace(GOOD, ends=NOW + timedelta(30)), "it expires on 2026-03-31"),
     ],
 )
 def test_what_is_not_good_is_made_anew(leaf, why):
@@ -57,7 +57,7 @@ def test_the_last_second_before_the_window_is_good():
 
 
 def test_renewal_makes_all_anew_when_asked_for():
-    assert whys(GOOD, replace(ASKED, renew=True)) == ["renewal was asked for"]
+    assert whys(GOOD, replace(ASKED, renew=True)) == ["renewal was requested"]
 
 
 def test_a_new_host_changes_nobody_elses():
@@ -95,7 +95,7 @@ def test_missing_names(names, asked, missing):
     [
         (replace(GOOD, matches=False), "tls_key is not the key of tls_certificate"),
         (replace(GOOD, begins=NOW + timedelta(1)), "tls_certificate begins on 2026-03-02 only"),
-        (replace(GOOD, ends=NOW), "tls_certificate ended on 2026-03-01"),
+        (replace(GOOD, ends=NOW), "tls_certificate expired on 2026-03-01"),
         (replace(GOOD, names=frozenset({"n1"})), "tls_certificate does not name 10.0.0.1"),
         (replace(GOOD, issuer=""), "the chain in tls_certificate does not end at a certificate in tls_ca_file"),
     ],
@@ -155,7 +155,7 @@ def test_an_authority_that_lasts_needs_no_word():
 
 def test_an_authority_that_ends_before_its_certificates_would_is_told():
     note = authority_note(NOW + timedelta(396), ASKED, timedelta(397))
-    assert note.startswith("the authority ends on 2027-04-01: change it with tls_ca_step=trust")
+    assert note.startswith("the authority expires on 2027-04-01: change it with tls_ca_step=trust")
 
 
 def test_an_authority_that_ended_is_refused():

@@ -56,11 +56,11 @@ def test_g11_wrong_instances_are_told(instances, found, needed):
     [
         ({"alarms": {}}, "unknown engine alarms", "alarm"),
         ({"zzz": {}}, "unknown engine zzz", "one of alarm, cleaner_events, eventstore"),
-        ({"alarm": 3}, "alarm: 3", "a dictionary of what differs, its options a dictionary too"),
+        ({"alarm": 3}, "alarm: 3", "a dictionary of overrides, in which options is a dictionary too"),
         (
             {"alarm": {"options": []}},
             "alarm: {'options': []}",
-            "a dictionary of what differs, its options a dictionary too",
+            "a dictionary of overrides, in which options is a dictionary too",
         ),
         (
             {"alarm": {"instances": 2, "resolve_delay": "5m"}},

@@ -36,7 +36,7 @@ def test_the_options_of_mongodb():
 @pytest.mark.parametrize(
     ("url", "kind", "why"),
     [
-        ("b1:5672", "amqp", "begins otherwise than allowed: amqp:// or amqps://"),
+        ("b1:5672", "amqp", "has the wrong scheme; allowed: amqp:// or amqps://"),
         ("http://b1", "amqp", "allowed: amqp:// or amqps://"),
         ("amqp://d1", "mongodb", "allowed: mongodb://"),
         ("mongodb+srv://d1", "mongodb", "allowed: mongodb://"),

@@ -142,7 +142,7 @@ def test_a_path_that_cannot_be_made_is_told_with_its_folder(module_of, tmp_path)
     with pytest.raises(OSError, match="Not a directory") as caught:
         files.make_directories(tmp_path, [("var/cache", 0o755)])
     assert files.told(caught.value, str(tmp_path)) == (
-        f"{tmp_path}/var/cache: Not a directory; look at owner and mode of it and of {tmp_path}/var"
+        f"{tmp_path}/var/cache: Not a directory; check its owner and mode, and those of {tmp_path}/var"
     )
 
 

@@ -164,7 +164,7 @@ def test_a_folder_of_own_packages_that_is_not_on_the_controller_is_told(filters,
 
 
 def test_a_bad_url_is_told_by_its_variable(filters):
-    with pytest.raises(AnsibleFilterError, match="canopsis_amqp_url begins otherwise than allowed: amqp://"):
+    with pytest.raises(AnsibleFilterError, match="canopsis_amqp_url has the wrong scheme; allowed: amqp://"):
         filters["canopsis_endpoint"]("http://x", "amqp")
 
 

@@ -54,13 +54,13 @@ def test_a_host_with_engines_alone_is_asked_for_its_services_only():
         ),
         (
             replace(GOOD, cluster={**CLUSTER, "running_nodes": NODES[:2], "disk_nodes": NODES[:2]}),
-            [("rabbit@c", "broker", "no member of the cluster")],
+            [("rabbit@c", "broker", "not a member of the cluster")],
         ),
         (
             replace(
                 GOOD, cluster={**CLUSTER, "running_nodes": [*NODES, "rabbit@d"], "disk_nodes": [*NODES, "rabbit@d"]}
             ),
-            [("rabbit@d", "broker", "a member that no group names")],
+            [("rabbit@d", "broker", "a member that is in no inventory group")],
         ),
         (
             replace(GOOD, cluster={**CLUSTER, "partitions": {"rabbit@a": ["rabbit@b"]}}),
@@ -68,7 +68,7 @@ def test_a_host_with_engines_alone_is_asked_for_its_services_only():
         ),
         (
             replace(GOOD, cluster={**CLUSTER, "alarms": [{"node": "rabbit@a", "type": "disk"}]}),
-            [("rabbitmq", "cluster", "alarm disk on rabbit@a: publishers are held")],
+            [("rabbitmq", "cluster", "alarm disk on rabbit@a: publishers are blocked")],
         ),
         (
             replace(GOOD, queues=[{**QUEUE, "online": NODES[:1]}]),

@@ -178,7 +178,7 @@ def test_g7_a_broker_that_would_begin_anew_is_refused(held, refused):
     limits = Limits(nodes={"n1": "rabbit@Canopsis1", "unseen": "rabbit@unseen"})
     told = check({"n1": Seen(nodes=held)}, limits)
     assert [each.check for each in told] == (["node name"] if refused else [])
-    assert not told or told[0].found == "rabbit@Canopsis1, and the data here is of rabbit@canopsis1"
+    assert not told or told[0].found == "rabbit@Canopsis1, but the data here belongs to rabbit@canopsis1"
 
 
 @pytest.mark.parametrize(

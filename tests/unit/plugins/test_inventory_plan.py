@@ -110,7 +110,7 @@ BROKEN = [
             dict.fromkeys(TIERS, SMALL), one={"n1": {"ansible_host": "10.0.0.9"}, "n2": {"ansible_host": "10.0.0.9"}}
         ),
         "10.0.0.9, as n2",
-        "an address of its own",
+        "a unique address",
     ),
     (
         "loopback",

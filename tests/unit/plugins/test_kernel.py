@@ -68,10 +68,10 @@ def test_the_settings_are_there_after_a_boot():
     ("managed", "root", "container", "why"),
     [
         (True, True, False, ""),
-        (True, True, True, "in a container"),
+        (True, True, True, "a container"),
         (False, True, False, "mongodb_manage_kernel is false"),
         (True, False, False, "not root"),
-        (False, False, True, "in a container"),
+        (False, False, True, "a container"),
     ],
 )
 def test_a_kernel_is_left_alone_for_a_reason(managed, root, container, why):
@@ -124,4 +124,4 @@ def test_a_container_is_known(module_of, host, mark):
     (host / mark).write_text("")
     result = module_of("canopsis_kernel").run(params(), check_mode=False, root=host)
     assert not result["changed"]
-    assert result["reason"].startswith("in a container")
+    assert result["reason"].startswith("a container")

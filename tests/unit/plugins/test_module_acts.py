@@ -296,7 +296,7 @@ def test_smoke_says_that_the_site_refuses(module_of, monkeypatch):
         raise ConnectionRefusedError("nobody there")
 
     monkeypatch.setattr(web, "send", refuse)
-    with pytest.raises(module.FailedError, match=r"takes no event: nobody there; see var/log/webserver\.log"):
+    with pytest.raises(module.FailedError, match=r"does not accept events: nobody there; see var/log/webserver\.log"):
         module.attempt([web], web, 0.05)
 
 

@@ -61,7 +61,7 @@ def run():
 def test_f8_a_long_task_tells_its_time_and_its_hosts(run):
     run.begin("n2", "n1")
     run.now += 30
-    assert run.plugin.line() == "  environment : Install the packages: 30 s, still at it on n1, n2"
+    assert run.plugin.line() == "  environment : Install the packages: 30 s, still running on n1, n2"
 
 
 def test_f8_hosts_that_are_done_are_left_out(run):
@@ -71,7 +71,7 @@ def test_f8_hosts_that_are_done_are_left_out(run):
     run.plugin.v2_runner_on_failed(Result(Thing("n2")))
     run.plugin.v2_runner_on_unreachable(Result(Thing("n3")))
     run.plugin.v2_runner_on_skipped(Result(Thing("n4")))
-    assert run.plugin.line().endswith("60 s, still at it on n5")
+    assert run.plugin.line().endswith("60 s, still running on n5")
     run.plugin.v2_runner_on_ok(Result(Thing("n5")))
     assert run.plugin.line() == ""
 
@@ -96,7 +96,7 @@ def test_f8_it_is_told_while_it_lasts(run, monkeypatch):
     run.begin("n1")
     run.now += 75
     assert until(lambda: run.said, 20)
-    assert run.said[0].endswith("75 s, still at it on n1")
+    assert run.said[0].endswith("75 s, still running on n1")
     run.plugin.v2_playbook_on_stats(None)
     thread.join(20)
     assert not thread.is_alive()

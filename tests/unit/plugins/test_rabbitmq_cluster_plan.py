@@ -183,7 +183,7 @@ def test_what_is_left_is_noted():
         "rabbit@c is still a member but in no inventory group; it stays until it is removed",
     )
     assert plan("canopsis", [down("a"), member("b", up="bc"), member("c", up="bc")]).notes == (
-        "rabbit@a is a member and does not run",
+        "rabbit@a is a member but is not running",
     )
 
 
@@ -229,7 +229,7 @@ def test_several_leave_one_after_the_other():
 
 
 def test_a_classic_queue_without_a_copy_keeps_its_node():
-    assert "Engine_x would go with rabbit@c" in plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="c")).refusal
+    assert "Engine_x would be lost with rabbit@c" in plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="c")).refusal
     assert texts(plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="cb"))) == [
         "expel rabbit@c (through rabbit@a)"
     ]

@@ -16,17 +16,17 @@ def away(text: str) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("said", "needed", "variable"),
     [
-        ("jo@192.0.2.1: Permission denied (publickey,password).", "SSH has to let jo in", "ansible_user"),
-        ("Received disconnect: Too many authentication failures", "SSH has to let jo in", "ansible_user"),
-        ("Host key verification failed.", "its key known here: log in by ssh once", "known_hosts"),
+        ("jo@192.0.2.1: Permission denied (publickey,password).", "SSH access for jo", "ansible_user"),
+        ("Received disconnect: Too many authentication failures", "SSH access for jo", "ansible_user"),
+        ("Host key verification failed.", "a known host key: log in by ssh once", "known_hosts"),
         (
             "Host key for [n1]:22 has changed and you have requested strict checking. Host key verification failed.",
             "made anew: ssh-keygen -R '[n1]:22', then log in",
             "known_hosts",
         ),
         ("ssh: Could not resolve hostname canopsis9: Name or service not known", "controller knows", "ansible_host"),
-        ("ssh: connect to host 192.0.2.1 port 22: Connection timed out", "is up and takes SSH", "ansible_host"),
-        ("ssh: connect to host 192.0.2.1 port 22: Connection refused", "is up and takes SSH", "ansible_host"),
+        ("ssh: connect to host 192.0.2.1 port 22: Connection timed out", "is up and accepts SSH", "ansible_host"),
+        ("ssh: connect to host 192.0.2.1 port 22: Connection refused", "is up and accepts SSH", "ansible_host"),
     ],
 )
 def test_g1_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):

@@ -166,7 +166,7 @@ def test_a_configuration_that_is_wrong_is_not():
 def test_a_set_that_is_always_busy_is_told_with_its_own_words():
     busy = OperationFailure("another is under way", 109)
     site, _server = played(LEADS, replSetGetConfig=[config("a:1")], replSetReconfig=[busy])
-    with pytest.raises(RefusedError, match="no new configuration: another is under way"):
+    with pytest.raises(RefusedError, match="rejects the new configuration: another is under way"):
         site.apply(Step("remove", "b:1"))
 
 
@@ -178,7 +178,7 @@ def test_a_configuration_must_reach_a_majority():
 
 def test_a_vote_waits_for_the_data():
     site, server = played(LEADS | {"b:1": {"ok": 1}}, replSetGetConfig=[config("a:1", "b:1", votes=0)])
-    with pytest.raises(RefusedError, match=r"b:1 has not the data yet; run site\.yml again"):
+    with pytest.raises(RefusedError, match=r"b:1 has not synced yet; run site\.yml again"):
         site.apply(Step("vote", "b:1"))
     assert sent(server) == []
 

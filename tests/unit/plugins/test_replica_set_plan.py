@@ -125,7 +125,7 @@ REFUSALS = [
         "two different sets",
     ),
     ("no set, one away", [blank("a:1"), away("b:1"), blank("c:1")], "b:1 cannot be reached"),
-    ("no primary", [member("a:1", ("a:1", "b:1")), away("b:1"), blank("c:1")], "1 of 2 members are well"),
+    ("no primary", [member("a:1", ("a:1", "b:1")), away("b:1"), blank("c:1")], "1 of 2 members are healthy"),
     ("no primary, nothing new", [member("a:1"), away("b:1"), away("c:1")], "playbooks/recover.yml"),
     (
         "two sets that nobody may read",
@@ -216,9 +216,9 @@ def test_members_are_expelled(expelled, observed, expected):
 @pytest.mark.parametrize(
     ("expelled", "observed", "why"),
     [
-        (["a:1"], [member("a:1", ("a:1",), "PRIMARY")], "last member with a vote"),
+        (["a:1"], [member("a:1", ("a:1",), "PRIMARY")], "last voting member"),
         (["a:1"], [replace(member("a:1", ("a:1", "b:1"), "PRIMARY"), voteless=("b:1",)), member("b:1")], "last member"),
-        (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), away("c:1")], "only 1 of 2 votes are well"),
+        (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), away("c:1")], "only 1 of 2 voters are healthy"),
         (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), member("c:1", state="OTHER")], "bring back c:1"),
         (["c:1"], [member("a:1"), away("b:1"), away("c:1")], "playbooks/recover.yml"),
     ],
@@ -243,7 +243,7 @@ def test_the_newest_survivor_goes_on():
         ([blank("a:1"), away("b:1")], "no member of a set answers"),
         ([member("a:1"), member("b:1"), away("c:1")], "a majority elects by itself"),
         ([member("a:1", state="PRIMARY"), away("b:1"), away("c:1")], "a:1 has not stepped down yet"),
-        ([member("a:1", state="OTHER"), away("b:1"), away("c:1")], "has its data whole"),
+        ([member("a:1", state="OTHER"), away("b:1"), away("c:1")], "has complete data"),
         ([member("a:1", ("a:1",), set_id="x"), member("b:1", ("b:1",), set_id="y")], "two different sets"),
     ],
 )

@@ -64,4 +64,4 @@ def test_a_dry_run_before_there_is_a_prefix(tmp_path):
 def test_a_folder_that_is_not_there_is_refused(tmp_path):
     done = run(tmp_path, "assert.yml", {"first": False}, "wheels")
     assert done.returncode != 0
-    assert "environment_own_packages is wheels: needed is the whole path of a folder of wheels" in done.stdout
+    assert "environment_own_packages is wheels: it must be the absolute path of a folder of wheels" in done.stdout

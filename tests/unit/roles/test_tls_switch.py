@@ -47,7 +47,7 @@ def test_a_whole_site_is_switched_over(tmp_path):
 @pytest.mark.parametrize(
     ("configured", "wanted", "options", "left"),
     [
-        (PLAIN, True, ("--limit", "n1"), "and n2 would no longer understand it"),
+        (PLAIN, True, ("--limit", "n1"), "and n2 could no longer connect"),
         (ENCRYPTED, False, ("--tags", "always"), "and a part of this run"),
     ],
     ids=["on", "off"],

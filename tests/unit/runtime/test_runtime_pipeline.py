@@ -199,7 +199,7 @@ def test_an_engine_that_loses_events_is_found_out():
     outcome = run(Stage(lossy, "events"), events=["a", "gone", "b"])
     ((_, dead),) = outcome.dead
     assert json.loads(dead.body)["component"] == "gone"
-    assert "took 2 events and answers for 1" in dead.reason
+    assert "took 2 events but accounts for 1" in dead.reason
 
 
 def test_lost_database_throws_all_memory_away_and_comes_out():

@@ -501,7 +501,7 @@ threading.Event().wait()
             running.terminate()
             _, said = running.communicate(timeout=60)
         assert running.returncode == 0
-        assert "not finished within 0.1 s: what is not acknowledged goes back to the queues" in said
+        assert "not finished within 0.1 s: unacknowledged messages return to the queues" in said
 
     def test_a_process_stopped_before_the_database_answers_ends(self, monkeypatch):
         stop = threading.Event()

@@ -97,7 +97,7 @@ def test_a1_a_name_that_is_no_utf8_is_told():
 def test_a1_what_cannot_be_read_is_told_after_what_can(content):
     found, _ = read_table(packed(named(b"good", b"t\x01") + content), 0)
     assert found["good"] is True
-    assert "no AMQP value" in str(found[UNREADABLE])
+    assert "not an AMQP value" in str(found[UNREADABLE])
 
 
 @given(

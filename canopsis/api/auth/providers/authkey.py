@@ -92,7 +92,7 @@ class AuthKeys:
             self._uses.refused(request, user, key, f"{user.name} is disabled")
             raise unauthorized(_UNKNOWN)
         if key.until is not None and key.until <= self._now():
-            reason = f"the key {key.id} of {user.name} has ended; make another one: canopsis key make"
+            reason = f"the key {key.id} of {user.name} has expired; create a new one: canopsis key make"
             self._uses.refused(request, user, key, reason)
             raise unauthorized(reason)
         self._uses.used(key)

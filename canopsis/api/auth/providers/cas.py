@@ -91,7 +91,7 @@ def _parsed(data: bytes) -> Element:
     try:
         found: Element = fromstring(data, forbid_dtd=True)
     except (ParseError, DefusedXmlException, ValueError) as error:
-        raise LoginServerError(f"the CAS server answers no XML that can be read: {error}") from error
+        raise LoginServerError(f"the CAS server returned invalid XML: {error}") from error
     return found
 
 

@@ -30,7 +30,7 @@ class Fetched:
         try:
             return msgspec.json.decode(self.data, type=dict[str, object])
         except msgspec.MsgspecError as error:
-            raise LoginServerError(f"{host_of(self.url)} answers {self.status}, and no JSON object") from error
+            raise LoginServerError(f"{host_of(self.url)} answers {self.status} without a JSON object") from error
 
     def demanded(self) -> Fetched:
         """Return the answer when it is a good one. Raises LoginServerError."""
@@ -44,7 +44,7 @@ def fetch(
 ) -> Fetched:
     """Return what ``url`` answers to GET, or to POST of a ``body``. Raises LoginServerError."""
     if not keeps_secrets(url):
-        raise LoginServerError(f"{host_of(url)} would be asked without encryption")
+        raise LoginServerError(f"{host_of(url)} is not encrypted; use https")
     client = Client(settings.timeout, settings.ca_file, max_bytes=LONGEST)
     try:
         response = client.request("GET" if body is None else "POST", url, body, {"Accept": "*/*", **(headers or {})})

@@ -20,7 +20,7 @@ class ProxyHeader:
     """The provider ``header``."""
 
     challenge: ClassVar[str] = ""
-    says: ClassVar[str] = "come by the proxy that logs you in"
+    says: ClassVar[str] = "connect through the login proxy"
     schemes: ClassVar[Schemes] = {}
 
     def __init__(self, settings: HeaderSettings, accounts: Accounts, trusted: tuple[Network, ...]) -> None:
@@ -37,7 +37,7 @@ class ProxyHeader:
         user = self._users.get(f"{name}\n{_text(request, self._settings.groups)}")
         found = of_user(user, "header") if user else None
         if found is None:
-            raise unauthorized("the proxy knows you, but your account here is disabled")
+            raise unauthorized("the proxy authenticated you, but your account here is disabled")
         return found
 
     def _account(self, told: str) -> User:

@@ -97,7 +97,7 @@ class Ldap(PasswordChecker):
         """Give a connection that may search people. Raises LoginServerError."""
         with self._directory.bound(self._settings.bind_dn, self._settings.bind_password) as reader:
             if reader is None:
-                raise LoginServerError(f"it does not let bind_dn in ({self._settings.bind_dn or 'nobody'})")
+                raise LoginServerError(f"it rejects bind_dn ({self._settings.bind_dn or 'anonymous'})")
             yield reader
 
     def _demand_base(self) -> None:

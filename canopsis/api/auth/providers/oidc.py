@@ -61,7 +61,7 @@ class OpenIdConnect(RedirectLogin):
     def arrive(self, callback: str, given: Mapping[str, str], kept: Mapping[str, str]) -> User:
         """Return for whom the issuer gives a token in exchange for the code."""
         if "code" not in given:
-            raise unauthorized(f"the issuer let nobody in: {shorten(given.get('error', 'it sent no code'))}")
+            raise unauthorized(f"the issuer refused the login: {shorten(given.get('error', 'it sent no code'))}")
         with self._asking.place():
             tokens = self._exchanged(given["code"], callback, kept["verifier"])
             claims = self._issuer.read(
@@ -112,7 +112,7 @@ class OpenIdConnect(RedirectLogin):
             fetch(url, self._settings, headers={"Authorization": f"Bearer {tokens['access_token']}"}).demanded().json()
         )
         if told.get("sub") != claims["sub"]:
-            raise no_proof("userinfo is about somebody else")
+            raise no_proof("userinfo describes a different user")
         return {**told, **claims}
 
     def _person(self, claims: Claims) -> Person:

@@ -73,7 +73,7 @@ class Issuer:
         found = fetch(f"{self._settings.issuer}/.well-known/openid-configuration", self._settings).demanded().json()
         named = str(found.get("issuer", ""))
         if named.rstrip("/") != self._settings.issuer:
-            raise LoginServerError(f"{self._settings.issuer} says that it is {named or 'nobody'}: put that into issuer")
+            raise LoginServerError(f"{self._settings.issuer} calls itself {named or '(no name)'}: set issuer to that")
         return found
 
     def read(self, token: str, nonce: str, access_token: str) -> Claims:
@@ -111,7 +111,7 @@ class Issuer:
         found = [key for each in (told if isinstance(told, list) else ()) if (key := _signing_key(each)) is not None]
         if not found:
             cure = "choose an RSA key (RS256) or an EC key (ES256) there to sign the tokens of this client"
-            raise LoginServerError(f"{self._settings.issuer} shows no key that we can check a login with", cure)
+            raise LoginServerError(f"{self._settings.issuer} publishes no supported signing key", cure)
         return KeySet(found)
 
 
@@ -131,4 +131,4 @@ def _signing_key(told: object) -> Key | None:
 
 def no_proof(why: str) -> RequestError:
     """Return the error of a login that the issuer's answer does not prove."""
-    return unauthorized(f"what the issuer sent proves nothing: {why}")
+    return unauthorized(f"the issuer's token is invalid: {why}")

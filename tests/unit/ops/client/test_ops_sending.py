@@ -160,7 +160,7 @@ class TestAway:
     def test_without_patience_it_is_told_at_once(self):
         send, api = sender(self.away(1))
         with pytest.raises(
-            SiteError, match=r"event e1 may count or not: 503 Unavailable: no broker; .*see: canopsis status"
+            SiteError, match=r"event e1 may or may not be stored: 503 Unavailable: no broker; .*see: canopsis status"
         ):
             send.send([{"event_id": "e1"}])
         assert len(api.requests) == 1
@@ -179,7 +179,7 @@ class TestAway:
         monkeypatch.setattr(sending.time, "monotonic", lambda: float(next(clock)))
         monkeypatch.setattr(threading.Event, "wait", lambda _self, _timeout: None)
         send, api = sender(self.away(1000), patience=20)
-        with pytest.raises(SiteError, match=r"event \w{32} and 1 more may count or not"):
+        with pytest.raises(SiteError, match=r"event \w{32} and 1 more may or may not be stored"):
             send.send([{}, {}])
         assert 2 <= len(api.requests) <= 5
 

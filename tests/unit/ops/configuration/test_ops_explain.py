@@ -116,13 +116,13 @@ def test_explain():
     (entry,) = explain.find("partitions")
     assert explain.explain(entry).splitlines() == [
         "partitions   etc/amqp2engines.conf [chain]",
-        "  Queues that entities are spread over; fixed when a site is made.",
+        "  Number of queues that share the entities; fixed when the site is created.",
         "  allowed: a whole number from 1 to 256",
         "  default: 8",
         "  since:   1.0",
     ]
     (secret,) = explain.find("authkey")
-    assert "default: none, must be given" in explain.explain(secret)
+    assert "default: none (required)" in explain.explain(secret)
     assert explain.explain(secret).endswith("(a secret)")
 
 

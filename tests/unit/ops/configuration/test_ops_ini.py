@@ -110,7 +110,7 @@ def test_d6_the_url_of_the_api_has_no_password(tmp_path):
     path = tmp_path / "client.conf"
     path.write_text("[api]\nurl=https://user:hunter2@host:8082\nauthkey=abc\n")
     (problem,) = map(str, ini.read(path, CLIENT, "etc/client.conf").problems)
-    assert "no user and password" in problem
+    assert "without credentials" in problem
     assert "hunter2" not in problem
 
 
@@ -119,8 +119,8 @@ def test_d6_the_url_of_the_api_has_no_password(tmp_path):
     [
         ("hosts = hunter2\n", "line 1 comes before any [section]"),
         ("[master]\nhunter2\nhosts = a:1\n", "not KEY=VALUE: line 2"),
-        ("[master]\nhosts = a:1\nhosts = hunter2\n", "line 3: [master] hosts stands here a second time"),
-        ("[master]\nhosts = a:1\n[master]\n", "line 3: [master] stands here a second time"),
+        ("[master]\nhosts = a:1\nhosts = hunter2\n", "line 3: [master] hosts appears twice"),
+        ("[master]\nhosts = a:1\n[master]\n", "line 3: [master] appears twice"),
         (b"[master]\nhosts = \xff\n", "byte 17 is not UTF-8"),
     ],
 )

@@ -51,7 +51,7 @@ def test_json(text, events):
         ("null", 1, "not a JSON object"),
         ("[1]", 1, "not a JSON object"),
         ('{"a": 1}\nbroken\n', 2, "not a JSON object"),
-        ('{"a": NaN}', 1, "not JSON: NaN is not a number of JSON"),
+        ('{"a": NaN}', 1, "not JSON: NaN is not a JSON number"),
         ('{"a": 1}\n{"a": -Infinity}', 2, "not a JSON object"),
         ('[\n{"a": 1}', 1, "not JSON: "),
         ("[" * 100_000, 1, "not JSON: "),
@@ -130,7 +130,7 @@ def test_csv_that_is_none():
 
 @pytest.mark.parametrize("header", ["", "host,state", "component,component", "component,,state"])
 def test_csv_headers_of_no_use(header):
-    with pytest.raises(InputError, match=r"CSV header: .* component among them"):
+    with pytest.raises(InputError, match=r"CSV header: .* includes component"):
         from_csv(f"{header}\nweb1,1\n")
 
 

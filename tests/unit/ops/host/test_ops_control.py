@@ -131,7 +131,7 @@ class TestStart:
     def test_one_that_does_not_come_up_in_time(self, prefix, spoken):
         spoken.has("collectd", "STOPPED")
         spoken.stuck = {"collectd"}
-        with pytest.raises(SiteError, match=r"after 0\.1 s: collectd does not come up: STARTING"):
+        with pytest.raises(SiteError, match=r"after 0\.1 s: collectd failed to start: STARTING"):
             services.start(prefix, "collectd", print, timeout=0.1)
 
     def test_waiting_is_told(self, prefix, spoken, monkeypatch):
@@ -150,7 +150,7 @@ class TestStart:
         assert said[0].startswith("still waiting for collectd (")
 
     def test_one_that_vanishes(self, prefix, spoken):
-        with pytest.raises(SiteError, match="collectd does not come up: UNKNOWN, no longer known to supervisord"):
+        with pytest.raises(SiteError, match="collectd failed to start: UNKNOWN, no longer known to supervisord"):
             spoken.has("collectd", "STOPPED")
             spoken.start = lambda name: spoken.found.pop(name, None)
             services.start(prefix, "collectd", print)
@@ -180,7 +180,7 @@ class TestFiles:
         spoken.has("collectd", "RUNNING")
         spoken.difference = Reread(changed=frozenset({"collectd"}))
         (outcome,) = services.start(prefix, "collectd", print)
-        assert outcome.text.endswith("its file has changed: restart it to put that into effect")
+        assert outcome.text.endswith("its file has changed: restart it to apply the change")
         assert spoken.calls == ["reread"]
 
     def test_others_are_not_touched(self, prefix, spoken):

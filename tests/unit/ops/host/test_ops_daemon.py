@@ -87,7 +87,7 @@ class TestServes:
         monkeypatch.setattr(processes, "all_processes", lambda: iter(next(looks, [])))
         said: list[str] = []
         daemon.settle(prefix, said.append)
-        assert said == [f"waiting for supervisord (pid {os.getpid()}), which starts or ends just now"]
+        assert said == [f"waiting for supervisord (pid {os.getpid()}), which is starting or stopping"]
 
 
 class TestRefused:
@@ -112,11 +112,11 @@ class TestRefused:
         output = io.StringIO("Error: bad value\nFor help, use supervisord -h\n")
         text = daemon._why_not(prefix, output)
         assert text.splitlines() == [
-            "supervisord does not come up: Error: bad value",
+            "supervisord failed to start: Error: bad value",
             f"  configuration: {prefix.supervisord_conf}",
             f"  log: {prefix.log / 'supervisord.log'}",
         ]
-        assert daemon._why_not(prefix, io.StringIO("")).startswith("supervisord does not come up: it said nothing")
+        assert daemon._why_not(prefix, io.StringIO("")).startswith("supervisord failed to start: it said nothing")
 
 
 class TestEnsure:
@@ -190,7 +190,7 @@ class TestEnsure:
         with (prefix.run / "service.lock").open("a") as holder:
             fcntl.flock(holder, fcntl.LOCK_EX)
             with pytest.raises(
-                SiteError, match=r"another command has held .*service\.lock for 0\.1 s; see who with: fuser"
+                SiteError, match=r"another command has held .*service\.lock for 0\.1 s; find it with: fuser"
             ):
                 daemon.ensure(prefix, print, everything=True)
         assert launched == []
@@ -222,6 +222,6 @@ def test_shutdown_of_one_that_does_not_end(prefix, conf, monkeypatch):
         monkeypatch.setattr(daemon, "_LONGEST_STOP", 0.05)
         monkeypatch.setattr(daemon, "answers", lambda _prefix: True)
         monkeypatch.setattr(daemon.Supervisor, "shutdown", lambda _self: None)
-        with pytest.raises(SiteError, match=rf"supervisord \(pid {stuck.pid}\) does not end; see .*supervisord\.log"):
+        with pytest.raises(SiteError, match=rf"supervisord \(pid {stuck.pid}\) does not exit; see .*supervisord\.log"):
             daemon.shutdown(prefix, print)
         stuck.communicate()

@@ -256,7 +256,7 @@ class TestOrphans:
         stuck = self.left(prefix, 10, 1, "mongodb")
         monkeypatch.setattr(processes, "all_processes", lambda: iter([stuck]))
         monkeypatch.setattr(processes, "end", lambda pids, _sign, _timeout: list(pids))
-        with pytest.raises(SiteError, match=r"processes \[10\] do not end, even when killed"):
+        with pytest.raises(SiteError, match=r"processes \[10\] do not exit, even when killed"):
             orphans.end(prefix, {}, print)
 
     @pytest.mark.parametrize(

@@ -44,7 +44,7 @@ class TestVerdict:
 
     @pytest.mark.parametrize("state", ["FATAL", "UNKNOWN"])
     def test_given_up(self, watch, state):
-        with pytest.raises(SiteError, match=f"web does not come up: {state}, why not"):
+        with pytest.raises(SiteError, match=f"web failed to start: {state}, why not"):
             watch.verdict(replace(RUNNING, state=state, error="why not"), None)
 
     def test_three_attempts_are_enough(self, watch):
@@ -80,14 +80,14 @@ class TestOutcome:
     def test_a_changed_file_is_told(self, watch):
         watch.was_running = watch.stale = True
         assert watch.outcome(RUNNING, 0).text == (
-            "web: already running (pid 5); its file has changed: restart it to put that into effect"
+            "web: already running (pid 5); its file has changed: restart it to apply the change"
         )
 
 
 class TestFailure:
     def test_without_a_log_the_command_is_named(self, watch):
         assert watch.failure(replace(RUNNING, state="FATAL", error="no such file")) == (
-            "web does not come up: FATAL, no such file\n"
+            "web failed to start: FATAL, no such file\n"
             "  it has written no log; its command is in etc/supervisord.d/web.conf"
         )
 
@@ -95,12 +95,12 @@ class TestFailure:
         log = watch.prefix.log / "web.log"
         log.write_text("".join(f"line {number}\n" for number in range(100)))
         lines = watch.failure(replace(RUNNING, state="FATAL", error="gone")).splitlines()
-        assert lines[:2] == ["web does not come up: FATAL, gone", f"  log: {log}, which ends with:"]
+        assert lines[:2] == ["web failed to start: FATAL, gone", f"  log: {log}, which ends with:"]
         assert lines[2:] == [f"    | line {number}" for number in range(85, 100)]
 
     def test_a_program_that_runs_but_is_not_ready_says_what_is_missing(self, watch):
         watch.missing = "port closed"
-        assert watch.failure(RUNNING).startswith("web does not come up: RUNNING, port closed")
+        assert watch.failure(RUNNING).startswith("web failed to start: RUNNING, port closed")
 
 
 class TestLogs:

@@ -124,7 +124,7 @@ def test_another_refusal_is_not_an_end(error):
 )
 def test_what_is_asked_of_one_that_ends(method, call):
     spoken, _ = speaking(**{method: ENDING})
-    with pytest.raises(SiteError, match=r"supervisord on /site/var/run/supervisor.sock ends just now: run this again"):
+    with pytest.raises(SiteError, match=r"supervisord on /site/var/run/supervisor.sock is shutting down: try again"):
         call(spoken)
 
 
@@ -137,7 +137,7 @@ def test_the_end_is_asked_for(answer):
 
 def test_an_end_that_is_refused():
     spoken, _ = speaking(shutdown=Fault(Faults.FAILED, "FAILED"))
-    with pytest.raises(SiteError, match=r"supervisor\.sock refuses to end: FAILED"):
+    with pytest.raises(SiteError, match=r"supervisor\.sock refuses to shut down: FAILED"):
         spoken.shutdown()
 
 
