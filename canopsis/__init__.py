@@ -1,4 +1,4 @@
-"""Canopsis: events of every monitoring tool in, alarms with a life cycle out."""
+"""Canopsis collects the events of monitoring tools and turns them into alarms."""
 
 import sys
 

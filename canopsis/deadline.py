@@ -1,4 +1,4 @@
-"""A time for all of an exchange: the time-out of a socket is for each byte, and a byte now and then holds for ever."""
+"""A deadline for a whole exchange. A socket timeout is not enough: every byte restarts it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The one tree of exceptions.
+"""The exception hierarchy.
 
 ::
 

@@ -1,4 +1,4 @@
-"""What a part of the house finds by looking: modules of one of our packages, and entry points of a site's own ones."""
+"""Discovers extensions in Canopsis's packages and in the entry points of a site's own packages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Memory of large messages and requests is given back to the system when they are done.
+"""Returns the memory of large messages and requests to the operating system.
 
 glibc has a heap for each of many threads, and after the first large block that is freed it puts large blocks
 there too, up to 32 MiB: each then keeps the size of the largest that it ever had, and what stands behind.

@@ -1,4 +1,4 @@
-"""Ids for what has none."""
+"""Generates ids."""
 
 from __future__ import annotations
 

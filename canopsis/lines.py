@@ -1,4 +1,4 @@
-"""The lines that engines and web servers write to their logs."""
+"""The log format of engines and web servers."""
 
 from __future__ import annotations
 

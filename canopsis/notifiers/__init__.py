@@ -1,1 +1,1 @@
-"""Ways to tell people and other programs of alarms: one module a kind, with its ``NOTIFIER``."""
+"""Notifiers send alarms to people and programs. Each module declares one ``NOTIFIER``."""

@@ -1,4 +1,4 @@
-"""What a notifier is: one declaration, of which its settings, their checks and its place in lists are made."""
+"""The notifier interface: its declaration, its settings and the masking of secrets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Webhook: HTTP POST of what happened, as JSON or as the template of the rule says."""
+"""Webhook: posts a notification, and decides from the response whether to retry."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The disks that a site writes to, and whether they are full."""
+"""Checks the free space on the disks that a site writes to."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is wrong with a site: its programs on this host, and what the API says of all hosts."""
+"""Finds a site's problems from this host's programs and the API's status."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Running a monitoring plugin: with a deadline, and never more output than is read.
+"""Runs a monitoring plugin with a timeout and a limit on its output.
 
 What it leaves behind (a connection that is shared, a server that it started) goes on: the plugin has ended.
 """

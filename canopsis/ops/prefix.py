@@ -1,4 +1,4 @@
-"""The prefix: the one folder a site lives in, and where everything in it stands."""
+"""The prefix: the folder of a site, and the paths in it."""
 
 from __future__ import annotations
 

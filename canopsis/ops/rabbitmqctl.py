@@ -1,4 +1,4 @@
-"""What only the broker's own command knows, asked on a host that runs a broker of ours."""
+"""Runs rabbitmqctl on a broker's host for facts that AMQP does not give."""
 
 from __future__ import annotations
 

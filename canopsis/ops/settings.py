@@ -1,4 +1,4 @@
-"""The configuration files as the settings of each room."""
+"""Builds the settings objects from the configuration files."""
 
 from __future__ import annotations
 

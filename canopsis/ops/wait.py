@@ -1,4 +1,4 @@
-"""Waiting for a condition of the outside world, with a deadline."""
+"""Waits for a condition, with a deadline."""
 
 from __future__ import annotations
 

@@ -1,0 +1,1 @@
+"""Runs engines: consumes messages, writes their effects, publishes and acknowledges."""

@@ -1,4 +1,4 @@
-"""What engines read, answered by the database."""
+"""Gives engines read access to the database."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The engines of one process, one after the other in memory: messages in, everything that follows out."""
+"""Runs the engines of one process in order, in memory."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The chain as configuration: which engines there are, what follows what, what runs where."""
+"""The settings of ``etc/amqp2engines.conf``: the engines, their order and their processes."""
 
 from __future__ import annotations
 

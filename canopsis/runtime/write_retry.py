@@ -1,4 +1,4 @@
-"""Writing to the database until it is done, however long the database is away."""
+"""Retries database writes until they succeed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A connection to one of the brokers: made by trying each, kept by heartbeats, given up when silent."""
+"""A connection to RabbitMQ, with failover between brokers and heartbeats."""
 
 from __future__ import annotations
 

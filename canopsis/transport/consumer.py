@@ -1,4 +1,4 @@
-"""Consuming in batches: what the socket holds, raw, and one acknowledge for many."""
+"""Consumes raw messages in batches and acknowledges each batch once."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Names of brokers, looked up within a time: the resolver itself may take ten seconds for one lost packet."""
+"""Resolves broker names with a timeout; the resolver may take ten seconds for one lost packet."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Headers of AMQP messages: whatever a sender put there is read, and nothing is raised.
+"""Parses AMQP headers without ever raising, even for malformed ones.
 
 A sender writes headers as it likes: names and texts that are not UTF-8, times beyond any calendar,
 values in values without an end, lengths that are a lie. What cannot be read becomes a text that says so.

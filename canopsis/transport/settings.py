@@ -1,4 +1,4 @@
-"""Where the brokers are and who we are to them."""
+"""The settings of ``etc/amqp.conf``: the connection to RabbitMQ."""
 
 import ssl
 from dataclasses import dataclass, field

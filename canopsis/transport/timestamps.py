@@ -1,4 +1,4 @@
-"""Whether the broker itself says when it took a message, or only hands on what a sender says."""
+"""Detects whether message timestamps come from the broker or from the sender."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Exchanges and queues: what they are called, what they are, how they are declared."""
+"""Names and declares the exchanges and queues."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The frames of AMQP 0-9-1 below py-amqp, where the time goes.
+"""A fast path for AMQP 0-9-1 frames below py-amqp.
 
 py-amqp reads three times from the socket for each frame, nine times for a message. Here one read
 takes what the socket holds, frames are cut from that, and the methods of the hot path

@@ -1,4 +1,4 @@
-"""Whether a host can carry its roles: pure arithmetic over figures that the module found."""
+"""Checks that a host has the resources for its roles. Pure."""
 
 from __future__ import annotations
 

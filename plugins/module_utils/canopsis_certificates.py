@@ -1,4 +1,4 @@
-"""Certificates of a site: which are to be made, and what is wrong with those an operator gives. Pure."""
+"""Plans which certificates to create, and validates supplied ones. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The chain of engines as the inventory gives it, with the changes it asks for, and what is wrong with it. Pure."""
+"""Builds and validates the chain of engines from the inventory. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""URLs of clusters that a site uses and did not make: amqp://user:password@b1,b2:5672/vhost, mongodb://… Pure."""
+"""Parses the URLs of external clusters: amqp://user:password@b1,b2:5672/vhost, mongodb://… Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What becomes of configuration files: pure comparison of what is wanted with what is there."""
+"""Compares the wanted configuration files with the existing ones. Pure."""
 
 from __future__ import annotations
 

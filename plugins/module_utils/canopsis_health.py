@@ -1,4 +1,4 @@
-"""What is wrong with a site, from what its hosts, databases and brokers say. Pure."""
+"""Finds a site's problems in the reports of its hosts, databases and brokers. Pure."""
 
 from __future__ import annotations
 

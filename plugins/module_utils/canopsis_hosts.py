@@ -1,4 +1,4 @@
-"""What only shows when hosts are held side by side: names, clocks, versions. Pure."""
+"""Compares names, clocks and versions across hosts. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Whether an inventory describes a site: pure rules over its groups and variables."""
+"""Validates the groups and variables of an inventory. Pure."""
 
 from __future__ import annotations
 

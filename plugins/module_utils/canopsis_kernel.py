@@ -1,4 +1,4 @@
-"""What MongoDB wants of the kernel, by its version, and what of it a host lacks. Pure."""
+"""Compares a host's kernel settings with those that its MongoDB version needs. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The members of a replica set, spoken to one by one: what they say, and the steps of a plan done to them."""
+"""Queries the members of a replica set and applies a plan to them."""
 
 from __future__ import annotations
 

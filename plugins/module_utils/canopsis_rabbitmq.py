@@ -1,4 +1,4 @@
-"""Users, permissions and policies of the broker: what is there, what is wanted → the requests that make it so. Pure."""
+"""Plans the requests that set the broker's users, permissions and policies. Pure."""
 
 from __future__ import annotations
 

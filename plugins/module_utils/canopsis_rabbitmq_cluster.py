@@ -1,4 +1,4 @@
-"""Membership of a RabbitMQ cluster: what was observed, what is wanted → ordered steps, or a refusal with its reason.
+"""Plans membership changes of a RabbitMQ cluster, or refuses them with a reason.
 
 Pure. No host is special by its position: an existing cluster is found wherever it is.
 """

@@ -1,4 +1,4 @@
-"""Why a host could not be looked at, and what an operator does about it. Pure."""
+"""Explains why a host is unreachable and how to fix it. Pure."""
 
 from __future__ import annotations
 

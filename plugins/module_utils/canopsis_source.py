@@ -1,4 +1,4 @@
-"""The sources as one archive that is the same for the same files, and their place on a host."""
+"""Packs the sources into a reproducible archive and unpacks it on a host."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What supervisord has to do so that its programs are those of the files. Pure."""
+"""Plans the steps that bring supervisord in line with its program files. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Own types.db files of collectd: what is wrong with them. Pure."""
+"""Validates custom types.db files for collectd. Pure."""
 
 from __future__ import annotations
 

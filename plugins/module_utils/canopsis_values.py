@@ -1,4 +1,4 @@
-"""What a variable of an inventory may be: pure rules over one value."""
+"""Validates the value of one inventory variable. Pure."""
 
 from __future__ import annotations
 

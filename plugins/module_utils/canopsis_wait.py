@@ -1,4 +1,4 @@
-"""Waiting for a server, where the package canopsis need not be there."""
+"""Waits for a server, without needing the package canopsis."""
 
 from __future__ import annotations
 

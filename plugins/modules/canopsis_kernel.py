@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Have the kernel as MongoDB wants it."""
+"""Apply the kernel settings that MongoDB needs."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Wait until the members of a replica set are well."""
+"""Wait until the members of a replica set are healthy."""
 
 from __future__ import annotations
 

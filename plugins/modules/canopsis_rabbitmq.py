@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Make users, permissions and policies of RabbitMQ what they are to be."""
+"""Manage the users, permissions and policies of RabbitMQ."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Make a replica set of MongoDB and its users what they are to be."""
+"""Manage a MongoDB replica set and its users."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Try a site: an event in, its alarm out."""
+"""Send an event and check that it becomes an alarm."""
 
 from __future__ import annotations
 

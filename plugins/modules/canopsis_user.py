@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Have a user of the API."""
+"""Create or update a user of the API."""
 
 from __future__ import annotations
 

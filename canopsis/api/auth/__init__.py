@@ -1,4 +1,4 @@
-"""Who somebody is: one module a provider, and what they have in common.
+"""Authentication: the interfaces that all login providers share.
 
 ``settings.PROVIDERS`` names the modules. One that knows by the request itself who asks has a function ``provider``. One
 that somebody logs in by has a function ``login``: it makes a ``PasswordChecker`` or a ``RedirectLogin``, and sessions,

@@ -1,4 +1,4 @@
-"""A few seconds' memory of who is who, so that not each request asks the database."""
+"""Caches lookups for a few seconds, so that most requests skip the database."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Whether a page of another site may have made a browser send a request."""
+"""Protects against cross-site request forgery (CSRF)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""People whom a server or a proxy outside vouches for: their account here, and what is said while it is away."""
+"""Creates and updates the accounts of users whom an external server or proxy authenticates."""
 
 from __future__ import annotations
 

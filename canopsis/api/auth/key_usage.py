@@ -1,4 +1,4 @@
-"""What is noted of the use of keys: when each was used last, and when one was refused."""
+"""Records when each API key was last used or refused."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The ways to say who one is that are on, made of the modules that the settings name."""
+"""Builds the enabled login methods from the settings."""
 
 from __future__ import annotations
 

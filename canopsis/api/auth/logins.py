@@ -1,4 +1,4 @@
-"""Names and passwords, however they come: who they are of, and how often somebody may guess."""
+"""Checks user names and passwords, with a limit on failed attempts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who a client is when a reverse proxy stands in between."""
+"""Finds the client's address behind a reverse proxy."""
 
 from __future__ import annotations
 

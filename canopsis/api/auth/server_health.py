@@ -1,4 +1,4 @@
-"""Which login servers answer, found out in the background: a silent one holds up nobody who asks for the status."""
+"""Checks login servers in the background, so that a slow one does not delay the status."""
 
 from __future__ import annotations
 

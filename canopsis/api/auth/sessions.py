@@ -1,4 +1,4 @@
-"""Sessions: whoever logged in, by whichever way, is known by a signed cookie that names their session."""
+"""Sessions: a signed cookie identifies a logged-in user."""
 
 from __future__ import annotations
 

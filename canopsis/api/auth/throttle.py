@@ -1,4 +1,4 @@
-"""After some wrong passwords the next one has to wait: on the whole site, whichever process is asked."""
+"""Delays logins after several wrong passwords, across all web servers."""
 
 from __future__ import annotations
 

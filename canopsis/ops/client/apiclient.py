@@ -1,4 +1,4 @@
-"""The API of the site, asked over HTTP with the key in ``etc/client.conf``: the first web server that answers."""
+"""Calls the API with the key in ``etc/client.conf``, with failover between web servers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Long lists of the API, read page by page and part by part."""
+"""Reads long lists from the API page by page."""
 
 from __future__ import annotations
 

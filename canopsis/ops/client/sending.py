@@ -1,4 +1,4 @@
-"""Events sent to the API: refused ones are told, the others get through, nothing is counted twice."""
+"""Sends events to the API, reports the refused ones and retries without duplicates."""
 
 from __future__ import annotations
 

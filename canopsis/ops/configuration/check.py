@@ -1,4 +1,4 @@
-"""Every problem of the configuration files of a host, and of a site's own packages, at once."""
+"""Lists all problems in a host's configuration files and own packages."""
 
 from __future__ import annotations
 

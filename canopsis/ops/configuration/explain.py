@@ -1,4 +1,4 @@
-"""The model told to people: explanations, samples, effective values and the reference page."""
+"""Explains settings, and prints samples, effective values and the reference page."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The configuration files of a site: read, and what running services needs of them.
+"""Loads the configuration files of a site.
 
 It imports no server's client library, so that ``service`` starts at once.
 """

@@ -1,4 +1,4 @@
-"""Reading one configuration file against its model, with every problem found at once."""
+"""Parses one configuration file and validates it against its model."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Kinds of configuration values: how a text is read, how a value is shown, what is allowed."""
+"""Types of configuration values: how each is parsed, checked and printed."""
 
 from __future__ import annotations
 

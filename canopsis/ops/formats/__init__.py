@@ -1,1 +1,1 @@
-"""Files as people save them."""
+"""Readers for the file formats that users supply."""

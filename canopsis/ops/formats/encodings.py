@@ -1,4 +1,4 @@
-"""Texts as people save them: in UTF-8 with or without its mark, in UTF-16, with letters of a Windows code page."""
+"""Decodes text files: UTF-8 with or without a BOM, UTF-16, or a Windows code page."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Events read from a text: JSON of any layout, a JSON object a line, lines of NSCA, or CSV with a header."""
+"""Reads events from JSON, JSON Lines, NSCA lines, or CSV with a header."""
 
 from __future__ import annotations
 

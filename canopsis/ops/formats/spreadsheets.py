@@ -1,4 +1,4 @@
-"""Sheets as spreadsheets save them: cells parted by commas, semicolons or tabs, a title above, empty rows between."""
+"""Reads spreadsheet exports: separated by commas, semicolons or tabs, with titles and empty rows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""YAML as people mean it: keys are texts as typed, and only what JSON calls a number, true, false or null is one.
+"""Reads YAML with JSON's rules for numbers, booleans and null; keys are always strings.
 
 PyYAML alone reads YAML 1.1, where ``on`` and ``NO`` are truth values, ``12:30`` is 750, and ``0471`` is 313.
 """

@@ -1,4 +1,4 @@
-"""supervisord itself: found, started and ended, one command at a time."""
+"""Finds, starts and stops supervisord, one command at a time."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The whole host: its sections one after the other, the services of a section in parallel."""
+"""Starts and stops a host: sections in order, the services of a section in parallel."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bringing a killed supervisord back: what waits for its end, and does nothing else."""
+"""Waits for supervisord to exit, and restarts it if it was killed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Programs that a killed supervisord left running: found by what it gave them, ended in order."""
+"""Finds and stops the programs that a killed supervisord left running."""
 
 from __future__ import annotations
 

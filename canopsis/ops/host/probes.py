@@ -1,4 +1,4 @@
-"""Whether a program that runs is also ready: cheap questions to its port."""
+"""Readiness probes: checks that a running program answers on its port."""
 
 from __future__ import annotations
 

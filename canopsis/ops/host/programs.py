@@ -1,4 +1,4 @@
-"""The program files of supervisord, as far as they matter when it does not run."""
+"""Reads supervisord's program files, also while supervisord is down."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Services of a host: started, stopped and watched through supervisord until they are what was asked for."""
+"""Starts and stops services through supervisord, and waits for the result."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""supervisord spoken to: XML-RPC over its unix socket."""
+"""The XML-RPC client for supervisord's Unix socket."""
 
 from __future__ import annotations
 

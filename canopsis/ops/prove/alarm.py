@@ -1,4 +1,4 @@
-"""An alarm as far as it is compared: the same form for what must be and for what is seen."""
+"""The compared fields of an alarm, in one form for expected and observed alarms."""
 
 from __future__ import annotations
 

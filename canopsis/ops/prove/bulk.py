@@ -1,4 +1,4 @@
-"""Actions on many alarms by the call of the API for that, which makes their events: what it must make of them."""
+"""Sends bulk actions through the API and checks their results."""
 
 from __future__ import annotations
 

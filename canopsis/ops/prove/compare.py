@@ -1,4 +1,4 @@
-"""What differs between what must be and what is seen; an empty difference proves the entity."""
+"""Lists the differences between the expected and the observed state of an entity."""
 
 from __future__ import annotations
 

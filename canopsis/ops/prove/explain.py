@@ -1,4 +1,4 @@
-"""Which of the ways that the site may have gone it went: the model leaves open when it does something by itself.
+"""Finds the history that fits the observations, because the model does not fix when timers fire.
 
 It resolves alarms that are over, and ends a snooze whose time is over, whenever it looks for them. So every place where
 it may have done so is tried against what is seen.

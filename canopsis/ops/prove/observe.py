@@ -1,4 +1,4 @@
-"""What is seen of an entity over the public API: its alarms with their steps, and its events."""
+"""Reads an entity's alarms, steps and events through the public API."""
 
 from __future__ import annotations
 

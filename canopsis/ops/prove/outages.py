@@ -1,4 +1,4 @@
-"""What is done to the site: programs of this host killed or frozen, and commands that cut whole hosts."""
+"""Causes outages: kills or freezes local programs, or runs commands that cut off hosts."""
 
 from __future__ import annotations
 

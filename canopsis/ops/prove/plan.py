@@ -1,4 +1,4 @@
-"""What is sent: entities and the events of each, in their order, made from a seed."""
+"""Generates the entities and their events from a seed."""
 
 from __future__ import annotations
 

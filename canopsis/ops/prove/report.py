@@ -1,4 +1,4 @@
-"""What was found, as a table and as data."""
+"""Reports the results as a table or as data."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rounds: send, strike, wait until the site has caught up, compare; and at the end everything runs again."""
+"""Runs the rounds: send, cause outages, wait for the site to catch up, compare."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sending with a memory: every request again and again until it is accepted, each entity's events in their order."""
+"""Sends each entity's events in order, and retries each request until it is accepted."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Under load, events wait at the door of the chain for others of their partition; what may move an alarm does not.
+"""Batches events by partition under load; events that may change an alarm do not wait.
 
 Broker, worker and database pay by message and by batch, and most checks only repeat the state before them.
 """

@@ -1,4 +1,4 @@
-"""Dead letters as documents: what came, where it came from, why it could not be processed.
+"""Builds dead letters: the message, its origin and the reason for the failure.
 
 Each function here gives an answer whatever it is given: what makes a letter must not fail on it.
 """

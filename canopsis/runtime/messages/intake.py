@@ -1,4 +1,4 @@
-"""What comes into a process: which queues it reads, how many messages at once, for which engine."""
+"""The input of a process: its queues, their engines and their batch sizes."""
 
 from __future__ import annotations
 

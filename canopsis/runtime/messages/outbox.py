@@ -1,4 +1,4 @@
-"""What leaves a process: events on their way to other engines, and messages for exchanges."""
+"""The output of a process: events for other engines and messages for exchanges."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How long a process rests between two batches: what comes meanwhile comes together, and costs less."""
+"""Computes the pause between batches; larger batches cost less per event."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Messages that came back from a process that ended: each is handled alone, and not for ever.
+"""Handles messages that may have killed a process: one at a time, with limited attempts.
 
 What makes an engine raise is caught and put aside at once. What ends the process itself (memory, a
 fault in a library) leaves nothing but the broker's count of deliveries.

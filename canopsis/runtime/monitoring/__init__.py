@@ -1,1 +1,1 @@
-"""What an engine process reports about itself."""
+"""Self-monitoring of an engine process."""

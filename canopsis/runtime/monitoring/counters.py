@@ -1,4 +1,4 @@
-"""What each engine took in and what became of it."""
+"""Counts each engine's events by outcome."""
 
 from __future__ import annotations
 

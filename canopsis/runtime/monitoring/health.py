@@ -1,4 +1,4 @@
-"""What a process is doing now, said once when it changes."""
+"""Tracks the state of a process and logs each change."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The engines as a source of events: each tells its own rates, latency and queue depth."""
+"""Publishes each engine's rates, latency and queue depth as events."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What engines count by source: events with warnings, refused ones, late ones, repeats.
+"""Counts refused, late and repeated events, and warnings, by source.
 
 A source that sends badly is found by it: ``connector/connector_name``. How many are told apart is bounded.
 """

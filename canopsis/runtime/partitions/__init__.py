@@ -1,1 +1,1 @@
-"""Which process holds which partition."""
+"""Ownership of partitions."""

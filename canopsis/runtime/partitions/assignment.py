@@ -1,4 +1,4 @@
-"""Which instance has which partitions: leases in the database, a rendezvous hash over the living.
+"""Assigns partitions to live instances, with leases and rendezvous hashing.
 
 The lease only balances. That a partition has one reader at a time is the broker's doing (single
 active consumer); that nobody writes from a stale memory is the fence's (guarded writes).

@@ -1,4 +1,4 @@
-"""The fences of an engine process: that it may write for the partitions it reads, and nobody else."""
+"""Fencing: only the process that reads a partition may write for it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""HTTP Basic (RFC 7617): a name and a password with each request, for programs that know nothing else."""
+"""HTTP Basic authentication (RFC 7617): a user name and password with each request."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""People that a CAS server knows (Central Authentication Service, versions 2 and 3 of its protocol)."""
+"""Login by CAS (Central Authentication Service), protocol versions 2 and 3."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Asking a login server over HTTP: encrypted and checked, no redirects, all within one time."""
+"""Calls a login server: requires encryption, and reports failures as LoginServerError."""
 
 from __future__ import annotations
 

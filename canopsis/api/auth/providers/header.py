@@ -1,4 +1,4 @@
-"""Who asks, as a reverse proxy says it that has checked it: a header of each request."""
+"""Login by a header that a trusted reverse proxy sets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""People of a directory (LDAP): who they are, and in which groups."""
+"""Login by LDAP: looks up the user and their groups."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A directory (LDAP): connections that are encrypted and checked, several servers, short waits, one error."""
+"""Connections to LDAP servers, with TLS, failover and timeouts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Users of this site with a password of their own."""
+"""Login with a password that Canopsis stores."""
 
 from __future__ import annotations
 

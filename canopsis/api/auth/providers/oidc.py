@@ -1,4 +1,4 @@
-"""People that an issuer of OpenID Connect knows: the code flow with PKCE, state and nonce."""
+"""Login by OpenID Connect: the code flow with PKCE, state and nonce."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An issuer of OpenID Connect: what it says of itself, its keys as they change, and tokens that it signed for us."""
+"""An OpenID Connect issuer: discovery, key rotation and token validation."""
 
 from __future__ import annotations
 
