@@ -7,32 +7,32 @@
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Look whether encryption is switched on or off
+    - name: Check whether encryption is switched on or off
       ansible.builtin.import_role:
         name: tls
         tasks_from: observe
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
-    - name: Have certificates on the controller
+    - name: Set up certificates on the controller
       ansible.builtin.import_role:
         name: tls
         tasks_from: begin
       when: canopsis_tls | default(false) | bool
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
-    - name: Lay the environment
+    - name: Install the environment
       ansible.builtin.import_role:
         name: environment
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
-    - name: Lay the certificates
+    - name: Install the certificates
       ansible.builtin.import_role:
         name: tls
         tasks_from: settle
       when: canopsis_tls | default(false) | bool
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
-    - name: Have supervisord
+    - name: Set up supervisord
       ansible.builtin.import_role:
         name: supervisor
       tags: [supervisor, mongodb, rabbitmq, engines, webserver, collectd]

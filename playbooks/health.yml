@@ -58,7 +58,7 @@
       members: "{{ groups['mongodb'] | default([]) | canopsis_members(hostvars, canopsis_mongodb_port | default(27017)) }}"
       nodes: "{{ groups['rabbitmq'] | default([]) | canopsis_nodes(hostvars) }}"
   tasks:
-    - name: Hold the answers against the inventory
+    - name: Compare the answers with the inventory
       ansible.builtin.set_fact:
         health_findings: "{{ groups['canopsis'] | canopsis_health_findings(hostvars, health_wanted) }}"
 

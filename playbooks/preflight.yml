@@ -22,7 +22,7 @@
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Look at every host before any is changed
+    - name: Inspect every host before any is changed
       ansible.builtin.import_role:
         name: preflight
       tags: [preflight, always]

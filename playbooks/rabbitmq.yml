@@ -24,7 +24,7 @@
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Have one cluster
+    - name: Form the cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: cluster

@@ -30,13 +30,13 @@
           playbooks/uninstall.yml takes a whole site away.
       loop: [mongodb, rabbitmq, engines, webserver]
 
-    - name: Know who leaves
+    - name: Record the host to remove
       ansible.builtin.add_host:
         name: "{{ canopsis_target }}"
         groups: canopsis_leaving
       changed_when: false
 
-    - name: Know who still answers
+    - name: Record the reachable hosts
       ansible.builtin.add_host:
         name: "{{ canopsis_target }}"
         groups: canopsis_answering
@@ -54,17 +54,17 @@
         fail_msg: This ansible-playbook is a part of the site itself. Run it from a separate controller.
 
     # Without it nothing can be stopped by name any more; an interrupted run may have got that far.
-    - name: Look whether the package canopsis is still there
+    - name: Check whether the package canopsis is still there
       ansible.builtin.stat:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/opt/canopsis/current/bin/python"
       register: canopsis_python
 
 # Both clusters are asked before anything stops.
-- name: RabbitMQ may lose it
+- name: Check that it can leave RabbitMQ
   hosts: "rabbitmq:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: See whether it may leave
+    - name: Check whether it may leave
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: expel
@@ -74,11 +74,11 @@
       vars:
         rabbitmq_expelled: "{{ [canopsis_target] | canopsis_nodes(hostvars) }}"
 
-- name: MongoDB may lose it
+- name: Check that it can leave MongoDB
   hosts: "mongodb:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: See whether it may leave
+    - name: Check whether it may leave
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: expel
@@ -118,11 +118,11 @@
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: RabbitMQ loses it
+- name: Remove it from RabbitMQ
   hosts: "rabbitmq:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: Have it leave
+    - name: Remove it from the cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: expel
@@ -142,16 +142,16 @@
       when: canopsis_python.stat.exists
 
     # All messages are with the others. A node that came back with this would believe to be a member still, and not start.
-    - name: Delete what it knew as a member
+    - name: Delete its membership data
       ansible.builtin.file:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/var/lib/rabbitmq"
         state: absent
 
-- name: MongoDB loses it
+- name: Remove it from MongoDB
   hosts: "mongodb:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: Have it leave
+    - name: Remove it from the cluster
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: expel
@@ -190,7 +190,7 @@
   vars:
     ansible_become: false
   tasks:
-    - name: Say how to go on
+    - name: Show the next steps
       ansible.builtin.debug:
         msg: >-
           {{ canopsis_target }} has left. Take it out of the inventory and run site.yml, which tells the other hosts.

@@ -58,7 +58,7 @@
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Have one cluster
+    - name: Form the cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: cluster
@@ -89,7 +89,7 @@
   hosts: engines
   any_errors_fatal: true
   tasks:
-    - name: Have the engines
+    - name: Set up the engines
       ansible.builtin.import_role:
         name: engines
       tags: [engines]
@@ -98,7 +98,7 @@
   hosts: webserver
   any_errors_fatal: true
   tasks:
-    - name: Have the web server
+    - name: Set up the web server
       ansible.builtin.import_role:
         name: webserver
       tags: [webserver]
@@ -107,7 +107,7 @@
   hosts: collectd
   any_errors_fatal: true
   tasks:
-    - name: Have collectd
+    - name: Set up collectd
       ansible.builtin.import_role:
         name: collectd
       tags: [collectd]
@@ -116,7 +116,7 @@
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Have the site start at boot
+    - name: Start the site at boot
       ansible.builtin.import_role:
         name: supervisor
         tasks_from: boot
@@ -126,7 +126,7 @@
   hosts: webserver
   any_errors_fatal: true
   tasks:
-    - name: Try the site
+    - name: Run the smoke test
       ansible.builtin.import_role:
         name: smoke
       tags: [smoke]

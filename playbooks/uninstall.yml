@@ -26,7 +26,7 @@
           Take a local site away with ./build-install.sh remove, which asks before it deletes data.
 
     # Without it nothing can be stopped by name any more; an interrupted run may have got that far.
-    - name: Look whether the package canopsis is still there
+    - name: Check whether the package canopsis is still there
       ansible.builtin.stat:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/opt/canopsis/current/bin/python"
       register: canopsis_python

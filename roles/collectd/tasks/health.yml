@@ -1,5 +1,5 @@
 ---
-- name: See that collectd runs
+- name: Check that collectd runs
   ansible.builtin.command:
     argv: ["{{ collectd_prefix }}/bin/service", collectd, status]
   register: collectd_status

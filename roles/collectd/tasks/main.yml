@@ -2,5 +2,5 @@
 - name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
-- name: Have it running
+- name: Start the service
   ansible.builtin.import_tasks: service.yml

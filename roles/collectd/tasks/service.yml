@@ -1,6 +1,6 @@
 ---
 # What does not run starts on all hosts at once; what runs restarts on one host after the other, each well before the next.
-- name: Have collectd running
+- name: Start collectd
   canopsis_supervisor:
     prefix: "{{ collectd_prefix }}"
     programs: [collectd]

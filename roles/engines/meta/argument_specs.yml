@@ -2,9 +2,9 @@
 argument_specs:
   main:
     short_description: The engines
-    description: Writes the chain, brings the database to this release's shape and runs one program an engine process.
+    description: Writes the chain, migrates the database and runs one program per engine process.
     options:
-      engines_prefix: {type: path, description: The prefix of the site.}
+      engines_prefix: {type: path, description: The site's installation folder.}
       engines_partitions: {type: int, description: "Number of queues that share the entities; fixed when the site is created."}
       engines_chain:
         type: list
@@ -20,14 +20,13 @@ argument_specs:
           beat_interval: {type: str, description: "Time between beats (periodic work, own metrics)."}
           instances: {type: int, description: "Processes per host; the same for all engines of a process."}
           options: {type: dict, description: Options of this engine.}
-      engines_own:
-        {type: list, elements: str, description: "Engines that the site's own packages give, by name: they may stand in the chain."}
+      engines_own: {type: list, elements: str, description: "Names of engines from the site's own packages that the chain may use."}
       engines_instances:
         {type: dict, description: "Processes on each host, by process, such as `{worker: 4}`; may differ between hosts."}
       engines_settings:
         type: dict
-        description: "What differs from `engines_chain`, by engine, such as `{alarm: {options: {resolve_delay: 5m}}}`."
-      engines_running: {type: list, elements: dict, description: "The chain with the two above laid over it."}
+        description: "Overrides of `engines_chain` by engine, such as `{alarm: {options: {resolve_delay: 5m}}}`."
+      engines_running: {type: list, elements: dict, description: "The chain after engines_instances and engines_settings are applied."}
       engines_types_db:
-        {type: list, elements: dict, description: "Own types of the gateway of collectd, as collectd_types_db has them."}
+        {type: list, elements: dict, description: "Custom types for the collectd gateway, in the format of collectd_types_db."}
       engines_stop_seconds: {type: int, description: "Seconds that draining may take before an engine is killed."}

@@ -1,5 +1,5 @@
 ---
-- name: See that the engines run
+- name: Check that the engines run
   ansible.builtin.command:
     argv: ["{{ engines_prefix }}/bin/service", amqp2engines, status]
   register: engines_status

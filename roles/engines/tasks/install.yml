@@ -1,5 +1,5 @@
 ---
-- name: Bring the database to this release's shape
+- name: Migrate the database
   ansible.builtin.command:
     argv: ["{{ engines_prefix }}/bin/canopsis", migrate, --json]
   register: engines_migrated

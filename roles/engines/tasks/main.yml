@@ -2,8 +2,8 @@
 - name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
-- name: Bring the database to this release's shape
+- name: Migrate the database
   ansible.builtin.import_tasks: install.yml
 
-- name: Have them running
+- name: Start the services
   ansible.builtin.import_tasks: service.yml

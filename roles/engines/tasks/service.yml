@@ -1,6 +1,6 @@
 ---
 # What does not run starts on all hosts at once; what runs restarts on one host after the other, each well before the next.
-- name: Have the engines running
+- name: Start the engines
   canopsis_supervisor:
     prefix: "{{ engines_prefix }}"
     programs: "{{ engines_running | canopsis_engine_programs | map(attribute='program') }}"

@@ -5,7 +5,7 @@
     names: "{{ group_names | canopsis_secret_kinds }}"
   when: environment_secrets_generate | bool
 
-- name: Write what every program of the host reads
+- name: Write the shared configuration
   canopsis_files:
     root: "{{ environment_prefix }}"
     directories:
@@ -39,7 +39,7 @@
         secret_content: "{{ lookup('ansible.builtin.template', 'client.conf.j2') }}"
 
 # Only a service whose own part of the shared files changed restarts; the fingerprint stands in its program file.
-- name: Remember what each service is told
+- name: Record each service's configuration fingerprint
   ansible.builtin.set_fact:
     environment_fingerprints:
       engines: "{{ ([environment_shared] + environment_engines) | to_json | hash('sha256') }}"

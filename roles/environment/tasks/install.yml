@@ -1,5 +1,5 @@
 ---
-- name: Have the prefix
+- name: Set up the prefix
   canopsis_files:
     root: "{{ environment_prefix }}"
     directories:
@@ -15,18 +15,18 @@
       - {path: var/backups, mode: "0750"}
 
 # The host builds from a copy inside the prefix, because its user need not be able to read the checkout.
-- name: Bring the sources
+- name: Transfer the sources
   ansible.builtin.include_tasks: sources.yml
   when: environment_bring | bool
 
-- name: Bring the bundle
+- name: Transfer the bundle
   ansible.builtin.copy:
     src: "{{ environment_bundle }}"
     dest: "{{ environment_from }}"
     mode: "0644"
   when: environment_bundle | length > 0
 
-- name: Bring the site's own packages
+- name: Transfer the site's own packages
   ansible.builtin.include_tasks: wheels.yml
   when: environment_own_packages | length > 0
 

@@ -2,10 +2,10 @@
 - name: Check the variables
   ansible.builtin.import_tasks: assert.yml
 
-- name: Have its user
+- name: Set up its user
   ansible.builtin.import_tasks: users.yml
 
-- name: Lay the packages
+- name: Install the packages
   ansible.builtin.import_tasks: install.yml
 
 - name: Write secrets and shared configuration

@@ -1,6 +1,6 @@
 ---
 # Without canopsis_purge_data the databases and the secrets they were made with stay, for a site to take up again.
-- name: Take the site away
+- name: Remove the site
   ansible.builtin.command:
     argv: >-
       {{ [environment_build, 'remove', '--prefix', environment_prefix, '--yes']

@@ -7,12 +7,12 @@
     mode: "0644"
   loop: "{{ query('ansible.builtin.fileglob', environment_own_packages | expanduser ~ '/*') }}"
 
-- name: Look which there are
+- name: List the wheels on the host
   ansible.builtin.find:
     paths: "{{ environment_prefix }}/etc/packages"
   register: environment_own_there
 
-- name: Take the others away
+- name: Remove the other wheels
   ansible.builtin.file:
     path: "{{ environment_prefix }}/etc/packages/{{ item }}"
     state: absent

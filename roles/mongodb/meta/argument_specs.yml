@@ -2,33 +2,33 @@
 argument_specs:
   main: &all
     short_description: MongoDB as a replica set
-    description: Runs mongod with keyfile and authentication from its first second, forms the replica set, has its users.
+    description: Runs mongod with keyfile and authentication from the start, forms the replica set, creates its users.
     options:
-      mongodb_prefix: {type: path, description: The prefix of the site.}
+      mongodb_prefix: {type: path, description: The site's installation folder.}
       mongodb_listen: {type: str, description: Address that mongod listens on.}
       mongodb_address: {type: str, description: Address by which the other members reach this one.}
       mongodb_port: {type: int, description: Port of mongod.}
       mongodb_replica_set: {type: str, description: "Name of the replica set."}
       mongodb_database: {type: str, description: "Name of the database."}
       mongodb_members: {type: list, elements: str, description: "Members as host:port; default: the group mongodb."}
-      mongodb_data_path: {type: path, description: Where the data is.}
+      mongodb_data_path: {type: path, description: "The data folder."}
       mongodb_cache_gb: {type: float, description: "WiredTiger's cache in GB; 0: half of what other roles leave, at least 0.25."}
-      mongodb_cache_max_gb: {type: float, description: "Most that a computed cache may be; 0: no limit."}
-      mongodb_oplog_mb: {type: int, description: "Size of the oplog of a new member; how long a member may be away."}
-      mongodb_stop_seconds: {type: int, description: Seconds that a stop may take before it is killed.}
-      mongodb_sync_seconds: {type: int, description: "Seconds that the initial sync of a new or wiped member is waited for."}
+      mongodb_cache_max_gb: {type: float, description: "Upper limit for a computed cache size; 0: no limit."}
+      mongodb_oplog_mb: {type: int, description: "Oplog size of a new member; it limits how long a member may be offline."}
+      mongodb_stop_seconds: {type: int, description: "Seconds to wait for mongod to stop before killing it."}
+      mongodb_sync_seconds: {type: int, description: "Seconds to wait for the initial sync of a new or wiped member."}
       mongodb_local: {type: str, description: "Loopback address of mongod, where the first administrator can be made."}
       mongodb_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
       mongodb_expelled: {type: list, elements: str, description: "For the verb expel: members as host:port that leave the set."}
       mongodb_source:
         type: str
         choices: [conda-forge, archive, system, wheel]
-        description: Where mongod is from; wheel is another name for conda-forge.
+        description: "The source of mongod; wheel is an alias of conda-forge."
       mongodb_archive: {type: str, description: "For archive: MongoDB's mongodb-linux-….tgz, a URL or a file of the controller."}
-      mongodb_binary: {type: str, description: The mongod that runs.}
+      mongodb_binary: {type: str, description: "Path of mongod."}
       mongodb_manage_kernel: {type: bool, description: "Set huge pages, swapping and memory maps for this MongoDB; needs root."}
       mongodb_manage_data: {type: bool, description: Make the data path as root for the user of the site.}
-      mongodb_keyfile: {type: str, required: true, no_log: true, description: Key by which the members know each other.}
+      mongodb_keyfile: {type: str, required: true, no_log: true, description: "Shared key that authenticates the members."}
       mongodb_admin_password: {type: str, required: true, no_log: true, description: Password of the administrator.}
       mongodb_engines_password: {type: str, required: true, no_log: true, description: Password of the user engines.}
       mongodb_webserver_password: {type: str, required: true, no_log: true, description: Password of the user webserver.}

@@ -3,14 +3,14 @@
 - name: Check the variables
   ansible.builtin.import_tasks: assert.yml
 
-- name: Have mongod
+- name: Set up mongod
   ansible.builtin.import_tasks: install.yml
 
-- name: Have the kernel for it
+- name: Configure the kernel
   ansible.builtin.import_tasks: kernel.yml
 
 - name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
-- name: Have it started
+- name: Start the server
   ansible.builtin.import_tasks: service.yml

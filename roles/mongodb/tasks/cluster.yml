@@ -1,7 +1,7 @@
 ---
 # On every host in turn: which one acts follows from what is observed. The first administrator can be made only on the
 # host that is primary, whichever that is.
-- name: Form the replica set and have its users
+- name: Form the replica set and create its users
   canopsis_replica_set:
     name: "{{ mongodb_replica_set }}"
     members: "{{ mongodb_members }}"

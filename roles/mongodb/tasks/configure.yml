@@ -1,6 +1,6 @@
 ---
 # Without root it is inside the prefix, where the user makes it itself.
-- name: Have the data's folder
+- name: Set up the data's folder
   ansible.builtin.file:
     path: "{{ mongodb_data_path }}"
     state: directory

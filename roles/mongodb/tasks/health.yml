@@ -1,5 +1,5 @@
 ---
-- name: See that mongod runs
+- name: Check that mongod runs
   ansible.builtin.command:
     argv: ["{{ mongodb_prefix }}/bin/service", mongodb, status]
   register: mongodb_status

@@ -1,5 +1,5 @@
 ---
-- name: Have the kernel as MongoDB wants it
+- name: Configure the kernel for MongoDB
   canopsis_kernel:
     version: "{{ mongodb_version.stdout | default(mongodb_coming) | regex_search('v([0-9.]+)', '\\1') | first }}"
     managed: "{{ mongodb_manage_kernel }}"

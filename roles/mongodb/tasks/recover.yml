@@ -8,7 +8,7 @@
       This drops the unreachable members of the replica set; data that only they had is lost. If they will
       never come back, pass -e canopsis_confirm_recover={{ mongodb_prefix }}
 
-- name: Go on with the members that answer
+- name: Continue with the members that answer
   canopsis_replica_set:
     name: "{{ mongodb_replica_set }}"
     members: "{{ mongodb_members }}"

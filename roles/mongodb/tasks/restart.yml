@@ -1,6 +1,6 @@
 ---
 # In a play with serial: 1, so that one member is away at a time. Does nothing where nothing that runs has changed.
-- name: Wait until every other member is well
+- name: Wait until every other member is healthy
   canopsis_members:
     members: "{{ mongodb_members }}"
     own: "{{ mongodb_address }}:{{ mongodb_port }}"
@@ -19,7 +19,7 @@
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
   when: mongodb_begun.held | default([]) | length > 0
 
-- name: Wait until it is well again
+- name: Wait until it is healthy again
   canopsis_members:
     members: ["{{ mongodb_address }}:{{ mongodb_port }}"]
     tls_ca: "{{ mongodb_tls_ca }}"

@@ -1,7 +1,7 @@
 ---
 # What runs is left alone here: restart.yml restarts it, host by host. But where TLS is switched on or off, all at once:
 # those who speak otherwise do not understand each other.
-- name: Have mongod started
+- name: Start mongod
   canopsis_supervisor:
     prefix: "{{ mongodb_prefix }}"
     programs: [mongodb]

@@ -1,6 +1,6 @@
 ---
-- name: Form the replica set, have its users
+- name: Form the replica set, create its users
   ansible.builtin.import_tasks: cluster.yml
 
-- name: See that it is well
+- name: Check that it is healthy
   ansible.builtin.import_tasks: health.yml

@@ -25,7 +25,7 @@
     preflight_all: "{{ preflight_site + (ansible_play_hosts | canopsis_findings_of(hostvars)) }}"
   run_once: true
 
-- name: Warn of what need not be so
+- name: Show the warnings
   ansible.builtin.debug:
     msg: "{{ preflight_all | canopsis_findings_table }}"
   vars:

@@ -1,5 +1,5 @@
 ---
-- name: Look at the host
+- name: Inspect the host
   ansible.builtin.import_tasks: observe.yml
 
 - name: Refuse or go on

@@ -1,5 +1,5 @@
 ---
-- name: Find what the host has
+- name: Collect the host's resources
   canopsis_capacity:
     name: "{{ inventory_hostname }}"
     prefix: "{{ preflight_prefix }}"
@@ -35,7 +35,7 @@
       {{ [] if preflight_secrets_generated
          else group_names | canopsis_secret_names(canopsis_amqp_url | default(''), canopsis_mongodb_url | default('')) }}
 
-- name: Hold the hosts and the inventory against each other
+- name: Compare the hosts with the inventory
   ansible.builtin.set_fact:
     preflight_site: >-
       {{ (groups | canopsis_inventory_findings(hostvars, preflight_even_members | bool))

@@ -1,10 +1,10 @@
 ---
 argument_specs:
   main: &all
-    short_description: RabbitMQ with one user a service
-    description: Runs the broker without guest, stamps every message, has the virtual host, its users and their rights.
+    short_description: RabbitMQ with one user per service
+    description: Runs the broker without guest, stamps every message, creates the virtual host, its users and their rights.
     options:
-      rabbitmq_prefix: {type: path, description: The prefix of the site.}
+      rabbitmq_prefix: {type: path, description: The site's installation folder.}
       rabbitmq_listen: {type: str, description: Address that the broker listens on.}
       rabbitmq_port: {type: int, description: Port for AMQP.}
       rabbitmq_dist_port: {type: int, description: Port that nodes and tools reach this node on.}
@@ -14,9 +14,9 @@ argument_specs:
       rabbitmq_tools_port: {type: int, description: First of eleven ports that the command line tools use.}
       rabbitmq_nodename: {type: str, description: "Name of the node; default: rabbit@ and canopsis_address if a name, else the host."}
       rabbitmq_nodes: {type: list, elements: str, description: "Names of the nodes of the cluster; default: the group rabbitmq."}
-      rabbitmq_reset_hosts: {type: list, elements: str, description: Nodes that may lose what they hold by joining the cluster.}
+      rabbitmq_reset_hosts: {type: list, elements: str, description: "Nodes that may lose their data when they join the cluster."}
       rabbitmq_expelled: {type: list, elements: str, description: Nodes that expel takes out of the cluster.}
-      rabbitmq_lost: {type: list, elements: str, description: Nodes that recover gives up because they never come back.}
+      rabbitmq_lost: {type: list, elements: str, description: "Permanently lost nodes, which recover removes."}
       rabbitmq_cluster_name: {type: str, description: Name of the cluster.}
       rabbitmq_vhost: {type: str, description: "The site's virtual host in RabbitMQ."}
       rabbitmq_ha_mode:
@@ -28,11 +28,11 @@ argument_specs:
       rabbitmq_disk_free_limit: {type: str, description: Free space below which publishers are blocked.}
       rabbitmq_cpu_percent:
         type: int
-        description: "Part of the host's CPUs that the broker works on, one at least; default: half where it is not alone."
-      rabbitmq_open_files: {type: int, description: Open files that the broker may have at most; a lower limit of the host stays.}
-      rabbitmq_stop_seconds: {type: int, description: Seconds that a stop may take before it is killed.}
+        description: "Percentage of the host's CPUs for the broker, at least one CPU; default: half on a shared host."
+      rabbitmq_open_files: {type: int, description: "The broker's limit of open files; a lower limit of the host still applies."}
+      rabbitmq_stop_seconds: {type: int, description: "Seconds to wait for the broker to stop before killing it."}
       rabbitmq_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
-      rabbitmq_erlang_cookie: {type: str, required: true, no_log: true, description: Cookie by which nodes and tools know each other.}
+      rabbitmq_erlang_cookie: {type: str, required: true, no_log: true, description: "Shared secret that authenticates nodes and tools."}
       rabbitmq_admin_password: {type: str, required: true, no_log: true, description: Password of the administrator.}
       rabbitmq_engines_password: {type: str, required: true, no_log: true, description: Password of the user engines.}
       rabbitmq_webserver_password: {type: str, required: true, no_log: true, description: Password of the user webserver.}

@@ -6,5 +6,5 @@
 - name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
-- name: Have it started
+- name: Start the server
   ansible.builtin.import_tasks: service.yml

@@ -1,5 +1,5 @@
 ---
-- name: Have one cluster
+- name: Form the cluster
   canopsis_rabbitmq_cluster:
     name: "{{ rabbitmq_cluster_name }}"
     nodes: "{{ rabbitmq_nodes | difference(rabbitmq_absent | default([])) }}"

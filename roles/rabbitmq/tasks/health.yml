@@ -1,5 +1,5 @@
 ---
-- name: See that the broker runs
+- name: Check that the broker runs
   ansible.builtin.command:
     argv: ["{{ rabbitmq_prefix }}/bin/service", rabbitmq-server, status]
   register: rabbitmq_status

@@ -2,7 +2,7 @@
 - name: Begin
   ansible.builtin.import_tasks: begin.yml
 
-- name: Have one cluster
+- name: Form the cluster
   ansible.builtin.import_tasks: cluster.yml
 
 - name: Restart what runs and has changed

@@ -10,7 +10,7 @@
       host back that can come back, then give -e canopsis_confirm_recover={{ rabbitmq_prefix }}
 
 # All of them together: whoever waits for another finds it.
-- name: Have every broker started
+- name: Start every broker
   canopsis_supervisor:
     prefix: "{{ rabbitmq_prefix }}"
     programs: [rabbitmq-server]
@@ -18,7 +18,7 @@
   vars:
     ansible_python_interpreter: "{{ rabbitmq_prefix }}/opt/canopsis/current/bin/python"
 
-- name: See which come up by themselves
+- name: Check which come up by themselves
   canopsis_rabbitmq_cluster:
     name: "{{ rabbitmq_cluster_name }}"
     nodes: "{{ rabbitmq_nodes }}"
@@ -42,7 +42,7 @@
   changed_when: true
   when: inventory_hostname == ansible_play_hosts | canopsis_broker_to_force(hostvars)
 
-- name: Go on without those that never come back
+- name: Remove the lost brokers
   canopsis_rabbitmq_cluster:
     name: "{{ rabbitmq_cluster_name }}"
     nodes: "{{ rabbitmq_nodes }}"
@@ -53,10 +53,10 @@
   run_once: true
   when: rabbitmq_lost | length > 0
 
-- name: Have one cluster
+- name: Form the cluster
   ansible.builtin.import_tasks: cluster.yml
   vars:
     rabbitmq_absent: "{{ rabbitmq_lost | difference(groups['rabbitmq'] | intersect(ansible_play_hosts) | canopsis_nodes(hostvars)) }}"
 
-- name: See that it is well
+- name: Check that it is healthy
   ansible.builtin.import_tasks: health.yml

@@ -1,6 +1,6 @@
 ---
 # In a play with serial: 1, so that one broker is away at a time. Does nothing where nothing that runs has changed.
-- name: See how many brokers there are
+- name: Check how many brokers there are
   ansible.builtin.command:
     argv:
       - "{{ rabbitmq_prefix }}/opt/rabbitmq-server/current/sbin/rabbitmqctl"

@@ -1,7 +1,7 @@
 ---
 # What runs is left alone here: restart.yml restarts it, host by host. But where TLS is switched on or off, all at once:
 # those who speak otherwise do not understand each other.
-- name: Have the broker started
+- name: Start the broker
   canopsis_supervisor:
     prefix: "{{ rabbitmq_prefix }}"
     programs: [rabbitmq-server]

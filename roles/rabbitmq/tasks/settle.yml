@@ -1,7 +1,7 @@
 ---
-- name: Have the users
+- name: Set up the users
   ansible.builtin.import_tasks: users.yml
   tags: [rabbitmq_users, rabbitmq_policies]
 
-- name: See that it is well
+- name: Check that it is healthy
   ansible.builtin.import_tasks: health.yml

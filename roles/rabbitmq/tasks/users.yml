@@ -1,5 +1,5 @@
 ---
-- name: Have the virtual host, its users and their rights
+- name: Set up the virtual host, its users and their rights
   canopsis_rabbitmq:
     url: "http://127.0.0.1:{{ rabbitmq_management_port }}"
     vhost: "{{ rabbitmq_vhost }}"

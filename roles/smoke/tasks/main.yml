@@ -1,3 +1,3 @@
 ---
-- name: Try the site
+- name: Run the smoke test
   ansible.builtin.import_tasks: health.yml

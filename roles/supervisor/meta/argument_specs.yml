@@ -2,9 +2,9 @@
 argument_specs:
   main: &all
     short_description: supervisord.conf
-    description: Writes the configuration of supervisord and has it running. Its programs are written by their own roles.
+    description: Writes the configuration of supervisord and starts it. Its programs are written by their own roles.
     options:
-      supervisor_prefix: {type: path, description: The prefix of the site.}
+      supervisor_prefix: {type: path, description: The site's installation folder.}
       supervisor_user: {type: str, description: The user that everything runs as.}
       supervisor_boot: {type: bool, description: Whether systemd starts the site at boot; not on a site of an ordinary user.}
       supervisor_open_files: {type: int, description: Open files that each program may have; the hard limit of the host bounds it.}

@@ -1,5 +1,5 @@
 ---
-- name: Look whether systemd runs here
+- name: Check whether systemd runs here
   ansible.builtin.stat:
     path: /run/systemd/system
   register: supervisor_systemd
@@ -12,7 +12,7 @@
       {{ supervisor_prefix }}/bin/hypcontrol start does it.
   when: not (supervisor_boot | bool and supervisor_systemd.stat.exists)
 
-- name: Have systemd start the site at boot and stop it at shutdown
+- name: Make systemd start the site at boot and stop it at shutdown
   when: supervisor_boot | bool and supervisor_systemd.stat.exists
   vars:
     ansible_become: true
@@ -25,7 +25,7 @@
         mode: "0644"
       register: supervisor_unit
 
-    - name: Have the unit on
+    - name: Enable the unit
       ansible.builtin.systemd_service:
         name: canopsis
         daemon_reload: "{{ supervisor_unit is changed }}"

@@ -10,7 +10,7 @@
     ansible_become: true
     ansible_become_user: root
   block:
-    - name: Have it off
+    - name: Disable the unit
       ansible.builtin.systemd_service:
         name: canopsis
         enabled: false
@@ -21,7 +21,7 @@
         path: /etc/systemd/system/canopsis.service
         state: absent
 
-    - name: Have systemd forget it
+    - name: Reload systemd
       ansible.builtin.systemd_service:
         daemon_reload: true
 

@@ -1,5 +1,5 @@
 ---
-- name: Have supervisord running
+- name: Start supervisord
   canopsis_supervisor:
     prefix: "{{ supervisor_prefix }}"
   vars:

@@ -2,18 +2,17 @@
 argument_specs:
   main: &all
     short_description: An authority on the controller and a certificate for each host
-    description: Makes certificates, or checks those that are given, and lays them on the hosts.
+    description: Creates certificates, or validates supplied ones, and installs them on the hosts.
     options:
-      tls_prefix: {type: path, description: The prefix of the site.}
+      tls_prefix: {type: path, description: The site's installation folder.}
       tls_folder: {type: path, description: "Folder on the controller with the authority and the certificates; keep a copy."}
       tls_names: {type: list, elements: str, description: "Further names of a host for its certificate, such as that of a load balancer."}
-      tls_days: {type: int, description: How many days a certificate lasts.}
-      tls_ca_days: {type: int, description: How many days an authority lasts.}
-      tls_renewal_days: {type: int, description: How many days before its end a certificate is made anew.}
-      tls_renew: {type: bool, description: "Make every certificate anew in this run; for the command line."}
-      tls_ca_step:
-        {type: str, choices: ["", trust, sign, retire], description: "Step of a change of the authority; for the command line."}
-      tls_ca_file: {type: str, description: "File on the controller with the authorities of given certificates; empty: our own."}
+      tls_days: {type: int, description: "Validity of a host certificate, in days."}
+      tls_ca_days: {type: int, description: "Validity of the certificate authority (CA), in days."}
+      tls_renewal_days: {type: int, description: "Renew a certificate this many days before it expires."}
+      tls_renew: {type: bool, description: "Renew every certificate in this run; pass it with -e."}
+      tls_ca_step: {type: str, choices: ["", trust, sign, retire], description: "The step of a CA rotation; pass it with -e."}
+      tls_ca_file: {type: str, description: "File on the controller with the CAs of your own certificates; empty: generate a CA."}
       tls_certificate:
         {type: str, description: "File on the controller with the certificate of the host and its chain, where tls_ca_file is set."}
       tls_key: {type: str, description: "File on the controller with the key of that certificate, without a password."}

@@ -1,4 +1,4 @@
 ---
 # On the controller: what is wrong ends the play before a host is changed.
-- name: Have the certificates
+- name: Set up the certificates
   ansible.builtin.import_tasks: sources.yml

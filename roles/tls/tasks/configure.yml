@@ -1,5 +1,5 @@
 ---
-- name: Lay the certificate of the host and the authorities
+- name: Install the certificate of the host and the authorities
   canopsis_files:
     root: "{{ tls_prefix }}"
     directories:

@@ -15,7 +15,7 @@
   register: tls_servers
   when: tls_site.stat.exists
 
-- name: Look which of them encrypt
+- name: Check which of them encrypt
   ansible.builtin.find:
     paths: ["{{ tls_prefix }}/etc", "{{ tls_prefix }}/etc/rabbitmq"]
     patterns: [mongodb.conf, rabbitmq.conf]

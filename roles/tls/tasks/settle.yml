@@ -1,3 +1,3 @@
 ---
-- name: Lay the certificates
+- name: Install the certificates
   ansible.builtin.import_tasks: configure.yml

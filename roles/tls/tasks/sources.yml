@@ -1,5 +1,5 @@
 ---
-- name: Have the authority and a certificate for each host
+- name: Set up the authority and a certificate for each host
   canopsis_certificates:
     folder: "{{ tls_folder }}"
     hosts: "{{ groups['canopsis'] | canopsis_certificate_names(hostvars) }}"
@@ -28,7 +28,7 @@
   when: tls_made.notes | length > 0
 
 # Clients restart when the authorities change, servers also when their own certificate does.
-- name: Remember what each service trusts and shows
+- name: Record each service's certificates
   ansible.builtin.set_fact:
     tls_fingerprints:
       client: "{{ tls_made.authorities }}"

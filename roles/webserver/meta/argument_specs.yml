@@ -2,9 +2,9 @@
 argument_specs:
   main:
     short_description: The API under gunicorn
-    description: Writes the configuration of the web application, has its administrator and runs gunicorn.
+    description: Writes the configuration of the web application, creates its administrator and runs gunicorn.
     options:
-      webserver_prefix: {type: path, description: The prefix of the site.}
+      webserver_prefix: {type: path, description: The site's installation folder.}
       webserver_listen: {type: str, description: Address that gunicorn listens on.}
       webserver_address: {type: str, description: "Address by which the commands reach this web server; empty: that of the host."}
       webserver_port: {type: int, description: "Port, in the gunicorn command of etc/supervisord.d/webserver.conf."}
@@ -12,8 +12,7 @@ argument_specs:
       webserver_threads: {type: int, description: Requests that each process works on at once.}
       webserver_stream_port:
         {type: int, description: "Port of the program webstream; live streams are redirected to it. Default: webserver_port + 1."}
-      webserver_stream_threads:
-        {type: int, description: "Threads of the process that serves live streams: 20 more than it can have streams."}
+      webserver_stream_threads: {type: int, description: "Threads of the live stream process: the maximum number of streams plus 20."}
       webserver_providers:
         type: list
         elements: str
@@ -22,7 +21,7 @@ argument_specs:
       webserver_url: {type: str, description: "Public URL, such as https://canopsis.example.org; cas and oidc need it."}
       webserver_logins:
         {type: dict, description: "Settings of ldap, cas, oidc and header, by these names: the keys of [auth:NAME] in webserver.conf."}
-      webserver_login_secrets: {type: dict, no_log: true, description: "Their secrets, as in {ldap: {bind_password: …}}."}
+      webserver_login_secrets: {type: dict, no_log: true, description: "Secrets for webserver_logins, such as {ldap: {bind_password: …}}."}
       webserver_session_lifetime: {type: int, description: "How long a session lasts; a plain number is seconds."}
       webserver_services: {type: dict, description: "Web services to turn off, as in {metrics: false}; every other one is on."}
       webserver_debug: {type: bool, description: "Log every request in detail."}
@@ -31,8 +30,9 @@ argument_specs:
       webserver_allowed_origins:
         {type: list, elements: str, description: "Origins whose pages may call the API with a key (CORS), such as https://wall.example.org."}
       webserver_admin_name: {type: str, description: Name of the administrator.}
-      webserver_commands_name: {type: str, description: "Name of the operator as whom commands ask on hosts of brokers or collectd alone."}
-      webserver_commands_authkey: {type: str, required: true, no_log: true, description: "Its key; empty when no host needs it."}
+      webserver_commands_name: {type: str, description: "The operator account that commands use on hosts with only a broker or collectd."}
+      webserver_commands_authkey:
+        {type: str, required: true, no_log: true, description: "That account's API key; empty if no host needs it."}
       webserver_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
       webserver_session_secret:
         {type: str, required: true, no_log: true, description: "Signs session cookies; must be the same on every web server."}

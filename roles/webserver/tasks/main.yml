@@ -2,9 +2,9 @@
 - name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
-- name: Have its administrator
+- name: Set up its administrator
   ansible.builtin.import_tasks: users.yml
   tags: [webserver_users]
 
-- name: Have it running
+- name: Start the service
   ansible.builtin.import_tasks: service.yml

@@ -1,6 +1,6 @@
 ---
 # What does not run starts on all hosts at once; what runs restarts on one host after the other, each well before the next.
-- name: Have the web server and its streams running
+- name: Start the web server and its streams
   canopsis_supervisor:
     prefix: "{{ webserver_prefix }}"
     programs: [webserver, webstream]

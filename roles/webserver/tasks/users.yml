@@ -1,5 +1,5 @@
 ---
-- name: Have the administrator of the API
+- name: Set up the administrator of the API
   canopsis_user:
     prefix: "{{ webserver_prefix }}"
     name: "{{ webserver_admin_name }}"
@@ -12,7 +12,7 @@
   run_once: true
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Have the operator of the commands
+- name: Set up the operator of the commands
   canopsis_user:
     prefix: "{{ webserver_prefix }}"
     name: "{{ webserver_commands_name }}"
