@@ -84,7 +84,7 @@ def webserver(prefix: Prefix) -> WebSettings:
 
 
 def of_logins(values: Values, shown: str) -> Iterator[Problem]:
-    """Yield what the ways to log in that are on lack in ``webserver.conf``, which people know as ``shown``."""
+    """Yield what the enabled login methods lack in ``webserver.conf``, which people know as ``shown``."""
     auth, server = values.sections.get("auth", {}), values.sections.get("server", {})
     for name in auth.get("providers", ()):
         section = f"{AUTH}{name}"

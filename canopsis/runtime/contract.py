@@ -140,7 +140,7 @@ class Effects:
     envelope: Envelope = field(default_factory=Envelope)
 
     def count(self, source: str, kind: CounterName) -> None:
-        """Count one event of ``source`` (``bysource.source_of``)."""
+        """Count one event of ``source`` (``source_counters.source_of``)."""
         key = (source, kind)
         self.counts[key] = self.counts.get(key, 0) + 1
 

@@ -174,34 +174,34 @@ def _without_poison(stage: Stage, batch: Batch, ctx: Context) -> Effects:
         return answer
     units: list[Unit] = [*batch.events, *batch.raw]
     dead: list[Dead] = []
-    trial = partial(_trial, stage, batch.envelope, ctx)
+    retry = partial(_retry, stage, batch.envelope, ctx)
     while not isinstance(answer, Effects):
-        place = _first_poison(trial, units)
-        error = trial(units[: place + 1])
+        place = _first_poison(retry, units)
+        error = retry(units[: place + 1])
         reason = error if isinstance(error, Exception) else answer
         _LOG.error("%s failed on one event, now a dead letter: %s", stage.name, reason_of(reason), exc_info=reason)
         dead.append(_dead_unit(stage, units.pop(place), reason))
-        answer = trial(units)
+        answer = retry(units)
     answer.dead += dead
     answer.incoming += len(dead)
     return answer
 
 
-def _first_poison(trial: Callable[[Sequence[Unit]], Effects | Exception], units: Sequence[Unit]) -> int:
+def _first_poison(retry: Callable[[Sequence[Unit]], Effects | Exception], units: Sequence[Unit]) -> int:
     """Return the place of the last unit of the shortest beginning of ``units`` that fails."""
     good, bad = 0, 1
-    while bad < len(units) and isinstance(trial(units[:bad]), Effects):
+    while bad < len(units) and isinstance(retry(units[:bad]), Effects):
         good, bad = bad, min(2 * bad, len(units))
     while bad - good > 1:
         middle = (good + bad) // 2
-        if isinstance(trial(units[:middle]), Effects):
+        if isinstance(retry(units[:middle]), Effects):
             good = middle
         else:
             bad = middle
     return bad - 1
 
 
-def _trial(stage: Stage, envelope: Envelope, ctx: Context, units: Sequence[Unit]) -> Effects | Exception:
+def _retry(stage: Stage, envelope: Envelope, ctx: Context, units: Sequence[Unit]) -> Effects | Exception:
     """Process ``units`` from a clean memory."""
     stage.engine.forget(None)
     if not units:

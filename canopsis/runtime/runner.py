@@ -17,7 +17,7 @@ from canopsis.runtime.messages.batcher import Batcher
 from canopsis.runtime.messages.dead_letters import letters, minimal
 from canopsis.runtime.messages.intake import Intake, Taken
 from canopsis.runtime.messages.outbox import Outbox
-from canopsis.runtime.messages.pacing import Rest
+from canopsis.runtime.messages.pacing import Pacing
 from canopsis.runtime.messages.poison_messages import MOST_DEATHS, end_all, groups, is_suspect, key_of
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
@@ -259,7 +259,7 @@ class _Session:
         """Handle batch after batch. Raises TransportError."""
         runner, intake = self._runner, self._runner.intake
         intake.subscribe(self._consumer, frozenset())
-        rest, is_behind = Rest(), False
+        pacing, is_behind = Pacing(), False
         while not runner.is_stopping():
             has_changed = runner.hold(self._consumer, self._lease.wanted)
             was_behind, is_behind = is_behind, runner.waited() > BEHIND
@@ -275,7 +275,7 @@ class _Session:
             if not deliveries:
                 runner.rested()
             else:
-                pause = rest.seconds()
+                pause = pacing.seconds()
                 if len(deliveries) < most:
                     runner.rest(begun + pause - time.monotonic())
         self._settle()

@@ -45,7 +45,7 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class Parts:
-    """What the ways to say who one is are made of. ``now`` is in seconds since the epoch."""
+    """The dependencies of a login method. ``now`` is in seconds since the epoch."""
 
     settings: WebSettings
     database: Database

@@ -16,7 +16,7 @@ from canopsis.errors import RequestError
 
 @dataclass(frozen=True, slots=True)
 class LoginMethods:
-    """All ways, in the order of the settings. ``providers`` know by a request itself who asks.
+    """All login methods, in the order of the settings. ``providers`` know by a request itself who asks.
 
     ``sessions`` are of those who logged in, None where nobody can.
     """
@@ -46,7 +46,7 @@ class LoginMethods:
 
 
 def made(parts: Parts) -> LoginMethods:
-    """Return the ways that the settings name."""
+    """Return the login methods that the settings name."""
     modules = [import_module(f"canopsis.api.auth.providers.{name}") for name in parts.settings.providers]
     logins = tuple(module.login(parts) for module in modules if hasattr(module, "login"))
     passwords = Logins(parts.database, _checkers(logins))

@@ -17,7 +17,7 @@ PATIENCE = 1.0
 
 
 class LoginServers:
-    """The servers behind some ways to log in."""
+    """The servers behind some login methods."""
 
     def __init__(self, logins: Sequence[Login]) -> None:
         self._logins = tuple(logins)

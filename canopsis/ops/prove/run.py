@@ -14,8 +14,7 @@ from random import Random
 
 from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import Api
-from canopsis.ops.prove import bulk, compare, observe, plan
-from canopsis.ops.prove import outages as strikes
+from canopsis.ops.prove import bulk, compare, observe, outages, plan
 from canopsis.ops.prove.bulk import Asked
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.explain import Delays
@@ -78,11 +77,6 @@ class Round:
     outage: float
     seconds: float
     differences: Differences
-
-    @property
-    def proved(self) -> bool:
-        """Whether all was as it must be."""
-        return not self.differences
 
 
 @dataclass(slots=True)
@@ -167,7 +161,7 @@ class Proof:
         lanes = plan.lanes(rng, f"{options.name}-{number}", scripts, LANES)
         made = _Made(scripts, [self._sender(scripts) for _ in lanes])
         self._made.append(made)
-        volleys = strikes.volleys(rng, self._strikes, number, options.freeze) if self._strikes else []
+        volleys = outages.volleys(rng, self._strikes, number, options.freeze) if self._strikes else []
         self._say(f"round {number + 1} of {options.rounds}: {_shown(volleys)}")
         struck, wrong = self._under_fire(made, lanes, volleys)
         wrong = wrong + self._compare(made, options.patience)

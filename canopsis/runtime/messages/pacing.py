@@ -20,8 +20,8 @@ alarms of a steady 1,500 events a second are seen as soon as without it."""
 _SCHEDULER = Path("/proc/thread-self/schedstat")
 
 
-class Rest:
-    """The rest of the thread that makes it."""
+class Pacing:
+    """The pauses of the thread that creates it."""
 
     def __init__(self) -> None:
         self._waited = waited_for_cpu()

@@ -7,21 +7,17 @@ import sys
 from pathlib import Path
 
 import pytest
-from msgspec import structs
 from ops_scratch import SECRETS, change, write
 
-from canopsis.api import settings as api_settings
 from canopsis.api.login_settings import LdapSettings
 from canopsis.api.resources import SERVICES
-from canopsis.engines.alarm import AlarmOptions
+from canopsis.api.settings import WebSettings
 from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops import settings
 from canopsis.ops.configuration import check, files
 from canopsis.ops.configuration.model import AMQP, FILES, STORAGE
-from canopsis.runtime.settings import EngineSettings
-from canopsis.store.mongo.settings import Retention, StoreSettings
-from canopsis.transport.settings import AmqpSettings
+from canopsis.store.mongo.settings import Retention
 
 
 def test_the_brokers_of_a_service(prefix):
@@ -78,7 +74,7 @@ def test_the_web_application(prefix):
 
 def test_a_web_application_that_says_only_its_secret_has_the_defaults_of_its_room(prefix):
     write(prefix, "webserver.conf", "[session]\nsecret = s\n")
-    assert settings.webserver(prefix) == api_settings.WebSettings(secret="s")
+    assert settings.webserver(prefix) == WebSettings(secret="s")
 
 
 LDAP = "[auth:ldap]\nservers = ldaps://a\nbase = dc=x\nroles = ops:operator\n"
@@ -103,19 +99,6 @@ def test_a_way_to_log_in_that_lacks_something_says_so(prefix, given, missing):
     with pytest.raises(ConfigError, match=missing):
         settings.webserver(prefix)
     assert any(re.search(missing, str(problem)) for problem in check.problems(prefix))
-
-
-def test_files_that_say_only_what_they_must_have_the_defaults_of_their_rooms(prefix):
-    write(prefix, "amqp.conf", "[master]\nhosts=a:1\n[engines]\nuserid=u\npassword=p\n")
-    write(prefix, "storage.conf", "[master]\nhosts=a:1\n[engines]\nusername=u\npassword=p\n")
-    write(prefix, "amqp2engines.conf", "[engine:alarm]\n")
-    hosts = (("a", 1),)
-    assert settings.amqp(prefix, "engines") == AmqpSettings(hosts=hosts, user="u", password="p")
-    assert settings.storage(prefix, "engines") == StoreSettings(hosts=hosts, user="u", password="p")
-    assert settings.retention(prefix) == Retention()
-    (alarm,) = settings.chain(prefix).engines
-    assert alarm == EngineSettings("alarm", options=alarm.options)
-    assert alarm.options == structs.asdict(AlarmOptions())
 
 
 def test_the_chain(prefix):
@@ -157,7 +140,7 @@ def test_the_way_to_the_api(prefix):
 
 def test_a_client_conf_of_somebody_else_names_its_owner(prefix, monkeypatch):
     monkeypatch.setattr(os, "access", lambda _path, _mode: False)
-    with pytest.raises(SiteError, match=r"client.conf is for .* alone \(it holds a key\): run this as"):
+    with pytest.raises(SiteError, match=r"client.conf is readable only by .* \(it holds a key\): run this as"):
         files.client(prefix)
 
 

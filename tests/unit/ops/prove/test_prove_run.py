@@ -394,7 +394,7 @@ def test_a_site_that_does_what_it_must_is_proved():
     site, strike = FakeSite([BUSY, AWAY], lies=True), Recorded("cut")
     found = proof(site, strike)
     rounds = list(found.rounds())
-    assert [each.proved for each in rounds] == [True, True]
+    assert [not each.differences for each in rounds] == [True, True]
     assert rounds[0].strikes.startswith("cut ")
     assert sum(each.retries for each in rounds) == 2
     accepted = sum(map(len, site.posts)) - sum(map(len, site.unanswered))
@@ -420,7 +420,7 @@ def test_a_site_that_does_not_is_found_out(spoil, count):
     found = proof(FakeSite(spoil=spoil), Recorded("cut"))
     first = next(found.rounds())
     assert getattr(first.differences, count) == 5
-    assert not first.proved
+    assert first.differences
 
 
 def test_what_can_no_longer_become_right_is_not_waited_for(monkeypatch):
@@ -440,7 +440,7 @@ def test_what_is_read_while_it_changes_is_read_again(monkeypatch):
 
     site = FakeSite(spoil=spoil)
     (found,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0)).rounds()
-    assert found.proved
+    assert not found.differences
     assert shown == []
 
 
@@ -449,7 +449,7 @@ def test_a_site_that_forgets_later_is_found_out():
     found = proof(
         site, Recorded("cut"), Options("p", rounds=1, events=20, entities=2, rate=10_000.0, freeze=0.02, patience=0.2)
     )
-    assert all(each.proved for each in found.rounds())
+    assert not any(each.differences for each in found.rounds())
     logged = sum(map(len, site.log.values()))
     site.log.clear()
     assert found.again().lost == logged
@@ -475,7 +475,7 @@ def test_a_strike_that_fails_is_taken_back_and_what_was_begun_is_closed():
 def test_alarms_can_be_kept():
     site = FakeSite()
     found = proof(site, Recorded("cut"), Options("p", 1, 60, 5, 10_000.0, 0.02, 5.0, keep=True))
-    assert all(each.proved for each in found.rounds())
+    assert not any(each.differences for each in found.rounds())
     assert found.end() == []
     assert {entity.alarms[-1].state for entity in site.entities.values()} != {0}
 
