@@ -48,7 +48,7 @@ class WebSettings:
     ] = ()
     allowed_origins: Annotated[
         tuple[str, ...],
-        setting("Origins whose pages may call the API with a key (CORS), such as https://wall.example.org.", "origins"),
+        setting("Web origins that may call the API with a key (CORS), such as https://wall.example.org.", "origins"),
     ] = ()
     stream_port: Annotated[
         int, setting("Port of the program webstream; live streams are redirected to it.", "integer", 1, 65535)

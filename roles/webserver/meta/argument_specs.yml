@@ -28,7 +28,7 @@ argument_specs:
       webserver_trusted_proxies:
         {type: list, elements: str, description: "Addresses or networks of reverse proxies whose X-Forwarded-For and -Proto are trusted."}
       webserver_allowed_origins:
-        {type: list, elements: str, description: "Origins whose pages may call the API with a key (CORS), such as https://wall.example.org."}
+        {type: list, elements: str, description: "Web origins that may call the API with a key (CORS), such as https://wall.example.org."}
       webserver_admin_name: {type: str, description: Name of the administrator.}
       webserver_commands_name: {type: str, description: "The operator account that commands use on hosts with only a broker or collectd."}
       webserver_commands_authkey:

@@ -133,4 +133,4 @@ class TestGoogle:
 
     def test_who_comes_without_groups_is_told_what_to_set(self, issuer, database):
         status, text = refusal(issuer, way(issuer, database))
-        assert (status, "without groups" in text, "default_role" in text) == (403, True, True)
+        assert (status, "has no groups" in text, "default_role" in text) == (403, True, True)

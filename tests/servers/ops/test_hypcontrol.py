@@ -12,8 +12,7 @@ from scratch_host import LISTEN, SERVICES, WAIT, Host
 from servers import free_port
 
 from canopsis.errors import ConfigError
-from canopsis.ops.host import daemon, orphans, programs, services
-from canopsis.ops.host import hypcontrol
+from canopsis.ops.host import daemon, hypcontrol, orphans, programs, services
 from canopsis.ops.wait import until
 
 STAMP = """

@@ -206,12 +206,12 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
     "port of a role alone": (
         "large",
         gives(mongodb_port=27018),
-        ("mongodb_port is 27018", "canopsis_mongodb_port in its place", "mongodb_port"),
+        ("mongodb_port is 27018", "canopsis_mongodb_port instead", "mongodb_port"),
     ),
     "prefix of a role alone": (
         "small",
         gives(engines_prefix="/srv/engines"),
-        ("engines_prefix is /srv/engines", "canopsis_prefix in its place", "engines_prefix"),
+        ("engines_prefix is /srv/engines", "canopsis_prefix instead", "engines_prefix"),
     ),
     "relative prefix": ("small", gives(canopsis_prefix="canopsis"), ("'canopsis'", "an absolute", "canopsis_prefix")),
     "prefix /": ("small", gives(canopsis_prefix="/"), ("'/'", "only by the site", "canopsis_prefix")),

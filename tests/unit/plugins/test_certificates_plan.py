@@ -94,7 +94,7 @@ def test_missing_names(names, asked, missing):
     ("leaf", "problem"),
     [
         (replace(GOOD, matches=False), "tls_key is not the key of tls_certificate"),
-        (replace(GOOD, begins=NOW + timedelta(1)), "tls_certificate begins on 2026-03-02 only"),
+        (replace(GOOD, begins=NOW + timedelta(1)), "tls_certificate is not valid before 2026-03-02"),
         (replace(GOOD, ends=NOW), "tls_certificate expired on 2026-03-01"),
         (replace(GOOD, names=frozenset({"n1"})), "tls_certificate does not name 10.0.0.1"),
         (replace(GOOD, issuer=""), "the chain in tls_certificate does not end at a certificate in tls_ca_file"),
@@ -159,7 +159,7 @@ def test_an_authority_that_ends_before_its_certificates_would_is_told():
 
 
 def test_an_authority_that_ended_is_refused():
-    with pytest.raises(ValueError, match=r"ended on 2026-03-01: remove authority\.pem"):
+    with pytest.raises(ValueError, match=r"expired on 2026-03-01: remove authority\.pem"):
         authority_note(NOW, ASKED, timedelta(397))
 
 

@@ -229,7 +229,9 @@ def test_several_leave_one_after_the_other():
 
 
 def test_a_classic_queue_without_a_copy_keeps_its_node():
-    assert "Engine_x would be lost with rabbit@c" in plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="c")).refusal
+    assert (
+        "Engine_x would be lost with rabbit@c" in plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="c")).refusal
+    )
     assert texts(plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="cb"))) == [
         "expel rabbit@c (through rabbit@a)"
     ]

@@ -21,10 +21,10 @@ def away(text: str) -> dict[str, Any]:
         ("Host key verification failed.", "a known host key: log in by ssh once", "known_hosts"),
         (
             "Host key for [n1]:22 has changed and you have requested strict checking. Host key verification failed.",
-            "made anew: ssh-keygen -R '[n1]:22', then log in",
+            "reinstalled: ssh-keygen -R '[n1]:22', then log in",
             "known_hosts",
         ),
-        ("ssh: Could not resolve hostname canopsis9: Name or service not known", "controller knows", "ansible_host"),
+        ("ssh: Could not resolve hostname canopsis9: Name or service not known", "controller resolves", "ansible_host"),
         ("ssh: connect to host 192.0.2.1 port 22: Connection timed out", "is up and accepts SSH", "ansible_host"),
         ("ssh: connect to host 192.0.2.1 port 22: Connection refused", "is up and accepts SSH", "ansible_host"),
     ],

@@ -217,7 +217,11 @@ def test_members_are_expelled(expelled, observed, expected):
     ("expelled", "observed", "why"),
     [
         (["a:1"], [member("a:1", ("a:1",), "PRIMARY")], "last voting member"),
-        (["a:1"], [replace(member("a:1", ("a:1", "b:1"), "PRIMARY"), voteless=("b:1",)), member("b:1")], "last member"),
+        (
+            ["a:1"],
+            [replace(member("a:1", ("a:1", "b:1"), "PRIMARY"), voteless=("b:1",)), member("b:1")],
+            "last voting member",
+        ),
         (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), away("c:1")], "only 1 of 2 voters are healthy"),
         (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), member("c:1", state="OTHER")], "bring back c:1"),
         (["c:1"], [member("a:1"), away("b:1"), away("c:1")], "playbooks/recover.yml"),

@@ -56,7 +56,7 @@ def test_a_part_of_a_site_is_not(tmp_path, configured, wanted, options, left):
     done = run(tmp_path, configured, *options, wanted=wanted)
     said = " ".join(done.stdout.split())
     assert done.returncode == 2, said
-    assert f"canopsis_tls changes what mongodb speaks, {left}" in said
+    assert f"canopsis_tls changes the protocol of mongodb, {left}" in said
     assert "run site.yml over all hosts, without --limit and --tags" in said
 
 

@@ -168,7 +168,7 @@ class TestSafeStore:
     def test_guarded_writes_of_which_no_answer_came_are_read_again(self, servers):
         """Done again they could count twice: the batch comes again, and what is written of it is a repeat."""
         servers.fail(FakeWrite(StoreError("away")))
-        with pytest.raises(Fenced, match="read again: away"):
+        with pytest.raises(Fenced, match="stored state: away"):
             safe_store().write({"alarms": [ALARM]}, nothing)
         assert servers.pings == 1, "once the database is back"
 

@@ -160,7 +160,7 @@ def test_a_key_ends(api):
     api.now = NOW + 60
     answer = api.get("/api/v1/me", None, headers=asked)
     assert answer.status_code == 401
-    assert "the key wall of ann has ended" in answer.json["detail"]
+    assert "the key wall of ann has expired" in answer.json["detail"]
 
 
 def test_who_has_a_key_is_asked_once_in_a_few_seconds(api):
