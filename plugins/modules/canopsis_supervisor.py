@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.canopsis_supervisor import Files, Plan, plan
@@ -63,12 +63,16 @@ steps:
 """
 
 try:
-    from canopsis.ops.supervisor import DOWN, Supervisor
-
-    # The names that every release knows: a host may not be updated yet.
     from canopsis.errors import CanopsisError
-    from canopsis.ops import daemon, services
     from canopsis.ops.prefix import Prefix
+
+    if TYPE_CHECKING:
+        from canopsis.ops.host import daemon, services
+        from canopsis.ops.host.supervisor import DOWN, Supervisor
+    else:  # The names that every release knows: a host may not be updated yet.
+        from canopsis.ops.supervisor import DOWN, Supervisor
+
+        from canopsis.ops import daemon, services
 
     PROBLEM = ""
 except ImportError as error:

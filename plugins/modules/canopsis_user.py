@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -44,16 +44,24 @@ steps:
 """
 
 try:
-    # The names that every release knows: a host may not be updated yet.
-    from canopsis.cli.accounts import Accounts
-    from canopsis.cli.trail import operator
-    from canopsis.cli.user import wanted
-    from canopsis.store.users import User
-
     from canopsis.errors import CanopsisError, StoreError
     from canopsis.ops import settings
     from canopsis.ops.prefix import Prefix
-    from canopsis.store import client, users
+
+    if TYPE_CHECKING:
+        from canopsis.cli.access.accounts import Accounts
+        from canopsis.cli.access.audit_trail import operator
+        from canopsis.cli.access.user import wanted
+        from canopsis.store.access import users
+        from canopsis.store.access.users import User
+        from canopsis.store.mongo import client
+    else:  # The names that every release knows: a host may not be updated yet.
+        from canopsis.cli.accounts import Accounts
+        from canopsis.cli.trail import operator
+        from canopsis.cli.user import wanted
+        from canopsis.store.users import User
+
+        from canopsis.store import client, users
 
     PROBLEM = ""
 except ImportError as error:
