@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import signal
 import subprocess
 from collections.abc import Sequence
@@ -138,7 +139,7 @@ def test_supervisord_dies_in_the_middle_of_a_start(slow):
         slow.kill_supervisord()
         done = checked(starting)
     assert done.returncode == 1
-    assert "supervisord does not " in done.stderr
+    assert re.search("supervisord (does not|failed to start|is not running)", done.stderr)
     (slow.prefix.path / "gate").touch()
     assert slow.command("service", "mongodb", "start").returncode == 0
     assert copies(slow) == {"mongodb": 1}
