@@ -38,7 +38,7 @@ export function Shell() {
 function Ways({ open, shown }) {
   const way = (/** @type {Screen} */ each) => html`<a href=${link({ screen: each.name, ...each.filter })} onClick=${follow} aria-current=${each === shown ? "page" : undefined}>${t(each.title)}</a>`;
   const groups = [...new Set(open.map((each) => each.group ?? ""))].filter(Boolean);
-  return html`<nav aria-label=${t("Screens")}>${open.filter((each) => !each.group).map(way)}
+  return html`<nav aria-label=${t("Main menu")}>${open.filter((each) => !each.group).map(way)}
     ${groups.map((group) => html`<${Menu} key=${group} label=${shown.group === group ? html`<b>${t(group)}</b>` : t(group)}>${open.filter((each) => each.group === group).map(way)}<//>`)}</nav>`;
 }
 
@@ -53,13 +53,13 @@ function Account() {
   return html`<${Menu} label=${html`<span class="who">${who?.name}</span>`} name=${t("{name}: account", { name: who?.name })} plain=${true}>
     <p class="roles">${who?.roles.join(", ")}</p>
     <label>${t("Theme")}<select value=${theme} onChange=${(/** @type {any} */ event) => prefer({ theme: event.currentTarget.value })}>
-      ${THEMES.map((each) => html`<option value=${each}>${t(`theme ${each}`)}</option>`)}</select></label>
+      ${THEMES.map((each) => html`<option value=${each.name}>${t(each.label)}</option>`)}</select></label>
     <label>${t("Language")}<select value=${language || document.documentElement.lang} onChange=${speak}>
       ${languages.map((each) => html`<option value=${each} lang=${each}>${new Intl.DisplayNames([each], { type: "language" }).of(each)}</option>`)}</select></label>
     <hr />
-    ${may(password) && html`<button onClick=${() => ask(t("New password"), password?.body ?? {}, (given) => call(password?.method ?? "", PASSWORD, { body: given }), { button: t("Save") })}>${t("New password")}</button>`}
+    ${may(password) && html`<button onClick=${() => ask(t("Change password"), password?.body ?? {}, (given) => call(password?.method ?? "", PASSWORD, { body: given }), { button: t("Save") })}>${t("Change password")}</button>`}
     <button onClick=${() => logOut().catch(complain)}>${t("Log out")}</button>
     <button onClick=${() => logOut(true).catch(complain)}>${t("Log out everywhere")}</button>
-    <hr /><a href=${address("/api/docs")}>${t("The API")}</a>
+    <hr /><a href=${address("/api/docs")}>${t("API documentation")}</a>
   <//>`;
 }

@@ -282,7 +282,7 @@ def test_d1_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, s
     expect(page.locator(".summary b").first).to_have_text("5")
     assert page.locator(".facets small").first.inner_text() == "5"
     expect(page.locator(".row")).to_have_count(1)
-    page.get_by_text("Show", exact=True).click()
+    page.get_by_text("Display", exact=True).click()
     page.get_by_role("button", name="Handover report").click()
     expect(page.get_by_role("dialog").locator("pre")).to_contain_text("Unhandled (5)")
     admin.press("Escape")

@@ -101,8 +101,8 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     assert admin.barriers() == []
     dialog.get_by_role("button", name="Save").click()
     page.get_by_role("button", name="lab").click()
-    page.get_by_role("button", name="Change").click()
-    dialog.get_by_role("button", name="Write as text").click()
+    page.get_by_role("button", name="Edit").click()
+    dialog.get_by_role("button", name="Edit as text").click()
     dialog.get_by_label("Conditions *").fill("component: lab1\n$or:\n  - state: 2\n  - output: NO")
     dialog.get_by_role("button", name="Save").click()
     expect(dialog).to_have_count(0)
@@ -110,7 +110,7 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     assert rule["pattern"] == {"component": "lab1", "$or": [{"state": 2}, {"output": "NO"}]}
     assert rule["actions"] == [{"type": "set", "field": "output", "value": "cellar"}]
     page.get_by_role("button", name="Delete").click()
-    dialog.get_by_role("button", name="Do it").click()
+    dialog.get_by_role("button", name="Confirm").click()
     expect(page.get_by_role("button", name="lab")).to_have_count(0)
 
 
@@ -161,7 +161,7 @@ def test_b3_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(adm
     rule = {"id": "short", "pattern": {"component": "none"}, "on": ["opened"], "notifier": "mail"}
     assert site.web.post(NOTIFICATIONS, rule | {"settings": {"to": ["a@example.org"]}}, "admin").status == 201
     admin.open("screen=notification-rules&item=short")
-    admin.page.get_by_role("button", name="Change", exact=True).click()
+    admin.page.get_by_role("button", name="Edit", exact=True).click()
     dialog.locator("[name=to]").fill("b@example.org")
     dialog.get_by_role("button", name="Save").click()
     expect(dialog).to_have_count(0)
@@ -194,7 +194,7 @@ def test_e3_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site
     expect(page.get_by_role("row", name="ahead")).to_contain_text("Unusable")
     page.get_by_role("button", name="ahead").click()
     expect(page.get_by_label("Details")).to_contain_text("RE2")
-    page.get_by_role("button", name="Change").click()
+    page.get_by_role("button", name="Edit").click()
     page.get_by_role("dialog").get_by_label("Value").fill("^nowhere")
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("row", name="ahead")).not_to_contain_text("Unusable")

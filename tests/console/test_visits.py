@@ -134,7 +134,7 @@ def test_columns_are_made_wider_and_moved(admin):
     after = head.bounding_box()
     assert after is not None
     assert after["width"] > before["width"] + 100
-    admin.page.get_by_text("Show", exact=True).click()
+    admin.page.get_by_text("Display", exact=True).click()
     admin.page.get_by_role("button", name="State: move up").click()
     expect(admin.page.get_by_role("columnheader").nth(1)).to_have_text("State")
 
@@ -142,7 +142,7 @@ def test_columns_are_made_wider_and_moved(admin):
 def test_the_next_shift_is_told_what_is_open(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
-    admin.page.get_by_text("Show", exact=True).click()
+    admin.page.get_by_text("Display", exact=True).click()
     admin.page.get_by_role("button", name="Handover report").click()
     text = admin.page.get_by_role("dialog").locator("pre")
     expect(text).to_contain_text("Unhandled")

@@ -88,7 +88,7 @@ function report(action, rows, task) {
   const failed = new Map(task.failures.map((/** @type {any} */ each) => [each.alarm_id, each.reason]));
   const back = actions().find((each) => each.name === action.undo);
   const done = rows.filter((each) => !failed.has(each._id));
-  const text = t(task.failed ? "{action}: {done} done, {failed} not" : "{action}: {done} done", { action: action.label, done: number(task.applied), failed: number(task.failed) });
+  const text = t(task.failed ? "{action}: {done} done, {failed} failed" : "{action}: {done} done", { action: action.label, done: number(task.applied), failed: number(task.failed) });
   say({
     text,
     bad: task.failed > 0,

@@ -20,7 +20,7 @@ export const COLUMNS = [
   { name: "connector_name", title: "Source", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.connector_name },
   { name: "status", title: "Status", width: "6em", sorts: true, cell: (alarm) => statusOf(alarm.status) },
   { name: "display_name", title: "Name", width: "7em", cell: (alarm) => alarm.display_name },
-  { name: "updated", title: "Changed", width: "6.8em", sorts: true, cell: (alarm) => html`<${Moment} at=${alarm.updated} />` },
+  { name: "updated", title: "Last change", width: "6.8em", sorts: true, cell: (alarm) => html`<${Moment} at=${alarm.updated} />` },
   { name: "created", title: "Since", width: "6.8em", sorts: true, cell: (alarm) => html`<${Moment} at=${alarm.created} />` },
 ];
 

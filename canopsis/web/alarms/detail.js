@@ -3,6 +3,7 @@ import { get, getOne } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { change, follow, link } from "../base/route.js";
 import { brief, exact, t, title } from "../base/text.js";
+import { worded } from "../forms/control.js";
 import { shown, State, STATES, statusOf } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
 import { act, actions, isMissing } from "./actions.js";
@@ -30,7 +31,7 @@ export function Detail({ id, row }) {
   const known = alarm?._id === id ? alarm : row;
   return html`<aside class="drawer" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
-    ${missing && html`<p class="empty">${t("There is no such alarm.")}</p>`}
+    ${missing && html`<p class="empty">${t("Alarm not found.")}</p>`}
     ${known && !missing && html`<${Known} key=${id} alarm=${known} />`}
   </aside>`;
 }
@@ -45,7 +46,7 @@ function Known({ alarm }) {
     <pre class="output">${alarm.output}${alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
     <${Steps} alarm=${alarm} />
-    <h3>${t("Facts")}</h3>
+    <h3>${t("Properties")}</h3>
     <dl>${FACTS.filter((name) => shown(name, alarm[name]) !== "").map((name) => html`<dt>${title(name)}</dt><dd>${shown(name, alarm[name])}</dd>`)}</dl>
     <p class="ways"><a href=${link({ screen: "events", entity_id })} onClick=${follow}>${t("Events of this entity")}</a>
       <a href=${link({ entity_id, show: "all" })} onClick=${follow}>${t("All alarms of this entity")}</a></p>`;
@@ -99,7 +100,7 @@ function Happened({ steps }) {
   if (!moved) return "";
   const isState = moved.type === "stateinc" || moved.type === "statedec";
   return html`<li class=${isState ? STATES[moved.value] : "done"}>
-    <span class="what">${isState ? html`<${State} state=${moved.value} />` : t(moved.type)}</span>
+    <span class="what">${isState ? html`<${State} state=${moved.value} />` : worded("step", moved.type)}</span>
     <time title=${exact(moved.t)}>${brief(moved.t)}</time>
     <b>${moved.author}</b>
     ${moved.message && html`<p>${moved.message}</p>`}

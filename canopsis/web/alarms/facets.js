@@ -62,7 +62,7 @@ function Facet({ name, counts, filter, change }) {
   return html`<section><h2>${title(name)}</h2><ul>
     ${shown.map(([value, count]) => html`<li><button aria-pressed=${chosen.includes(value)} onClick=${() => press(value)}>
       <span>${labelOf(name, value)}</span><small>${number(count)}</small></button></li>`)}
-    ${counts.length > FEW && html`<li><button class="more" aria-expanded=${all} onClick=${() => setAll(!all)}>${all ? t("Fewer") : t("{count} more", { count: counts.length - FEW })}</button></li>`}
+    ${counts.length > FEW && html`<li><button class="more" aria-expanded=${all} onClick=${() => setAll(!all)}>${all ? t("Show less") : t("{count} more", { count: counts.length - FEW })}</button></li>`}
     ${all && counts.length > MANY && html`<li><small>${t("{count} more: use the search.", { count: number(counts.length - MANY) })}</small></li>`}
   </ul></section>`;
 }

@@ -89,10 +89,10 @@ function Tools({ list, filter, sort }) {
     <${Search} parameters=${parameters} filter=${filter} change=${narrow} seen=${seen} />
     <${Refused} list=${list} />
     <${Views} />
-    <${Menu} label=${t("Show")} plain=${true}>
+    <${Menu} label=${t("Display")} plain=${true}>
       ${tick(t("Show new alarms immediately"), follow, () => prefer({ follow: !follow }))}
       ${tick(t("Compact rows"), dense, () => (prefer({ dense: !dense }), change({ dense: "" }, { replace: true })))}
-      ${tick(t("Counts beside the list"), facets, () => prefer({ facets: !facets }))}
+      ${tick(t("Filter panel"), facets, () => prefer({ facets: !facets }))}
       ${tick(t("Notify me of new alarms"), alert !== "", () => choose(filter, alert ? "" : "notice"))}
       ${tick(t("Play a sound"), alert === "sound", () => choose(filter, alert === "sound" ? "notice" : "sound"))}
       <hr /><${Columns} />

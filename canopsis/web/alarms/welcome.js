@@ -33,7 +33,7 @@ export function Welcome() {
     <p>${t("An alarm opens when an event is not OK. Send one to see it here.")}</p>
     ${may(operation("POST", "/api/v1/events")) && html`<button class="main" disabled=${sent} onClick=${send}>${t(sent ? "Sent…" : "Send a test event")}</button>`}
     ${ways(key).map((each) => html`<h3>${each.title}</h3><${Copied} key=${each.text} text=${each.text} />`)}
-    ${may(operation("POST", KEYS)) && key === "$KEY" && html`<button onClick=${make}>${t("Create a key")}</button>`}
+    ${may(operation("POST", KEYS)) && key === "$KEY" && html`<button onClick=${make}>${t("Create an API key")}</button>`}
     <p><a href=${address("/api/docs")}>${t("API documentation")}</a></p>
   </section>`;
 }

@@ -2,7 +2,13 @@
 import { Store } from "./store.js";
 
 const KEY = "canopsis";
-const THEMES = ["auto", "light", "dark", "contrast", "safe"];
+const THEMES = [
+  { name: "auto", label: "System default" },
+  { name: "light", label: "Light" },
+  { name: "dark", label: "Dark" },
+  { name: "contrast", label: "High contrast" },
+  { name: "safe", label: "Colour-blind friendly" },
+];
 
 /**
  * @typedef {{id: string, title: string, query: Record<string, string>, layout?: Record<string, string>, shared?: boolean,

@@ -33,13 +33,27 @@ export function t(text, values = {}) {
   return (catalogue[text] ?? text).replace(/\{(\w+)\}/g, (whole, name) => String(values[name] ?? whole));
 }
 
+/** Fields whose name in the API makes a poor title. */
+const TITLES = [
+  { name: "acked", title: "Acknowledged" },
+  { name: "acked_by", title: "Acknowledged by" },
+  { name: "at", title: "Time" },
+  { name: "ca_file", title: "CA file" },
+  { name: "entity_id", title: "Entity" },
+  { name: "events_count", title: "Event count" },
+  { name: "happened", title: "Trigger" },
+  { name: "perimeter", title: "Scope" },
+  { name: "ticket_url", title: "Ticket URL" },
+  { name: "url", title: "URL" },
+];
+
 /**
  * Returns a name of the API as a title: `event_type` is "Event type".
  * @param {string} name
  */
 export function title(name) {
   const words = name.replace(/^_/, "").replaceAll(/[_-]/g, " ");
-  return t(words.charAt(0).toUpperCase() + words.slice(1));
+  return t(TITLES.find((each) => each.name === name)?.title ?? words.charAt(0).toUpperCase() + words.slice(1));
 }
 
 /** @param {number} value */

@@ -18,7 +18,7 @@ export function Conditions({ schema, draft, change, first, id, wrong }) {
   if (draft.kind !== "conditions") {
     const rows = rowsOfText(schema, draft.given);
     return html`<${Control} id=${id} name="pattern" kind="source" schema=${schema} given=${draft.given} first=${first} wrong=${wrong} change=${(/** @type {string} */ given) => change({ ...draft, given })} />
-      ${rows ? html`<div class="more"><button type="button" onClick=${() => change(rows)}>${t("Show as conditions")}</button></div>` : ""}`;
+      ${rows ? html`<div class="more"><button type="button" onClick=${() => change(rows)}>${t("Edit as conditions")}</button></div>` : ""}`;
   }
   /** @type {Row[]} */
   const rows = draft.given;
@@ -33,7 +33,7 @@ export function Conditions({ schema, draft, change, first, id, wrong }) {
       change=${(/** @type {Row} */ each) => set(rows.map((other, at) => (at === place ? each : other)))}
       remove=${rows.length > 1 ? () => set(rows.filter((_, at) => at !== place)) : null} />`)}
     <div class="more"><button type="button" onClick=${() => set([...rows, BLANK])}>${t("Add a condition")}</button>
-      <button type="button" class="quiet" onClick=${toText}>${t("Write as text")}</button></div>`;
+      <button type="button" class="quiet" onClick=${toText}>${t("Edit as text")}</button></div>`;
 }
 
 /**
@@ -51,7 +51,7 @@ function rowsOfText(schema, text) {
 
 /** @param {string} comparison */
 function hint(comparison) {
-  if (takesMany(comparison)) return t("Values, with commas between");
+  if (takesMany(comparison)) return t("Comma-separated values");
   return comparison === "$regex" ? t("Text or regular expression") : t("Value");
 }
 

@@ -2,7 +2,7 @@
 import { html } from "../base/html.js";
 import { resolved } from "../base/document.js";
 import { span, t } from "../base/text.js";
-import { STATES, STATUSES } from "../ui/format.js";
+import { STATES, STATUSES, statusOf } from "../ui/format.js";
 import { expectYaml } from "./source.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -11,20 +11,24 @@ import { expectYaml } from "./source.js";
 const LONG = ["body"];
 const MOST_ROWS = 14;
 
-/** How what can happen to an alarm is called where the API's word says little. */
-const HAPPENINGS = [
-  { name: "stateinc", label: "state worse" },
-  { name: "statedec", label: "state better" },
-  { name: "statusinc", label: "status worse" },
-  { name: "statusdec", label: "status better" },
-  { name: "ackremove", label: "acknowledge taken back" },
+/** Labels for the steps of an alarm, in forms and in its history. */
+const STEPS = [
+  { name: "stateinc", label: "state worsened" },
+  { name: "statedec", label: "state improved" },
+  { name: "statusinc", label: "status worsened" },
+  { name: "statusdec", label: "status improved" },
+  { name: "ack", label: "acknowledged" },
+  { name: "cancel", label: "cancelled" },
+  { name: "resolve", label: "resolved" },
+  { name: "snooze", label: "snoozed" },
+  { name: "ackremove", label: "acknowledgement removed" },
   { name: "alertsend", label: "alert ended" },
   { name: "assocticket", label: "ticket linked" },
-  { name: "changestate", label: "state set by hand" },
+  { name: "changestate", label: "state set manually" },
   { name: "declareticket", label: "ticket declared" },
-  { name: "uncancel", label: "cancel taken back" },
+  { name: "uncancel", label: "restored" },
   { name: "unsnooze", label: "snooze ended" },
-  { name: "wake", label: "time is up" },
+  { name: "wake", label: "timer expired" },
 ];
 
 /**
@@ -33,7 +37,8 @@ const HAPPENINGS = [
  */
 export function worded(name, value) {
   if (name === "duration") return span(value);
-  const known = name === "state" ? STATES[value] : name === "status" ? STATUSES[value] : HAPPENINGS.find((each) => each.name === value)?.label;
+  if (name === "status" && STATUSES[value]) return statusOf(Number(value));
+  const known = name === "state" ? STATES[value] : STEPS.find((each) => each.name === value)?.label;
   const word = String(known ?? value).replaceAll("_", " ");
   return t(word);
 }

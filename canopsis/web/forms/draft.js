@@ -102,7 +102,7 @@ export function valuesOf(schema, drafts, path = "") {
   const found = askedOf(schema, drafts).map(([name, each]) => {
     const field = `${path}${each["x-name"] ?? name}`;
     const given = valueOf(each, /** @type {Draft} */ (drafts[name]), field);
-    if (given === undefined && schema.required?.includes(name)) throw new Problem(0, { field, missing: true, detail: t("Fill this in.") });
+    if (given === undefined && schema.required?.includes(name)) throw new Problem(0, { field, missing: true, detail: t("This field is required.") });
     return [each["x-name"] ?? name, given];
   });
   return Object.fromEntries(found.filter(([, given]) => given !== undefined));

@@ -18,7 +18,7 @@ const OWNER = /^rule [^:]*: /;
  *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>}} props
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
  */
-export function Form({ schema, act, done, value = {}, button = t("Do it"), check, preview }) {
+export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview }) {
   const [drafts, setDrafts] = useState(() => draftsOf(schema, value));
   const [problem, setProblem] = useState(/** @type {Problem | null} */ (null));
   const [busy, setBusy] = useState(false);

@@ -20,7 +20,7 @@ export const COMPARISONS = [
   { name: "$regex", label: "contains" },
   { name: "$gte", label: "is at least" },
   { name: "$lte", label: "is at most" },
-  { name: "$gt", label: "is more than" },
+  { name: "$gt", label: "is greater than" },
   { name: "$lt", label: "is less than" },
   { name: EXISTS, label: "exists" },
   { name: ABSENT, label: "does not exist" },
@@ -55,7 +55,7 @@ export function patternOf(rows, known, field) {
 /** @param {Row} row @param {Schema | undefined} schema @param {string} field */
 function testOf({ field: name, comparison, value }, schema, field) {
   if (takesNothing(comparison)) return { [EXISTS]: comparison === EXISTS };
-  if (!value.trim()) throw new Problem(0, { field, missing: true, detail: t("{field}: fill in a value", { field: name }) });
+  if (!value.trim()) throw new Problem(0, { field, missing: true, detail: t("{field}: enter a value", { field: name }) });
   if (takesMany(comparison)) return { [comparison]: several(value).map((each) => read(each, schema)) };
   const wanted = comparison === "$regex" ? read(value, { type: "string" }) : read(value, schema);
   return comparison === EQUALS ? wanted : { [comparison]: wanted };

@@ -34,7 +34,7 @@ export function parse(text, field) {
     return globalThis.jsyaml.load(text, { schema: schema() });
   } catch (error) {
     const { reason, mark } = /** @type {{reason: string, mark?: {line: number}}} */ (error);
-    throw new Problem(0, { field, detail: t("Line {line} is neither YAML nor JSON: {why}", { line: (mark?.line ?? 0) + 1, why: reason }) });
+    throw new Problem(0, { field, detail: t("Line {line} is not valid YAML or JSON: {why}", { line: (mark?.line ?? 0) + 1, why: reason }) });
   }
 }
 

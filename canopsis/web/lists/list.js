@@ -46,13 +46,13 @@ export function List({ screen }) {
     <div class="tools"><h1>${t(name)}</h1>
       <${Search} parameters=${parameters} filter=${filter} change=${filterBy} />
       <span class="count">${page && number(page.total)}${page?.exact === false ? "+" : ""}</span>
-      <button class="quiet" onClick=${again}>${t("Read again")}</button>
+      <button class="quiet" onClick=${again}>${t("Refresh")}</button>
       <${Trial} path=${path} />
       <${New} path=${path} name=${t(name)} done=${again} />
     </div>
     <section class="list" tabindex="0" aria-label=${t(name)}>
       ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columns} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
-      ${page && !page.data.length && html`<p class="empty">${t("There is nothing here.")}</p>`}
+      ${page && !page.data.length && html`<p class="empty">${t("Nothing to show.")}</p>`}
       ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
     </section>
     ${state.item && html`<${Thing} key=${state.item} path=${path} id=${state.item} row=${item} done=${again} />`}
@@ -66,7 +66,7 @@ function New({ path, name, done }) {
   if (!may(making) || !may(operation("DELETE", pathOfOne(path)))) return "";
   const make = async (/** @type {Record<string, any>} */ given) => {
     const { data } = await post(path, given);
-    if (data[0]?.authkey) say({ text: t("Keep it now, it is not shown again: {secret}", { secret: data[0].authkey }), stays: true });
+    if (data[0]?.authkey) say({ text: t("Copy this secret now. It will not be shown again: {secret}", { secret: data[0].authkey }), stays: true });
     done();
   };
   const begin = async () => ask(`${t("New")}: ${name}`, await formOf(path, making?.body ?? {}), make, { button: t("Save"), ...trying(path) });

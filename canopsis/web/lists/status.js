@@ -35,6 +35,6 @@ export function Status() {
 
 /** @param {{problems: {severity: string, where: string, what: string, todo: string}[]}} props */
 function Problems({ problems }) {
-  if (!problems.length) return html`<p class="fine"><span class="state ok"><i class="mark"></i></span> ${t("Everything works.")}</p>`;
+  if (!problems.length) return html`<p class="fine"><span class="state ok"><i class="mark"></i></span> ${t("No problems found.")}</p>`;
   return html`<ul class="problems">${problems.map((each) => html`<li class=${each.severity}><b>${each.where}</b> ${each.what}<p>${each.todo}</p></li>`)}</ul>`;
 }

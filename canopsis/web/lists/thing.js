@@ -56,11 +56,11 @@ function Buttons({ path, one, id, item, etag, after, done }) {
   const place = placeOf(one, id);
   const save = async (/** @type {Item} */ given) => {
     await call("PUT", place, { body: given, headers: etag ? { "If-Match": etag } : {} });
-    after(t("{id} is saved", { id }));
+    after(t("{id} saved", { id }));
   };
   const edit = async () => {
     const { id: _, ...properties } = put?.body?.properties ?? {};
-    ask(`${t("Change")}: ${id}`, await formOf(path, { ...put?.body, properties }), save, { value: item, button: t("Save"), ...trying(path, id) });
+    ask(`${t("Edit")}: ${id}`, await formOf(path, { ...put?.body, properties }), save, { value: item, button: t("Save"), ...trying(path, id) });
   };
   const remove = () => confirm(t("Delete {id}?", { id }), async () => {
     await call("DELETE", place);
@@ -69,7 +69,7 @@ function Buttons({ path, one, id, item, etag, after, done }) {
   });
   const own = below(one).map((each) => operation("POST", each)).filter((each) => may(each));
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    ${may(put) && html`<button onClick=${() => edit().catch(complain)}>${t("Change")}</button>`}
+    ${may(put) && html`<button onClick=${() => edit().catch(complain)}>${t("Edit")}</button>`}
     ${own.map((each) => html`<${Own} action=${each} id=${id} item=${item} after=${after} />`)}
     ${may(operation("DELETE", one)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
   </div>`;

@@ -54,9 +54,9 @@ export function Trial({ path }) {
   if (!trial) return "";
   const form = () => ask(t("Try"), trial.body ?? {}, async (given) => {
     const { data } = await post(trial.path, given);
-    setTimeout(() => open(t("What they would do"), () => html`<${Outcomes} subjects=${[]} outcomes=${data} />`));
+    setTimeout(() => open(t("Dry run"), () => html`<${Outcomes} subjects=${[]} outcomes=${data} />`));
   }, { button: t("Try") });
-  const latest = () => open(t("What the rules do"), () => html`<${Latest} path=${path} />`);
+  const latest = () => open(t("Dry run on recent data"), () => html`<${Latest} path=${path} />`);
   return html`<button onClick=${subject ? latest : form}>${t("Try")}</button>`;
 }
 

@@ -49,12 +49,12 @@ function isTaken(event) {
 }
 
 /** @param {Shortcut[]} known */
-const help = (known) => open(t("Keys"), () => html`<${Help} known=${known} />`);
+const help = (known) => open(t("Keyboard shortcuts"), () => html`<${Help} known=${known} />`);
 
 /** @param {{known: Shortcut[]}} props */
 function Help({ known }) {
   const { keysOff } = useStore(prefs);
   const press = (/** @type {string} */ key) => prefer({ keysOff: keysOff.includes(key) ? keysOff.filter((each) => each !== key) : [...keysOff, key] });
-  return html`<p>${t("Untick a key to switch it off. Keys do nothing while you type.")}</p>
+  return html`<p>${t("Untick a shortcut to disable it. Shortcuts are inactive while you type.")}</p>
     <ul class="keys">${known.map(({ key, label }) => html`<li><label><input type="checkbox" checked=${!keysOff.includes(key)} onChange=${() => press(key)} /> <kbd>${key}</kbd> ${label}</label></li>`)}</ul>`;
 }

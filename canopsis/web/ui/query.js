@@ -23,7 +23,7 @@ const NUMBERED = { state: STATES, status: STATUSES };
  * Returns the parameters that a reader may name.
  * @param {Parameter[]} parameters
  */
-export const named = (parameters) => parameters.filter((each) => each.in === "query" && !PAGING.includes(each.name));
+const named = (parameters) => parameters.filter((each) => each.in === "query" && !PAGING.includes(each.name));
 
 /**
  * Returns the words for the values that a parameter takes; none where it takes any.

@@ -19,7 +19,7 @@ export function say(what) {
   if (!what.bad && !what.stays) timer = setTimeout(hush, 8000);
 }
 
-export const hush = () => said.set(null);
+const hush = () => said.set(null);
 
 /**
  * Tells what went wrong.
