@@ -31,7 +31,7 @@ start_at_boot() {
     name=$(unit_name)
     unit=$UNITS/$name
     if [[ ! -d $SYSTEMD ]]; then
-        say "At boot nothing starts the site: this host has no systemd. $PREFIX/bin/hypcontrol start does it"
+        say "The site will not start at boot: this host has no systemd. Start it with $PREFIX/bin/hypcontrol start"
         return
     fi
     [[ -e $unit ]] || new=yes
@@ -44,9 +44,9 @@ start_at_boot() {
         systemctl --quiet enable --now "$name" || die "the site runs, but systemd could not take it over; see journalctl -u $name"
     fi
     if systemctl --quiet is-enabled "$name"; then
-        say "systemd starts the site at boot; systemctl disable $name ends that"
+        say "systemd starts the site at boot; to turn this off: systemctl disable $name"
     else
-        say "At boot nothing starts the site: $name is switched off; systemctl enable $name switches it on"
+        say "The site will not start at boot: $name is disabled; to enable it: systemctl enable $name"
     fi
 }
 
@@ -55,12 +55,12 @@ forget_boot() {
     name=$(unit_name)
     unit=$UNITS/$name
     if [[ -w $UNITS ]] && grep -qxF "Description=Canopsis in $PREFIX" "$unit" 2>/dev/null; then
-        if [[ -d $SYSTEMD ]]; then systemctl --quiet disable --now "$name" || warn "$name had trouble; going on"; fi
+        if [[ -d $SYSTEMD ]]; then systemctl --quiet disable --now "$name" || warn "could not disable $name; continuing"; fi
         rm -f -- "$unit"
         if [[ -d $SYSTEMD ]]; then systemctl daemon-reload; fi
         say "Removed $unit"
     elif boot_line_stands; then
-        warn "the crontab of $(id -un) still starts the site at boot: take its line out with crontab -e"
+        warn "the crontab of $(id -un) still starts the site at boot: remove its line with crontab -e"
     fi
 }
 
@@ -73,6 +73,6 @@ tell_boot() {
     local how=''
     if boot_line_stands || [[ -e $UNITS/$(unit_name) ]]; then return; fi
     command -v crontab >/dev/null || how=' (crontab is in the Debian package cron)'
-    printf 'At boot nothing starts it yet; this line does%s:\n' "$how"
+    printf 'To start the site at boot, run this line%s:\n' "$how"
     printf "  (crontab -l 2>/dev/null; echo '%s') | crontab -\n" "$(boot_line)"
 }

@@ -20,7 +20,7 @@ check_host() {
     check_name
     check_ports
     ((${#PROBLEMS[@]} == 0)) && return 0
-    warn "this host lacks something; nothing was changed:"
+    warn "this host does not meet the requirements; nothing was changed:"
     printf '  - %s\n' "${PROBLEMS[@]}" >&2
     exit 1
 }
@@ -33,7 +33,7 @@ check_tools() {
 }
 
 check_processor() {
-    [[ $(uname -m) == x86_64 ]] || { problem "processor $(uname -m): MongoDB is ready-built for x86_64 only"; return; }
+    [[ $(uname -m) == x86_64 ]] || { problem "processor $(uname -m): MongoDB is prebuilt for x86_64 only"; return; }
     grep -qw avx /proc/cpuinfo || problem "this processor has no AVX, which MongoDB needs (in a virtual machine: CPU type 'host')"
 }
 
@@ -65,7 +65,7 @@ check_sources() {
     if ! command -v apt-get >/dev/null; then
         problem "no apt-get: the servers come from Debian's package sources; on another system give a bundle made on this release with --from"
     elif ! apt-get -o Debug::NoLocking=1 --print-uris update 2>/dev/null | grep "^'" >/dev/null; then
-        problem "apt has no package sources: name some in /etc/apt/sources.list.d, or give a bundle with --from"
+        problem "apt has no package sources: add some in /etc/apt/sources.list.d, or give a bundle with --from"
     fi
 }
 
@@ -75,7 +75,7 @@ check_disk() {
     free=$(df -Pm -- "$folder" | awk 'NR == 2 { print $4 }')
     used=$(du -sm -- "$PREFIX" 2>/dev/null | cut -f1 || true)
     ((free + ${used:-0} >= DISK_NEEDED)) ||
-        problem "$free MB are free in $folder, $DISK_NEEDED are needed: free some, or choose another folder with --prefix"
+        problem "$free MB are free in $folder, $DISK_NEEDED are needed: free some space, or choose another folder with --prefix"
 }
 
 # The folder that the prefix is, or will be made in.
@@ -97,14 +97,14 @@ check_memory() {
     local free
     [[ ! -S $PREFIX/var/run/supervisor.sock ]] || return 0
     free=$(awk '$1 == "MemAvailable:" { print int($2 / 1024) }' /proc/meminfo)
-    ((free >= MEMORY_NEEDED)) || problem "$free MB of memory are available, the servers need $MEMORY_NEEDED: stop something"
+    ((free >= MEMORY_NEEDED)) || problem "$free MB of memory are available, the servers need $MEMORY_NEEDED: stop other programs"
 }
 
 # The broker's node is called …@localhost.
 check_name() {
     # getent asks for addresses that a host with loopback alone has none of; the servers do not.
     [[ ${PYTHON:-} ]] || return 0
-    "$PYTHON" -c 'import socket, sys; sys.exit(not socket.gethostbyname("localhost").startswith("127."))' 2>/dev/null || problem "the name localhost does not lead to 127.0.0.1: add '127.0.0.1 localhost' to /etc/hosts"
+    "$PYTHON" -c 'import socket, sys; sys.exit(not socket.gethostbyname("localhost").startswith("127."))' 2>/dev/null || problem "the name localhost does not resolve to 127.0.0.1: add '127.0.0.1 localhost' to /etc/hosts"
 }
 
 # Ports of the local site; a listener out of the prefix itself is the site that runs.

@@ -5,7 +5,7 @@ say()  { [[ ${QUIET:-} ]] || printf '%s\n' "$*"; }
 warn() { printf 'build-install.sh: %s\n' "$*" >&2; }
 die()  { warn "$*"; exit 1; }
 # shellcheck disable=SC2034  # read by the other parts
-NETWORK_HINT='Is there a network, and behind a proxy are http_proxy and https_proxy set? For a host without one, make a bundle elsewhere (./build-install.sh bundle) and give it with --from'
+NETWORK_HINT='Check the network; behind a proxy, set http_proxy and https_proxy. For an offline host, make a bundle elsewhere (./build-install.sh bundle) and give it with --from'
 # How Debian packages $@ come to this host; a fresh one has no package lists yet.
 how_to_get() {
     local sudo=''
@@ -55,7 +55,7 @@ trap 'exit 143' TERM
 
 # A version is used only once it is whole, so there is nothing to mend.
 interrupted() {
-    [[ ${QUIET:-} ]] || { printf '\n' >&2; warn "interrupted; run the same command again, and it goes on from what is whole"; }
+    [[ ${QUIET:-} ]] || { printf '\n' >&2; warn "interrupted; run the same command again to continue"; }
     exit 130
 }
 

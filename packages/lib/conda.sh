@@ -14,7 +14,7 @@ fetch_conda() {
     # Not by the library itself: one time in six it ended with a crash after it had fetched.
     address=$(read_conda address "$package")
     download "$address" "$part"
-    [[ $(digest "$part") == "$sum" ]] || die "$NAME: $package of conda-forge has not the SHA-256 $sum"
+    [[ $(digest "$part") == "$sum" ]] || die "$NAME: $package from conda-forge does not have the SHA-256 $sum"
     read_conda unpack "$part" "$folder"
     archive=$(cache_folder)/$package.tar.gz
     # The same bytes wherever it is made.

@@ -94,7 +94,7 @@ take_debs() {
     shift
     for name in "$@"; do
         deb=$(find "$folder" -name "${name}_*.deb" -printf '%C@ %p\n' | sort -rn | sed -n '1s/^[^ ]* //p')
-        dpkg-deb --info "$deb" >/dev/null 2>&1 || die "$NAME: ${deb##*/} arrived broken; run the command again"
+        dpkg-deb --info "$deb" >/dev/null 2>&1 || die "$NAME: ${deb##*/} was damaged in the download; run the command again"
         target=$(cache_folder)/${deb##*/}
         mv -- "$deb" "$target"
         keep_file "$target"

@@ -45,7 +45,7 @@ open_from() {
     else
         FROM_FOLDER=$(work_folder)/from
         mkdir -p -- "$FROM_FOLDER"
-        tar --no-same-owner -xf "$from" -C "$FROM_FOLDER" || die "--from $from: not a whole archive of ./build-install.sh bundle"
+        tar --no-same-owner -xf "$from" -C "$FROM_FOLDER" || die "--from $from: not a complete archive from ./build-install.sh bundle"
     fi
     compgen -G "$FROM_FOLDER/*.sources" >/dev/null ||
         die "--from $from holds no packages; make it with ./build-install.sh bundle"

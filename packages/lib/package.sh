@@ -16,7 +16,7 @@ files_file()   { printf '%s/%s.files' "$(records)" "$1"; }
 installed_of() { recorded "$(info_file "$1")" "${2:-version}"; }
 
 known_package() {
-    [[ $1 != lib && -r $HERE/packages/$1/control ]] || misuse "no package $1; there are: ${ALL_PACKAGES[*]}"
+    [[ $1 != lib && -r $HERE/packages/$1/control ]] || misuse "no package $1; available: ${ALL_PACKAGES[*]}"
 }
 
 # Read a control file. Its functions replace those of the package before.
@@ -251,9 +251,9 @@ take_back() {
     [[ $(installed_of "$NAME") ]] || die "$NAME is not installed"
     hold_package "$1"
     back=$(installed_of "$NAME" previous)
-    [[ $back ]] || die "$NAME: there is no version before $(installed_of "$NAME"); nothing to take back"
+    [[ $back ]] || die "$NAME: there is no version before $(installed_of "$NAME"); nothing to roll back"
     activate "$back" yes
-    say "  installed $NAME $back (held; ./build-install.sh update $NAME goes forward again)"
+    say "  installed $NAME $back (held; ./build-install.sh update $NAME updates it again)"
 }
 
 remove_package() {

@@ -92,7 +92,7 @@ build_venv() {
     ready_tools
     "$PYTHON" -m venv --without-pip "$folder"
     offline_pip "$TOOLS" -m pip --python "$folder/bin/python" install -q --no-deps --no-compile "$@" ||
-        die "$NAME: cannot lay its wheels in $folder"
+        die "$NAME: cannot install its wheels in $folder"
     # Compiled now, by all processors: the files belong to the package and the first start is quick.
     "$folder/bin/python" -m compileall -q -j 0 "$folder/lib" >/dev/null || true
 }

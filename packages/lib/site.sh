@@ -35,7 +35,7 @@ refuse_foreign_folder() {
     for entry in "$PREFIX"/* "$PREFIX"/.[!.]*; do
         case ${entry##*/} in
             bin | etc | opt | var | supervisord.conf | '*' | '.[!.]*') ;;
-            *) is_of_a_home "${entry##*/}" || misuse "$PREFIX holds ${entry##*/}, which is no part of a site: choose an empty folder with --prefix" ;;
+            *) is_of_a_home "${entry##*/}" || misuse "$PREFIX holds ${entry##*/}, which is not part of a site: choose an empty folder with --prefix" ;;
         esac
     done
 }
@@ -53,7 +53,7 @@ read_site() {
         misuse "CANOPSIS_PORT_BASE=$PORT_BASE: a port from 1024 to 65500 is needed"
     fi
     if [[ $before && $before != "$PORT_BASE" && -d $PREFIX/var/lib/mongodb ]]; then
-        misuse "CANOPSIS_PORT_BASE=$PORT_BASE: this site has its ports from $before, and its databases know them; remove it first"
+        misuse "CANOPSIS_PORT_BASE=$PORT_BASE: this site's ports start at $before and are recorded in its databases; remove the site first"
     fi
     export CANOPSIS_PORT_BASE=$PORT_BASE CANOPSIS_PREFIX=$PREFIX
     if [[ $FROM_OPTION ]]; then FROM_OPTION=$(realpath -- "$FROM_OPTION"); fi
@@ -152,7 +152,7 @@ play() {
         </dev/null 2>&1 | show_playbook || status=$?
     ((status == 0)) && return
     clear_step
-    warn "the deployment stopped; the whole of it is in $LOG:"
+    warn "the deployment stopped; the full log is in $LOG:"
     why_stopped "$LOG" >&2
     exit 1
 }
@@ -193,7 +193,7 @@ wait_healthy() {
     show_step "waiting until all is well"
     "$PYTHON" "$HERE/packages/lib/until.py" 60 "$PREFIX/bin/canopsis" status >>"$LOG" 2>"$(work_folder)/unhealthy" || {
         clear_step
-        warn "the site runs, but not all is well (canopsis status says):"
+        warn "the site runs, but canopsis status reports problems:"
         tail -n 30 "$(work_folder)/unhealthy" >&2
         exit 1
     }
@@ -264,7 +264,7 @@ make_user() {
     if [[ ! $SITE_OWNER_UID ]]; then
         useradd --system --user-group --home-dir "$PREFIX" --no-create-home --shell /bin/bash "$SITE_USER"
         write_site made_user "$SITE_USER"
-        say "Made the user $SITE_USER"
+        say "Created the user $SITE_USER"
     fi
     [[ $(stat -c %U -- "$PREFIX") == "$SITE_USER" ]] || chown -R "$SITE_USER:" -- "$PREFIX"
     mkdir -p -- "$PREFIX/var/lib"
@@ -319,7 +319,7 @@ as_user() { (cd / && runuser -u "$SITE_USER" -- env HOME="$PREFIX" USER="$SITE_U
 remove_site() {
     [[ -d $PREFIX ]] || die "$PREFIX: no such folder; nothing to remove"
     refuse_foreign_folder
-    [[ -e $(site_file) || -d $PREFIX/var/lib/packages || -e $PREFIX/supervisord.conf ]] || die "$PREFIX is no site of Canopsis: nothing removed"
+    [[ -e $(site_file) || -d $PREFIX/var/lib/packages || -e $PREFIX/supervisord.conf ]] || die "$PREFIX is not a Canopsis site: nothing removed"
     refuse_mounted
     confirm_removal
     MADE_USER=$(recorded "$(site_file)" made_user)
@@ -341,7 +341,7 @@ refuse_mounted() {
     for mount in "${mounts[@]}"; do
         [[ $mount == "$PREFIX"/* ]] || continue
         if [[ $KEEP_DATA ]] && is_of_the_data "${mount#"$PREFIX"/}"; then continue; fi
-        die "a disk is mounted at $mount: nothing removed. Stop the site ($PREFIX/bin/hypcontrol stop), umount $mount, run this again; what is on the disk stays"
+        die "a disk is mounted at $mount: nothing removed. Stop the site ($PREFIX/bin/hypcontrol stop), umount $mount, run this again; the data on that disk is kept"
     done
 }
 
@@ -350,14 +350,14 @@ is_of_the_data() { [[ $1/ == var/lib/mongodb/* || $1/ == var/lib/rabbitmq/* || $
 confirm_removal() {
     local answer
     [[ ! $YES && ! $KEEP_DATA ]] || return 0
-    [[ -t 0 ]] || die "remove takes $PREFIX with all alarms and events away: say --yes, or --keep-data"
+    [[ -t 0 ]] || die "remove deletes $PREFIX with all alarms and events: confirm with --yes, or use --keep-data"
     read -rp "Delete $PREFIX with all its alarms, events and measurements? [y/N] " answer
     [[ $answer == [yY]* ]] || { say "Nothing removed"; exit 1; }
 }
 
 stop_site() {
     local pid
-    if [[ -x $PREFIX/bin/hypcontrol ]]; then "$PREFIX/bin/hypcontrol" stop || warn "hypcontrol stop had trouble; going on"; fi
+    if [[ -x $PREFIX/bin/hypcontrol ]]; then "$PREFIX/bin/hypcontrol" stop || warn "hypcontrol stop failed; continuing"; fi
     pid=$(cat -- "$PREFIX/var/run/supervisord.pid" 2>/dev/null || true)
     if [[ $pid && -d /proc/$pid ]]; then end_process "$pid"; fi
     # Whatever still runs out of the prefix would write into a folder that goes.

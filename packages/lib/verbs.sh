@@ -5,18 +5,18 @@
 usage() {
     cat <<'TEXT'
 ./build-install.sh [-- ANSIBLE ARGUMENTS]     build this machine's environment, deploy the local site, start it
-./build-install.sh remove [--yes] [--keep-data]   take the whole site away
+./build-install.sh remove [--yes] [--keep-data]   remove the whole site
 ./build-install.sh VERB [PACKAGE…] [OPTIONS]
-  fetch     download what the packages are made of into PREFIX/var/cache/packages
+  fetch     download the packages' files into PREFIX/var/cache/packages
   build     fetch, and build opt/NAME/VERSION without using it yet
-  install   build and use; a package that is current costs nothing
-  update    ask the sources for newer versions; --back takes the last update back
-  remove    take exactly what was installed
-  list      what is installed; --json
-  bundle    one archive of everything fetched, for hosts without a network; --output FILE
+  install   build and use; skips packages that are up to date
+  update    install newer versions; --back rolls back the last update
+  remove    remove exactly the files that were installed
+  list      list the installed packages; --json
+  bundle    create one archive of everything fetched, for hosts without a network; --output FILE
 Options
   --prefix DIR   where to build (default: $CANOPSIS_PREFIX, else /opt/canopsis as root, ~/canopsis otherwise)
-  --from DIR     take the files from a bundle (archive or unpacked folder); nothing touches the network
+  --from DIR     take the files from a bundle (archive or unpacked folder); needs no network
   --quiet        print errors only
 Packages: mongodb erlang rabbitmq-server collectd-libs collectd canopsis, and controller (ansible-core)
 TEXT
@@ -54,7 +54,7 @@ parse() {
 home_folder() {
     local home=${HOME:-}
     [[ $home ]] || home=$(getent passwd "$(id -u)" | cut -d: -f6)
-    [[ $home == /?* ]] || misuse "HOME is not set: say with --prefix DIR where to build"
+    [[ $home == /?* ]] || misuse "HOME is not set: choose a folder with --prefix DIR"
     printf '%s' "$home"
 }
 
@@ -68,9 +68,9 @@ choose_prefix() {
     [[ $PREFIX == /* ]] || PREFIX=$PWD/$PREFIX
     PREFIX=$(realpath -m -- "$PREFIX")
     [[ $HERE/ != "$PREFIX"/* || $HERE == "$PREFIX/var/lib/source" ]] ||
-        misuse "--prefix $PREFIX holds this checkout: choose a folder of its own"
-    [[ $PREFIX != / ]] || misuse "--prefix / is not a folder of its own"
-    [[ $PREFIX != *[[:space:]]* ]] || misuse "--prefix '$PREFIX': a path with blanks breaks the servers' scripts"
+        misuse "--prefix $PREFIX holds this checkout: choose a separate folder"
+    [[ $PREFIX != / ]] || misuse "--prefix / is not allowed: choose a separate folder"
+    [[ $PREFIX != *[[:space:]]* ]] || misuse "--prefix '$PREFIX': a path with spaces breaks the servers' scripts"
 }
 
 open_prefix() {

@@ -323,7 +323,7 @@ def test_a_file_of_conda_forge_that_is_not_the_pinned_one_is_refused(small):
     text, changed = re.subn(r"(libgcc-\S+) [0-9a-f]{4}", r"\1 0000", control.read_text())
     assert changed == 1
     control.write_text(text)
-    assert "has not the SHA-256" in Builder(small.checkout, small.prefix).fails("install", "mongodb")
+    assert "does not have the SHA-256" in Builder(small.checkout, small.prefix).fails("install", "mongodb")
     assert small.current("mongodb") == ""
 
 
@@ -528,7 +528,7 @@ def test_two_runs_at_once_do_not_meet(small):
     ("args", "words"),
     [
         (("instal",), "unknown verb instal"),
-        (("install", "mongo"), "no package mongo; there are: mongodb"),
+        (("install", "mongo"), "no package mongo; available: mongodb"),
         (("install", "lib"), "no package lib"),
         (("install", "--form", "x"), "unknown option --form"),
         (("install", "--from"), "--from needs a value"),

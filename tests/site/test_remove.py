@@ -34,7 +34,7 @@ def fake(checkout, tmp_path):
 def test_a_site_is_not_deleted_unasked(fake):
     """Without a terminal to ask on, ``remove`` wants to be told."""
     before = tree(fake.prefix)
-    assert "say --yes, or --keep-data" in fake.fails("remove")
+    assert "confirm with --yes, or use --keep-data" in fake.fails("remove")
     assert tree(fake.prefix) == before
     fake.do("remove", "--yes")
     assert not fake.prefix.exists()
@@ -104,10 +104,10 @@ def test_a_folder_of_something_else_is_left_alone(fake, tmp_path):
     holder = Builder(fake.checkout, fake.checkout.parent)
     assert "holds this checkout" in holder.fails("remove", "--yes", code=2)
     (tmp_path / "empty").mkdir()
-    assert "no site of Canopsis" in Builder(fake.checkout, tmp_path / "empty").fails("remove", "--yes")
+    assert "not a Canopsis site" in Builder(fake.checkout, tmp_path / "empty").fails("remove", "--yes")
 
 
 def test_the_ports_of_a_site_do_not_move(fake):
     """The databases know their address: another base is refused before anything is done."""
     moved = Builder(fake.checkout, fake.prefix, env={"CANOPSIS_PORT_BASE": "21460"})
-    assert f"this site has its ports from {PORT_BASE}" in moved.fails(code=2)
+    assert f"this site's ports start at {PORT_BASE}" in moved.fails(code=2)

@@ -47,4 +47,4 @@ def at_boot(site: LocalSite) -> str:
         return f"(crontab -l 2>/dev/null; echo '@reboot {start}') | crontab -\n"
     if Path("/run/systemd/system").exists():
         return "systemd starts the site at boot"
-    return f"At boot nothing starts the site: this host has no systemd. {start}"
+    return f"The site will not start at boot: this host has no systemd. Start it with {start}"

@@ -104,7 +104,7 @@ def test_f1_a_unit_that_was_switched_off_stays_off(boot):
     (boot.folder / "off").touch()
     boot.unit().write_text("[Unit]\nDescription=Canopsis in /opt/canopsis\n")
     boot.asked()
-    assert "canopsis.service is switched off; systemctl enable canopsis.service" in boot.good("start_at_boot")
+    assert "canopsis.service is disabled; to enable it: systemctl enable canopsis.service" in boot.good("start_at_boot")
     assert boot.asked() == ["daemon-reload", "--quiet is-enabled canopsis.service"]
 
 
@@ -151,7 +151,7 @@ def test_f1_an_ordinary_user_is_told_one_line_that_works(boot):
     (boot.folder / "crontab").write_text("5 4 * * * mine\n")
     said = boot.good("tell_boot", "/home/a/canopsis")
     line = said.splitlines()[1]
-    assert re.match("At boot nothing starts it yet; this line does:", said)
+    assert re.match("To start the site at boot, run this line:", said)
     boot.good(line)
     assert (boot.folder / "crontab").read_text() == "5 4 * * * mine\n@reboot /home/a/canopsis/bin/hypcontrol start\n"
     assert boot.good("tell_boot", "/home/a/canopsis") == ""
@@ -170,4 +170,4 @@ def test_f1_root_has_done_it_already(boot):
 
 def test_f1_a_line_of_the_crontab_that_stays_is_named(boot):
     (boot.folder / "crontab").write_text("@reboot /home/a/bin/hypcontrol start\n")
-    assert "take its line out with crontab -e" in boot.run("forget_boot", "/home/a").stderr
+    assert "remove its line with crontab -e" in boot.run("forget_boot", "/home/a").stderr

@@ -72,7 +72,7 @@ def test_f3_a_download_without_a_network_says_what_to_do(tools):
     assert done.returncode == 1
     assert "mongodb: cannot download its archive (" in done.stderr
     assert "Connection refused" in done.stderr
-    assert "Is there a network" in done.stderr
+    assert "Check the network" in done.stderr
     assert "--from" in done.stderr
     assert "Traceback" not in done.stderr
     assert "secret" not in done.stderr
@@ -86,7 +86,7 @@ def test_f3_sources_that_cannot_be_reached_are_told_as_that(tools):
     done = bash(tools, "apt_lists")
     assert done.returncode == 1
     assert "apt cannot read this host's package sources" in done.stderr
-    assert "Is there a network" in done.stderr
+    assert "Check the network" in done.stderr
     assert "https_proxy" in done.stderr
     assert "--from" in done.stderr
     assert "Err:1 <source> bookworm InRelease" in done.stderr

@@ -118,4 +118,4 @@ def test_what_is_no_wheel_is_named_before_anything_is_built(prefix, name):
         path.write_text("")
     done = bash(prefix, "load_recipe canopsis; echo built")
     assert (done.returncode, done.stdout) == (1, "")
-    assert f"canopsis: {path} is no wheel: only files named *.whl may be there. Move it away" in done.stderr
+    assert f"canopsis: {path} is not a wheel: only *.whl files are allowed there. Move it away" in done.stderr
