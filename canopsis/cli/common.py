@@ -36,7 +36,7 @@ def command(main: Main) -> Main:
 
 def command_that_goes_on(main: Main) -> Main:
     """Like ``command``, for one that looks at what is there first and does the rest."""
-    return _guarded(main, "interrupted: run the same again, it goes on from what is there")
+    return _guarded(main, "interrupted: run the same command again to continue")
 
 
 def _guarded(main: Main, interrupted: str) -> Main:

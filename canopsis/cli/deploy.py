@@ -20,19 +20,19 @@ from canopsis.deploy.vault import Vault
 INIT_EXAMPLES = """
 canopsis-deploy init mysite                     three hosts, every role on each
 canopsis-deploy init mysite --inventory large   3 databases, 3 brokers, engines, 2 web servers
-canopsis-deploy init mysite --user debian       logs in as debian, who becomes root with sudo
-canopsis-deploy init mysite                     again: renews ansible.cfg, keeps hosts and variables
+canopsis-deploy init mysite --user debian       log in as debian and use sudo
+canopsis-deploy init mysite                     a second run updates ansible.cfg, keeps hosts and variables
 """
 LOCAL_EXAMPLES = """
 canopsis-deploy local                           a site on this machine, in ~/canopsis (as root /opt/canopsis)
 CANOPSIS_PREFIX=/srv/canopsis canopsis-deploy local
 """
 SECRETS_EXAMPLES = """
-canopsis-deploy secrets init                    make what is missing, keep what is there
-canopsis-deploy secrets check                   all that is missing or unknown; exit code 1 if anything is
+canopsis-deploy secrets init                    generate missing secrets, keep existing ones
+canopsis-deploy secrets check                   list missing or unknown secrets; exit code 1 if there are any
 canopsis-deploy secrets init --vault-password-file ~/.canopsis-vault
 """
-_USAGE = "usage: canopsis-deploy VERB [ARGUMENT…]      canopsis-deploy VERB --help tells more"
+_USAGE = "usage: canopsis-deploy VERB [ARGUMENT…]      canopsis-deploy VERB --help shows details"
 
 
 @command
@@ -64,8 +64,8 @@ def _help(found: dict[str, Playbook]) -> str:
         "  local         build and start it, or update it",
         "",
         "a site's folder:",
-        "  init          a folder with hosts, variables and ansible.cfg",
-        "  secrets       init: make the missing ones; check: list all that is wrong",
+        "  init          create a folder with hosts, variables and ansible.cfg",
+        "  secrets       init: generate missing secrets; check: list problems",
         "",
         "playbooks:",
     ]
@@ -105,7 +105,7 @@ def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
     """Lay the folder of a local site, and deploy it."""
     about = "Build and start a site on this machine. Run it again to repair or update it."
     parse = parser("canopsis-deploy local", about, LOCAL_EXAMPLES)
-    where = "for its variables; made if it is not there (%(default)s)"
+    where = "folder for the site's variables; created if missing (%(default)s)"
     parse.add_argument("--folder", type=Path, default=Path("canopsis-local"), metavar="DIR", help=where)
     args, rest = parse.parse_known_args(argv)
     init(find_home(), args.folder, MAKES_ITS_OWN)
@@ -114,10 +114,10 @@ def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
 
 
 def _init(argv: Sequence[str]) -> int:
-    parse = parser("canopsis-deploy init", "Make a folder for a site: hosts, variables, ansible.cfg.", INIT_EXAMPLES)
-    parse.add_argument("folder", type=Path, metavar="DIR", help="where; made if it is not there")
+    parse = parser("canopsis-deploy init", "Create a folder for a site: hosts, variables, ansible.cfg.", INIT_EXAMPLES)
+    parse.add_argument("folder", type=Path, metavar="DIR", help="the folder; created if missing")
     parse.add_argument("--inventory", default="small", metavar="SAMPLE", help="small, large or local (%(default)s)")
-    parse.add_argument("--user", default="", metavar="NAME", help="who logs in by SSH, if not root; needs sudo there")
+    parse.add_argument("--user", default="", metavar="NAME", help="SSH user, if not root; needs sudo on the hosts")
     args = parse.parse_args(argv)
     laid = init(find_home(), args.folder, args.inventory, args.user)
     for name in laid.wrote:
@@ -140,10 +140,10 @@ def _secrets(argv: Sequence[str]) -> int:
 
 
 def _parse_secrets(argv: Sequence[str]) -> argparse.Namespace:
-    about = "Make or check the secrets of the site whose folder this is."
+    about = "Generate or check the secrets of the site in the current folder."
     parse = parser("canopsis-deploy secrets", about, SECRETS_EXAMPLES)
-    parse.add_argument("verb", choices=("init", "check"), help="make what is missing, or list what is wrong")
-    parse.add_argument("--inventory", "-i", type=Path, metavar="PATH", help="default: the one that ansible.cfg names")
+    parse.add_argument("verb", choices=("init", "check"), help="generate missing secrets, or list problems")
+    parse.add_argument("--inventory", "-i", type=Path, metavar="PATH", help="default: the inventory in ansible.cfg")
     parse.add_argument("--vault-id", action="append", default=[], metavar="ID", help="as for ansible-vault")
     parse.add_argument(
         "--vault-password-file", action="append", default=[], metavar="FILE", help="as for ansible-vault"
@@ -157,11 +157,11 @@ def _make(secrets: Secrets, *, as_json: bool) -> int:
     if as_json:
         show_json({"file": str(secrets.file), "made": made})
     elif not secrets.file.exists() or (not made and secrets.check().own):
-        say("nothing to make: every host of this inventory makes its own secrets")
+        say("nothing to do: every host of this inventory generates its own secrets")
     else:
-        say(f"{secrets.file}: made {', '.join(made) if made else 'nothing, all are there'}")
+        say(f"{secrets.file}: generated {', '.join(made) if made else 'nothing, none is missing'}")
         if not secrets.vault.closes(secrets.file):
-            say(f"It is clear text that only you can read; `ansible-vault encrypt {secrets.file}` closes it.")
+            say(f"The file is plain text that only you can read. To encrypt it: ansible-vault encrypt {secrets.file}")
     return DONE
 
 
@@ -188,16 +188,16 @@ def _as_json(report: Report) -> dict[str, object]:
 
 def _show(report: Report) -> None:
     if report.own:
-        say("every host of this inventory makes its own secrets")
+        say("every host of this inventory generates its own secrets")
         return
     rows = [(name, "missing", f"on {', '.join(hosts)}") for name, hosts in report.missing.items()]
-    rows += [(name, "unknown", "no role has such a variable: a typing error?") for name in report.unknown]
+    rows += [(name, "unknown", "no role has this variable: check its spelling") for name in report.unknown]
     if report.open_to_others:
         rows.append((report.file.name, "readable", f"chmod 600 {report.file}"))
     if not rows:
-        say(f"{report.file}: all secrets are there{', encrypted' if report.vaulted else ''}")
+        say(f"{report.file}: all secrets are present{', encrypted' if report.vaulted else ''}")
         return
     say(f"{report.file}:")
     say(table(("SECRET", "IS", ""), rows))
     if report.missing:
-        say("`canopsis-deploy secrets init` makes what is missing.")
+        say("`canopsis-deploy secrets init` generates the missing secrets.")

@@ -9,7 +9,7 @@ from canopsis.cli.common import DONE, NOT_DONE, command_that_goes_on, own_prefix
 from canopsis.ops.host import hypcontrol, services
 
 EXAMPLES = """
-hypcontrol start      backend, middleware, frontend of etc/hypcontrol.conf; those that run are left alone
+hypcontrol start      backend, middleware, frontend of etc/hypcontrol.conf; skips running services
 hypcontrol status     exit code 0: everything runs; 1: something does not
 hypcontrol stop       everything in reverse, then supervisord
 """
@@ -18,7 +18,7 @@ hypcontrol stop       everything in reverse, then supervisord
 @command_that_goes_on
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``hypcontrol``; return its exit code."""
-    parse = parser("hypcontrol", "Start, stop or look at everything this host runs.", EXAMPLES)
+    parse = parser("hypcontrol", "Start, stop or check all services of this host.", EXAMPLES)
     parse.add_argument("verb", choices=("start", "stop", "restart", "status"), metavar="start|stop|restart|status")
     parse.add_argument(
         "--timeout",

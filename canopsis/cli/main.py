@@ -20,25 +20,25 @@ class SubCommand:
 
 
 COMMANDS = {
-    "status": SubCommand("admin.status", "what is running, and what problems there are"),
+    "status": SubCommand("admin.status", "show running services and problems"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),
     "api": SubCommand("daily.api", "call the API: METHOD PATH [--data JSON]"),
     "config": SubCommand("admin.config", "show, check, explain or sample the configuration"),
-    "rules": SubCommand("daily.rules", "list, show, apply, delete or try the rules of the event filter"),
+    "rules": SubCommand("daily.rules", "list, show, apply, delete or try rules"),
     "dead-letters": SubCommand("daily.dead_letters", "list, show or replay events that could not be processed"),
-    "user": SubCommand("access.user", "users of the API: list, make, change, log out, delete"),
-    "role": SubCommand("access.role", "roles: what users may do, and with which entities"),
-    "key": SubCommand("access.key", "keys of users: list, make, revoke"),
-    "audit": SubCommand("access.audit", "who did what: list or export the audit trail"),
+    "user": SubCommand("access.user", "list, create, change, log out or delete users"),
+    "role": SubCommand("access.role", "list or change roles: their rights and scopes"),
+    "key": SubCommand("access.key", "list, create or revoke API keys"),
+    "audit": SubCommand("access.audit", "list or export the audit trail"),
     "prove": SubCommand("admin.prove", "stop services under load, and check that no event is lost or counted twice"),
     "migrate": SubCommand("admin.migrate", "update the database for this release"),
     "engine": SubCommand("admin.engine", "run an engine process (supervisord does this)"),
-    "version": SubCommand("admin.version", "the version of Canopsis and of its parts"),
+    "version": SubCommand("admin.version", "show the versions of Canopsis and its components"),
 }
 
-_USAGE = "usage: canopsis COMMAND [OPTION…]      canopsis COMMAND --help tells more"
+_USAGE = "usage: canopsis COMMAND [OPTION…]      canopsis COMMAND --help shows details"
 
 
 def main(argv: Sequence[str] | None = None) -> int:

@@ -20,27 +20,27 @@ from canopsis.ops.formats.event_files import Event, Found, Unreadable, read_csv,
 EXAMPLES = """
 send-event --component web1 --resource disk --state 2 --output 'disk is full' --perf-data '/=95%;80;90'
 send-event --event-type ack --component web1 --resource disk --author alice --output 'on it'
-send-event < event.json                 an object, an array, or an object a line
+send-event < event.json                 an object, an array, or one object per line
 send-event --csv events.csv             the first line names the fields
-send-event --spool ~/spool events.json  keeps them while the site is away
-send-event --spool ~/spool --flush      sends what is kept
+send-event --spool ~/spool events.json  keep the events while the site is unreachable
+send-event --spool ~/spool --flush      send the spooled events
 tail -F app.json | send-event --batch 1 --connector app -
 """
 
 _FIELDS = {
     "connector": "kind of source",
-    "connector-name": "which source of that kind (this host)",
+    "connector-name": "name of the source (this host)",
     "event-type": f"{', '.join(SENT_BY_SOURCES)} (check)",
-    "component": "host or application it speaks of",
-    "resource": "part of the component",
+    "component": "the host or application that the event is about",
+    "resource": "a service or part of the component",
     **{name.replace("_", "-"): own.help for name, own in FIELDS.items()},
-    "output": "one line",
-    "long-output": "more lines",
+    "output": "one-line message",
+    "long-output": "further lines of the message",
     "timestamp": "seconds since the epoch (now)",
-    "author": "who did it",
+    "author": "author of the action",
     "perf-data": "Nagios performance data",
-    "event-id": "an id of your own: the same id again is the same event",
-    "state-scale": "what 0 to 3 mean: nagios, severity, or such as ok,warning,warning,critical (nagios)",
+    "event-id": "your own id; events with the same id count once",
+    "state-scale": "meaning of 0 to 3: nagios, severity, or a list like ok,warning,warning,critical (nagios)",
 }
 
 
@@ -68,18 +68,18 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--tag", action="append", metavar="TAG", help="a tag; may be given several times")
     parse.add_argument("--field", action="append", default=[], metavar="NAME=VALUE", help="any other field")
     parse.add_argument("--csv", action="store_true", help="the input is CSV with a header")
-    parse.add_argument("--batch", type=int, default=500, metavar="N", help="events a request (%(default)s)")
+    parse.add_argument("--batch", type=int, default=500, metavar="N", help="events per request (%(default)s)")
     add_options(parse)
-    parse.add_argument("--flush", action="store_true", help="only send what --spool keeps")
+    parse.add_argument("--flush", action="store_true", help="only send the events in --spool")
     parse.add_argument("--quiet", action="store_true", help="show refused events only")
-    parse.add_argument("--json", action="store_true", help="print the results as JSON, an object a line")
+    parse.add_argument("--json", action="store_true", help="print the results as JSON lines")
     args = parse.parse_args(argv)
     if args.batch < 1:
         parse.error("--batch: at least 1")
     if args.flush and (not args.spool or args.file or args.component):
         parse.error("--flush: give --spool DIR, and no events")
     if not (args.flush or args.file or args.component) and sys.stdin.isatty():
-        parse.error("give --component and more, or a FILE, or events on standard input")
+        parse.error("give fields such as --component, or a FILE, or events on standard input")
     return args
 
 
@@ -117,7 +117,7 @@ def _read(args: argparse.Namespace) -> Iterator[Found]:
     try:
         yield from read(lines_of(name))
     except OSError as error:
-        raise InputError("FILE", name, f"a file that can be read ({error.strerror})") from error
+        raise InputError("FILE", name, f"a readable file ({error.strerror})") from error
 
 
 def _send(sender: Sender | Spool, events: Iterable[Found], args: argparse.Namespace) -> bool:

@@ -15,9 +15,9 @@ from canopsis.ops.prefix import Prefix
 
 def add_options(parse: argparse.ArgumentParser) -> None:
     """Add the options that ``sender_of`` reads."""
-    retry = f"try so long while the site is away (default: {PATIENCE:g}, and only when it answers with Retry-After)"
+    retry = f"retry this long if the site is unavailable (default: {PATIENCE:g}, and only after a Retry-After)"
     parse.add_argument("--retry-for", type=float, metavar="SECONDS", help=retry)
-    spool = "keep in this folder what cannot be sent; the next run sends it first"
+    spool = "keep unsent events in this folder; the next run sends them first"
     parse.add_argument("--spool", type=Path, metavar="DIR", help=spool)
 
 

@@ -34,7 +34,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
-    parse = parser("service", "Start, stop or look at a service of this host.", EXAMPLES)
+    parse = parser("service", "Start, stop or check a service of this host.", EXAMPLES)
     parse.add_argument("name", nargs="?", metavar="NAME", help="a service, see --status-all")
     parse.add_argument(
         "verb", nargs="?", choices=("start", "stop", "restart", "status"), metavar="start|stop|restart|status"

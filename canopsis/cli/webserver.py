@@ -61,6 +61,6 @@ def chain(prefix: Prefix) -> tuple[Process, ...]:
         found = settings.chain(prefix)
         found.check(registry.registry())
     except ConfigError as error:
-        _LOG.info("the chain is taken as the engines noted it: %s", error)
+        _LOG.info("using the chain that the engines recorded: %s", error)
         return ()
     return processes(found.documents(registry.registry()))

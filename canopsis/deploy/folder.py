@@ -53,7 +53,7 @@ def init(home: Path, folder: Path, sample: str, user: str = "") -> Laid:
         _check_user(home / "inventories" / sample, folder, user)
     config = folder / CONFIG
     if config.exists() and MARK not in config.read_text(encoding="utf-8"):
-        raise SiteError(f"{config} is not of canopsis-deploy: choose an empty folder, or move that file away")
+        raise SiteError(f"{config} was not created by canopsis-deploy: choose an empty folder, or move that file away")
     _refuse_colon(home)
     laid = Laid([], [])
     fresh = not (folder / HOSTS).exists()
@@ -76,7 +76,7 @@ def init(home: Path, folder: Path, sample: str, user: str = "") -> Laid:
 def _check_user(sample: Path, folder: Path, user: str) -> None:
     """Raise InputError unless ``user`` is a name, and ``init`` writes the file that it stands in."""
     if not re.fullmatch(r"[a-z_][a-z0-9_.-]*", user):
-        raise InputError("--user", user, "a name of a user: small letters, digits, _ . and -")
+        raise InputError("--user", user, "a user name: lower-case letters, digits, _ . and -")
     if not _LOGIN.search((sample / VARIABLES).read_text(encoding="utf-8")):
         raise InputError("--user", user, f"no user, with --inventory {sample.name}: it deploys here, without SSH")
     if (folder / HOSTS).exists() or (folder / VARIABLES).exists():
@@ -89,7 +89,7 @@ def _put_user(path: Path, user: str) -> None:
 
 def _refuse_colon(home: Path) -> None:
     if ":" in str(home):
-        raise SiteError(f"{home}: Ansible cannot take a path with a colon; install Canopsis in another folder")
+        raise SiteError(f"{home}: Ansible cannot use a path with a colon; install Canopsis in another folder")
 
 
 def logs_in_as(folder: Path) -> str:

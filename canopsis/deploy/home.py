@@ -30,7 +30,7 @@ def find_home(package: Path = PACKAGE) -> Path:
         if (folder / "playbooks" / "site.yml").is_file() and (folder / "roles").is_dir():
             return folder
     raise SiteError(
-        f"{package} carries no roles: it was laid on this host by a deployment. "
+        f"{package} has no roles: a deployment installed it on this host. "
         "Deploy from the controller, with the wheel of Canopsis or a checkout"
     )
 
@@ -40,7 +40,7 @@ def find_program(name: str, environ: Mapping[str, str] = os.environ) -> str:
     beside = Path(sys.executable).parent / name
     found = str(beside) if beside.is_file() else shutil.which(name, path=environ.get("PATH", ""))
     if not found:
-        raise SiteError(f"{name} is not here, neither beside {sys.executable} nor in PATH; {GET_ANSIBLE}")
+        raise SiteError(f"{name} was not found beside {sys.executable} or in PATH; {GET_ANSIBLE}")
     return found
 
 
@@ -76,7 +76,7 @@ class Site:
         if config.is_dir():
             config /= CONFIG
         if not config.is_file():
-            raise ConfigError(f"{config}: no such file; make a folder with `canopsis-deploy init DIR`, and cd to it")
+            raise ConfigError(f"{config}: no such file; create a folder with `canopsis-deploy init DIR`, and cd to it")
         return cls(config)
 
     def paths(self, key: str) -> list[Path]:
@@ -96,8 +96,8 @@ class Site:
         if (home / "roles").resolve() not in [path.resolve() for path in roles]:
             shown = ":".join(map(str, roles)) or "nothing"
             raise ConfigError(
-                f"{self.config}, [defaults] roles_path: {shown} is not where this Canopsis has them ({home}/roles); "
-                f"renew it with `canopsis-deploy init {self.config.parent}`, which keeps hosts and variables"
+                f"{self.config}, [defaults] roles_path: {shown} does not point to this release's roles ({home}/roles);"
+                f" update it with `canopsis-deploy init {self.config.parent}`, which keeps hosts and variables"
             )
 
     def inventory(self) -> Path:

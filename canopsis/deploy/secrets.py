@@ -155,7 +155,7 @@ class Secrets:
         kinds = planner.needed(specs.secrets, "", "")
         foreign = [name for name in names if name not in kinds]
         if foreign:
-            raise SiteError(f"{', '.join(foreign)}: given by you, not made here; add it to {self.file} first")
+            raise SiteError(f"{', '.join(foreign)}: cannot be generated; add it to {self.file} first")
         if names:
             wanted = {name: kinds[name] for name in names}
             self.vault.write(self.file, planner.render(planner.complete(self._parse(planner), wanted, os.urandom)))

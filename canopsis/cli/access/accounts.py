@@ -50,7 +50,7 @@ class Accounts:
         """Return a user. Raises InputError naming all there are, StoreError."""
         user = users.get(self.db, name)
         if user is None:
-            there = ", ".join(each.name for each in users.listing(self.db)) or "(there is no user yet)"
+            there = ", ".join(each.name for each in users.listing(self.db)) or "(no users yet)"
             raise InputError("NAME", name, there)
         return user
 

@@ -17,7 +17,7 @@ from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis audit list                           the latest entries
-canopsis audit list --user alice --from 7d   what she did during the last week
+canopsis audit list --user alice --from 7d    her actions in the last week
 canopsis audit list --right users:update      who changed users
 canopsis audit export --from 2026-05-01T00:00:00Z --to 2026-06-01T00:00:00Z > may.jsonl
 """
@@ -25,11 +25,11 @@ canopsis audit export --from 2026-05-01T00:00:00Z --to 2026-06-01T00:00:00Z > ma
 HEADER = ("AT", "USER", "FROM", "RIGHT", "STATUS", "PATH", "REASON")
 
 _FILTERS = {
-    "user": "only what this user did",
-    "right": "only what took this right, as in alarms:act",
-    "path": "only what was done at this address",
-    "from": "only entries not before this: a date with its zone, or 7d for seven days ago",
-    "to": "only entries before this, said in the same way",
+    "user": "only entries of this user",
+    "right": "only actions that needed this right, such as alarms:act",
+    "path": "only requests to this path",
+    "from": "start time: a date with its time zone, or 7d for seven days ago",
+    "to": "end time, in the same format",
 }
 _PAGE = 200
 _WIDTH = 160
@@ -53,10 +53,10 @@ def _asked(given: str | None) -> str | None:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis audit", "List or export the audit trail.", EXAMPLES)
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="list|export")
-    listing = verbs.add_parser("list", help="the latest entries as a table")
+    listing = verbs.add_parser("list", help="show the latest entries as a table")
     listing.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
     listing.add_argument("--json", action="store_true", help="print JSON")
-    export = verbs.add_parser("export", help="all entries, the latest first, one of JSON a line")
+    export = verbs.add_parser("export", help="print all entries as JSON lines, newest first")
     for verb, run in ((listing, _list), (export, _export)):
         verb.set_defaults(run=run)
         for name, told in _FILTERS.items():
@@ -69,7 +69,7 @@ def _list(entries: Iterator[Mapping[str, Any]], args: argparse.Namespace) -> Non
     if args.json:
         show_json(found)
     else:
-        text = table(HEADER, map(_row, found)) if found else "no entry"
+        text = table(HEADER, map(_row, found)) if found else "no entries"
         say("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
 
 

@@ -17,10 +17,10 @@ from canopsis.store.access.accounts import KeyQuery
 from canopsis.store.mongo.query import MAX_LIMIT, Paging
 
 EXAMPLES = """
-canopsis key list                             every key: whose, what it may, until when, when it was used last
-canopsis key make alice --name laptop         makes a key and prints it, once
+canopsis key list                             all keys, with user, role, expiry and last use
+canopsis key make alice --name laptop         create a key and print it once
 canopsis key make alice --name wall --role reader --for 90d
-canopsis key make centreon --state-scale canopsis4      - what 0 to 3 mean in its events
+canopsis key make centreon --state-scale canopsis4      set the meaning of states 0 to 3
 canopsis key revoke alice --name laptop
 """
 
@@ -39,14 +39,14 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis key", "List, create or revoke API keys.", EXAMPLES)
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="list|make|revoke")
-    listing = verbs.add_parser("list", help="all keys")
-    listing.add_argument("--user", metavar="NAME", help="only those of this user")
+    listing = verbs.add_parser("list", help="list keys")
+    listing.add_argument("--user", metavar="NAME", help="only keys of this user")
     make = verbs.add_parser("make", help="create a key and print it; it replaces one of the same name")
     make.add_argument("--role", help="role that limits the key (default: all rights of its user)")
     make.add_argument(
         "--for", dest="lasts", metavar="TIME", help="how long it is valid, such as 90d (default: no limit)"
     )
-    make.add_argument("--state-scale", metavar="SCALE", help="what the states 0 to 3 mean in events sent with it")
+    make.add_argument("--state-scale", metavar="SCALE", help="meaning of states 0 to 3 in events sent with this key")
     revoke = verbs.add_parser("revoke", help="revoke a key")
     for verb in (make, revoke):
         verb.add_argument("user", metavar="NAME", help="name of the user")
@@ -67,7 +67,7 @@ def _list(site: Accounts, args: argparse.Namespace) -> None:
     if args.json:
         show_json([{name: _time(value) if name in _TIMES else value for name, value in each.items()} for each in found])
     else:
-        say(table(_HEADER, map(_row, found)) if found else "no key")
+        say(table(_HEADER, map(_row, found)) if found else "no keys")
 
 
 _TIMES = ("until", "created", "last_used")

@@ -10,10 +10,10 @@ from canopsis.core.rules.role import KIND
 
 EXAMPLES = """
 canopsis role list
-canopsis role show web-team               one as a file
-canopsis role apply roles.yml             makes or replaces what the file holds (YAML or JSON; - for the standard input)
+canopsis role show web-team               print one role as YAML
+canopsis role apply roles.yml             create or replace roles (YAML or JSON; - for standard input)
 canopsis role delete web-team
-canopsis api GET /api/v1/rights           which rights there are
+canopsis api GET /api/v1/rights           list all rights
 """
 
 

@@ -26,12 +26,12 @@ from canopsis.store.access.users import MOST_NAME, NAME, NAMES, AuthKey, User
 EXAMPLES = """
 canopsis user list
 canopsis user ensure alice --role operator --password-file alice.pw     - reads standard input
-canopsis user ensure bob --role reader --role web-team      - several; canopsis role makes own ones
+canopsis user ensure bob --role reader --role web-team      several roles; see canopsis role
 canopsis user ensure nagios --role operator --authkey-file nagios.key
-canopsis user logout alice                    ends her sessions in every browser
+canopsis user logout alice                    end her sessions in every browser
 canopsis user disable alice
 canopsis user delete alice
-canopsis key make alice                       makes a key
+canopsis key make alice                       create an API key
 """
 
 MIN_KEY, MAX_KEY = 16, 256
@@ -46,10 +46,10 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis user", "List or change the users of the API.", EXAMPLES)
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
-    listing = verbs.add_parser("list", help="all users")
+    listing = verbs.add_parser("list", help="list users")
     ensure = verbs.add_parser("ensure", help="create or change a user")
-    ensure.add_argument("--role", dest="roles", action="append", help="a role, or several (new users: reader)")
-    ensure.add_argument("--full-name", metavar="TEXT", help="the name of the person, or what the account is for")
+    ensure.add_argument("--role", dest="roles", action="append", help="a role; may be repeated (new users: reader)")
+    ensure.add_argument("--full-name", metavar="TEXT", help="the person's name, or the account's purpose")
     ensure.add_argument("--mail", metavar="ADDRESS", help="the mail address")
     ensure.add_argument("--password-file", metavar="FILE", help="a file whose first line is the password")
     ensure.add_argument("--authkey-file", metavar="FILE", help="a file whose first line is the key")
@@ -58,7 +58,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     disable = verbs.add_parser("disable", help="stop a user from logging in")
     logout = verbs.add_parser("logout", help="end all sessions of a user")
     delete = verbs.add_parser("delete", help="delete a user")
-    make = verbs.add_parser("key", help="as canopsis key make, or with --revoke as canopsis key revoke")
+    make = verbs.add_parser("key", help="same as canopsis key make; with --revoke, canopsis key revoke")
     make.add_argument("--name", default=MAIN, help="name of the key (%(default)s)")
     make.add_argument("--revoke", action="store_true", help="revoke the key")
     make.set_defaults(role=None, lasts=None, state_scale=None)
@@ -143,7 +143,7 @@ def with_key(user: User, name: str, key: str) -> User:
     """Return ``user`` with the key called ``name``, instead of the one it had. Raises InputError for a poor one."""
     if not MIN_KEY <= len(key) <= MAX_KEY or not key.isascii() or not key.isprintable() or " " in key:
         raise InputError(
-            "authkey", f"{len(key)} characters", f"{MIN_KEY} to {MAX_KEY} letters, digits and signs of ASCII"
+            "authkey", f"{len(key)} characters", f"{MIN_KEY} to {MAX_KEY} ASCII letters, digits and punctuation marks"
         )
     has = any(each.id == name and each.sha256 == digest(key) for each in user.authkeys)
     return user if has else user.with_key(AuthKey(name, digest(key), created=time.time()))
@@ -184,7 +184,7 @@ def _secret(path: str | None, option: str) -> str | None:
     try:
         text = sys.stdin.read() if path == "-" else Path(path).read_text(encoding="utf-8")
     except (OSError, UnicodeDecodeError) as error:
-        raise InputError(option, path, f"a text file that can be read ({error})") from error
+        raise InputError(option, path, f"a readable text file ({error})") from error
     line = text.split("\n", 1)[0].strip("\r")
     if not line:
         raise InputError(option, path, "a file whose first line is not empty")

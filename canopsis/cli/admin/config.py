@@ -13,11 +13,11 @@ from canopsis.ops.configuration.model import FILES
 from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
-canopsis config check                     every problem of every file and of own packages; exit code 2: there is one
-canopsis config show                      what is in effect, and whether a file or a default says so
+canopsis config check                     check all files and custom packages; exit code 2 on any problem
+canopsis config show                      effective values and their origin: file or default
 canopsis config show storage.conf --json
 canopsis config explain resolve_delay     also: SECTION.KEY, a section, a file
-canopsis config sample amqp2engines.conf  the file with every key
+canopsis config sample amqp2engines.conf  a sample file with every key
 """
 
 
@@ -32,13 +32,13 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis config", "Show or check the configuration of the site.", EXAMPLES)
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="show|check|explain|sample")
-    show = verbs.add_parser("show", help="effective values, secrets masked")
-    show.add_argument("file", nargs="?", help="one file; without it, all that are there")
+    show = verbs.add_parser("show", help="show effective values, with secrets masked")
+    show.add_argument("file", nargs="?", help="one file (default: all)")
     checking = verbs.add_parser("check", help="look for problems")
-    explaining = verbs.add_parser("explain", help="what a key means")
-    explaining.add_argument("key", nargs="?", help="KEY, SECTION.KEY, a section or a file; without it, everything")
+    explaining = verbs.add_parser("explain", help="explain a key")
+    explaining.add_argument("key", nargs="?", help="KEY, SECTION.KEY, a section or a file (default: all)")
     explaining.add_argument("--markdown", action="store_true", help="print the reference page of all keys")
-    sample = verbs.add_parser("sample", help="a file with every key at its default")
+    sample = verbs.add_parser("sample", help="print a file with every key at its default")
     sample.add_argument("file", choices=tuple(FILES), metavar="FILE", help=", ".join(FILES))
     for verb, run in ((show, _show), (checking, _check), (explaining, _explain), (sample, _sample)):
         verb.set_defaults(run=run)

@@ -18,7 +18,7 @@ from canopsis.store.mongo import client
 EXAMPLES = """
 canopsis engine run worker
 canopsis engine run worker --instance 2
-canopsis engine forget host3     its engine processes are gone for good: status misses them no more
+canopsis engine forget host3     stop reporting the engines of a removed host as missing
 """
 
 
@@ -27,8 +27,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis engine``; return the exit code of the process."""
     parse = parser("canopsis engine", "Run the engines of one process until SIGTERM, or forget a host.", EXAMPLES)
     parse.add_argument("verb", choices=("run", "forget"), metavar="run|forget")
-    parse.add_argument("name", metavar="PROCESS|HOST", help="a process= of etc/amqp2engines.conf; a host of the site")
-    parse.add_argument("--instance", type=int, default=1, metavar="N", help="which instance on this host (%(default)s)")
+    parse.add_argument("name", metavar="PROCESS|HOST", help="run: a process= of etc/amqp2engines.conf; forget: a host")
+    parse.add_argument(
+        "--instance", type=int, default=1, metavar="N", help="instance number on this host (%(default)s)"
+    )
     args = parse.parse_args(argv)
     if args.verb == "forget":
         return _forget(own_prefix(), args.name)
@@ -48,5 +50,5 @@ def _forget(prefix: Prefix, host: str) -> int:
         count = leases.forget_host(db, host)
     if not count:
         raise InputError("HOST", host, nearest(host, known, what="hosts of engine processes"))
-    say(f"{host}: {count} engine processes forgotten; one that still runs comes back by itself")
+    say(f"{host}: {count} engine processes forgotten; any that still run will register again")
     return DONE

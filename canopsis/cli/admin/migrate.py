@@ -18,7 +18,7 @@ from canopsis.store.access import audit
 from canopsis.store.mongo import client, migrations
 
 EXAMPLES = """
-canopsis migrate           collections, indexes, times to live, changes of documents; a second run changes nothing
+canopsis migrate           update collections, indexes, retention and documents; a second run changes nothing
 canopsis migrate --json    {"changed": false, "version": 1, "changes": []}
 """
 
@@ -79,6 +79,6 @@ def _catch_up(prefix: Prefix, stop: threading.Event) -> None:
         except StoreError as error:
             # The engines say it themselves when the database is away.
             if behind:
-                _LOG.warning("the migration failed and is tried again: %s", error)
+                _LOG.warning("the migration failed, retrying: %s", error)
         else:
             return

@@ -25,9 +25,9 @@ from canopsis.ops.prove.outages import Strike
 from canopsis.ops.prove.run import Options, Proof, Round, Site
 
 EXAMPLES = """
-canopsis prove                                          says what it will do, and asks
+canopsis prove                                          show the plan and ask for confirmation
 canopsis prove --yes --rounds 200                       the same without asking
-canopsis prove --strikes engines,webserver --rounds 50  leaves the servers alone
+canopsis prove --strikes engines,webserver --rounds 50  spare the database and the broker
 canopsis prove --strikes '' --command-strike web2 'ssh web2 hypcontrol stop' 'ssh web2 hypcontrol start'
 canopsis prove --yes --json --seed 7 >proof.json        the same plan each time
 """
@@ -59,31 +59,40 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     what = (
-        "Send events while programs of the site are killed and frozen, and tell whether every event is stored once "
-        "and every alarm is as it must be. Interrupts the site."
+        "Send events while killing and freezing the site's programs, then check that every event is stored "
+        "once and every alarm is correct. This interrupts the site."
     )
     parse = parser("canopsis prove", what, EXAMPLES)
-    parse.add_argument("--rounds", type=_count, default=20, help="how many rounds (%(default)s)")
-    parse.add_argument("--events", type=_count, default=150, help="events of a round (%(default)s)")
-    parse.add_argument("--entities", type=_count, default=12, help="entities of a round (%(default)s)")
-    parse.add_argument("--rate", type=_seconds, default=50.0, help="events a second (%(default)g)")
-    parse.add_argument("--seed", type=int, help="the same number makes the same plan (default: any)")
-    parse.add_argument("--strikes", default=EVERYTHING, metavar="KIND,…", help="on programs of this host (%(default)s)")
-    parse.add_argument("--command-strike", nargs=3, action="append", default=[], metavar=("NAME", "BEGIN", "END"))
-    parse.add_argument("--freeze", type=_seconds, default=4.0, metavar="SECONDS", help="the longest one (%(default)g)")
+    parse.add_argument("--rounds", type=_count, default=20, help="number of rounds (%(default)s)")
+    parse.add_argument("--events", type=_count, default=150, help="events per round (%(default)s)")
+    parse.add_argument("--entities", type=_count, default=12, help="entities per round (%(default)s)")
+    parse.add_argument("--rate", type=_seconds, default=50.0, help="events per second (%(default)g)")
+    parse.add_argument("--seed", type=int, help="the same seed gives the same plan (default: random)")
     parse.add_argument(
-        "--patience", type=_seconds, default=180.0, metavar="SECONDS", help="for a recovery (%(default)g)"
+        "--strikes", default=EVERYTHING, metavar="KIND,…", help="faults to inject on this host (%(default)s)"
     )
-    parse.add_argument("--url", action="append", default=[], help="an API; several: the next one where one is away")
+    parse.add_argument(
+        "--command-strike",
+        nargs=3,
+        action="append",
+        default=[],
+        metavar=("NAME", "BEGIN", "END"),
+        help="a custom fault: its name, and the commands that begin and end it",
+    )
+    parse.add_argument("--freeze", type=_seconds, default=4.0, metavar="SECONDS", help="longest freeze (%(default)g)")
+    parse.add_argument(
+        "--patience", type=_seconds, default=180.0, metavar="SECONDS", help="time limit for a recovery (%(default)g)"
+    )
+    parse.add_argument("--url", action="append", default=[], help="URL of the API; repeat it for failover")
     parse.add_argument("--keep", action="store_true", help="leave the alarms open")
-    parse.add_argument("--yes", action="store_true", help="do not ask")
+    parse.add_argument("--yes", action="store_true", help="do not ask for confirmation")
     parse.add_argument("--json", action="store_true", help="print JSON; progress goes to standard error")
     return parse.parse_args(argv)
 
 
 def _count(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"{text!r} is refused; allowed: a whole number from 1 on")
+        raise argparse.ArgumentTypeError(f"{text!r} is refused; allowed: a whole number of at least 1")
     return int(text)
 
 
@@ -145,14 +154,16 @@ def _strikes(prefix: Prefix, args: argparse.Namespace) -> list[Strike]:
     found = outages.of_programs(kinds, Supervisor(prefix.socket)) if kinds else []
     found += [outages.Command(*each) for each in args.command_strike]
     if not found:
-        raise InputError("--strikes", args.strikes, f"{EVERYTHING}, or a --command-strike: else nothing is proved")
+        raise InputError(
+            "--strikes", args.strikes, f"{EVERYTHING}, or a --command-strike: the proof needs at least one fault"
+        )
     return found
 
 
 def _refuse_unless_well(site: Site) -> None:
     problems = site.problems()
     if problems:
-        raise SiteError("\n  ".join(("the site is not well, nothing was done:", *problems)))
+        raise SiteError("\n  ".join(("the site is not healthy, nothing was done:", *problems)))
 
 
 def intent(options: Options, found: Sequence[Strike], apis: Sequence[ClientSettings]) -> str:
@@ -161,11 +172,11 @@ def intent(options: Options, found: Sequence[Strike], apis: Sequence[ClientSetti
     return "\n".join(
         (
             f"canopsis prove on {', '.join(url for api in apis for url in api.urls)}, seed {options.seed}",
-            f"  sends {options.rounds} rounds of {options.events} events, about {options.rate:g} a second, "
-            f"for entities of its own (connector {plan.CONNECTOR}, component {options.name}-…)",
-            f"  strikes meanwhile, at first one after the other, then at random: {', '.join(s.name for s in found)}",
-            "  the site is interrupted again and again: sources without retries lose what they send then",
-            f"  its alarms are {left}; its events and alarms stay as long as any others",
+            f"  sends {options.rounds} rounds of {options.events} events, about {options.rate:g} per second, "
+            f"for test entities (connector {plan.CONNECTOR}, component {options.name}-…)",
+            f"  injects these faults, first in order, then at random: {', '.join(s.name for s in found)}",
+            "  interrupts the site repeatedly: sources that do not retry will lose events",
+            f"  its alarms are {left}; the usual retention applies to its events and alarms",
         )
     )
 
@@ -174,8 +185,8 @@ def _ask(yes: bool) -> None:
     if yes:
         return
     if not sys.stdin.isatty():
-        raise SiteError("nothing was done: there is no terminal to ask; --yes does it without asking")
-    if input("Go on? Type yes: ").strip().lower() != "yes":
+        raise SiteError("nothing was done: no terminal for confirmation; use --yes")
+    if input("Continue? Type yes: ").strip().lower() != "yes":
         raise SiteError("nothing was done")
 
 
@@ -194,14 +205,14 @@ def prove(proof: Proof, options: Options, as_json: bool) -> int:
             show(report.row(each))
         again = proof.again()
     except CanopsisError as error:
-        complain(f"the proof was given up: {error}")
+        complain(f"the proof was aborted: {error}")
         return USAGE
     finally:
         left = proof.end()
         for text in left:
             complain(f"after the proof: {text}")
         if not left:
-            murmur("the site is well")
+            murmur("the site is healthy")
     wrong = [*(text for each in rounds for text in each.differences.texts), *again.texts, *left]
     show(report.total(rounds, again))
     show(report.verdict(rounds, wrong))

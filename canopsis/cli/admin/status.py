@@ -20,7 +20,7 @@ from canopsis.ops.rabbitmqctl import list_queues
 
 EXAMPLES = """
 canopsis status           exit code 0: all is well; 1: something is wrong or still starting;
-                          3: no event is accepted, or none is worked off; 2: wrong usage or configuration
+                          3: events are not accepted or not processed; 2: wrong usage or configuration
 canopsis status --json
 """
 
@@ -65,13 +65,13 @@ def _ask(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
         silent = api.silent()
     except (CanopsisError, ValueError) as error:
         return None, [Problem("down", "the API", str(error))]
-    todo = "there: service webserver status"
+    todo = "on that host, run: service webserver status"
     return status, [Problem("degraded", f"web server {url}", why, todo) for url, why in silent.items()]
 
 
 def _unkept(prefix: Prefix) -> Iterator[Problem]:
     if daemon.answers(prefix) and not daemon.keepers(prefix):
-        what = "nothing would start the site again if supervisord were killed: its keeper is gone"
+        what = "the keeper is not running: nothing will restart supervisord if it is killed"
         yield Problem("degraded", "this host", what, "do: hypcontrol start")
 
 
@@ -94,9 +94,9 @@ def _logs(prefix: Prefix, found: Sequence[services.State], status: Facts | None)
 
 HEADS = {
     "well": "it works, with warnings:",
-    "starting": "it is starting:",
+    "starting": "the site is starting:",
     "degraded": "what is wrong:",
-    "down": "it does not work; what is wrong:",
+    "down": "the site is down:",
 }
 
 

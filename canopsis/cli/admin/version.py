@@ -20,7 +20,7 @@ PARTS = ("kombu", "pymongo", "Flask", "gunicorn", "supervisor", "msgspec")
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis version``; return its exit code."""
-    parse = parser("canopsis version", "Show the version of Canopsis and of its parts.", EXAMPLES)
+    parse = parser("canopsis version", "Show the versions of Canopsis and its components.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
     versions = {"canopsis": __version__, "python": platform.python_version()} | {n: metadata.version(n) for n in PARTS}

@@ -46,7 +46,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
-    parse = parser("canopsis act", "Do something to alarms.", EXAMPLES)
+    parse = parser("canopsis act", "Acknowledge, snooze, cancel or otherwise act on alarms.", EXAMPLES)
     actions = parse.add_subparsers(dest="action", required=True, metavar="ACTION")
     for action in ACTIONS.values():
         _add(actions.add_parser(action.name, help=action.summary, description=action.summary), action)
@@ -57,9 +57,9 @@ def _add(parse: argparse.ArgumentParser, action: EventType) -> None:
     parse.add_argument(
         "ids", nargs="*", metavar="ID", help="ids or names of alarms; or select them with the options below"
     )
-    parse.add_argument("--message", required="output" in action.required, help="why; shown with the alarm")
+    parse.add_argument("--message", required="output" in action.required, help="the reason, shown with the alarm")
     person = os.environ.get("SUDO_USER")
-    parse.add_argument("--author", default=person, help="who does it, shown behind the message (who called sudo)")
+    parse.add_argument("--author", default=person, help="name shown after the message (default: the sudo user)")
     for name, own in action.fields.items():
         parse.add_argument(f"--{name.replace('_', '-')}", dest=name, required=name in action.required, help=own.help)
     add_filters(parse, "--in-state")
@@ -108,7 +108,7 @@ def _seconds(text: str) -> float:
 def _which(args: argparse.Namespace) -> dict[str, Any]:
     found = {name: value for name, value in filters(args).items() if value is not None}
     if args.ids and found:
-        raise InputError("ID", args.ids[0], "ids, or options that say which alarms, not both")
+        raise InputError("ID", args.ids[0], "either alarm ids or filter options, not both")
     if not args.ids and not found:
         raise InputError("ID", "nothing", f"ids of alarms, or one of --in-{', --'.join(FILTERS)}")
     return {"alarm_ids": args.ids} if args.ids else {"filter": found}
@@ -121,8 +121,8 @@ def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> No
         raise SiteError(f"cannot count the alarms: {answer.problem()}")
     question = f"{args.action}: {answer.json()['total']} alarms"
     if not sys.stdin.isatty():
-        raise SiteError(f"{question}; give --yes to do it without being asked")
-    murmur(f"{question}; go on? [y/N]")
+        raise SiteError(f"{question}; use --yes to confirm")
+    murmur(f"{question}; continue? [y/N]")
     if sys.stdin.readline().strip().lower() not in ("y", "yes"):
         raise SiteError("nothing was done")
 
@@ -149,8 +149,8 @@ def _told(task: Mapping[str, Any], args: argparse.Namespace) -> int:
     if args.json:
         show_json(task)
     else:
-        pending = f", {task['pending']} not handled yet (task {task['task_id']})" if task["pending"] else ""
-        say(f"{args.action}: {task['total']} alarms, {task['applied']} changed, {task['failed']} not{pending}")
+        pending = f", {task['pending']} pending (task {task['task_id']})" if task["pending"] else ""
+        say(f"{args.action}: {task['total']} alarms, {task['applied']} changed, {task['failed']} failed{pending}")
         for each in task["failures"][:_MOST_SHOWN]:
             complain(f"{each['alarm_id']}: {each['reason']}")
     return DONE if task["applied"] == task["total"] else NOT_DONE

@@ -25,10 +25,10 @@ from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
-canopsis alarms                              open alarms, the newest first
-canopsis alarms --watch                      the same, fresh every 2 s, until Ctrl-C
+canopsis alarms                              open alarms, newest first
+canopsis alarms --watch                      the same, refreshed every 2 s, until Ctrl-C
 canopsis alarms state:critical acked:no      as in the search field of the console
-canopsis alarms 'host:par-*' -state:warning not slow        wildcards, and what is left out
+canopsis alarms 'host:par-*' -state:warning not slow        wildcards and exclusions
 canopsis alarms --state critical --not-acked
 canopsis alarms --component web1 --show all --limit 20
 canopsis alarms --component web1 --resource disk --steps
@@ -67,13 +67,17 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis alarms", "Show alarms.", EXAMPLES)
     parse.add_argument("words", nargs="*", metavar="WORD", help="words to search for, or NAME:VALUE as in the console")
-    parse.add_argument("--show", choices=("open", "resolved", "all"), default="open", help="which ones (%(default)s)")
+    parse.add_argument(
+        "--show", choices=("open", "resolved", "all"), default="open", help="which alarms to show (%(default)s)"
+    )
     add_filters(parse)
     parse.add_argument("--sort", metavar="FIELD", help="sort by this field (default: newest first)")
     parse.add_argument("--descending", action="store_true", help="with --sort: in descending order")
     parse.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
     shown = parse.add_mutually_exclusive_group()
-    shown.add_argument("--steps", action="store_true", help="the history of each alarm, newest first, --limit steps")
+    shown.add_argument(
+        "--steps", action="store_true", help="show each alarm's history, newest first, up to --limit steps"
+    )
     shown.add_argument("--watch", action="store_true", help="refresh until Ctrl-C; Enter refreshes immediately")
     parse.add_argument("--interval", type=float, default=2.0, help="seconds between refreshes (%(default)g)")
     parse.add_argument("--json", action="store_true", help="print JSON; with --watch one line per refresh")
@@ -86,15 +90,15 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 def add_filters(parse: argparse.ArgumentParser, state: str = "--state") -> None:
     """Add the options that say which alarms; ``state`` is the name of the one of states."""
-    parse.add_argument(state, dest="of_state", help=f"only these states: {', '.join(STATES)}, several with commas")
+    parse.add_argument(state, dest="of_state", help=f"only these states: {', '.join(STATES)}, comma-separated")
     for name in ("connector", "component", "resource", "tag"):
-        parse.add_argument(f"--{name}", help=f"only those of this {name}")
+        parse.add_argument(f"--{name}", help=f"only alarms of this {name}")
     parse.add_argument("--search", help="words in names, output or tags")
     for name, done in (("acked", "acknowledged"), ("snoozed", "snoozed")):
         choice = parse.add_mutually_exclusive_group()
-        choice.add_argument(f"--{name}", dest=name, action="store_const", const="true", help=f"only {done} ones")
+        choice.add_argument(f"--{name}", dest=name, action="store_const", const="true", help=f"only {done} alarms")
         choice.add_argument(
-            f"--not-{name}", dest=name, action="store_const", const="false", help=f"only those not {done}"
+            f"--not-{name}", dest=name, action="store_const", const="false", help=f"only alarms that are not {done}"
         )
 
 
@@ -118,7 +122,7 @@ def states(text: str) -> str:
     words = [word.strip().lower() for word in text.split(",")]
     numbers = [str(STATES.index(word)) if word in STATES else word for word in words]
     if not set(numbers) <= {"0", "1", "2", "3"}:
-        raise InputError("--state", text, f"{', '.join(STATES)}, or 0 to 3, with commas")
+        raise InputError("--state", text, f"{', '.join(STATES)}, or 0 to 3, comma-separated")
     return ",".join(numbers)
 
 

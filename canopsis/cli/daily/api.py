@@ -27,9 +27,9 @@ METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE")
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis api``; return its exit code: 0 when the answer is below 400."""
-    parse = parser("canopsis api", "Call the API of the site; its answer is printed.", EXAMPLES)
+    parse = parser("canopsis api", "Call the site's API and print the response.", EXAMPLES)
     parse.add_argument("method", type=str.upper, choices=METHODS, metavar="METHOD", help=", ".join(METHODS))
-    parse.add_argument("path", metavar="PATH", help="with its query, as in /api/v1/alarms?limit=5")
+    parse.add_argument("path", metavar="PATH", help="path and query, such as /api/v1/alarms?limit=5")
     parse.add_argument("--data", metavar="JSON|@FILE|-", help="the body: JSON, a file, or - for standard input")
     args = parse.parse_args(argv)
     if not args.path.startswith("/"):
@@ -49,7 +49,7 @@ def read_data(given: str) -> bytes:
     try:
         return Path(given[1:]).read_bytes()
     except OSError as error:
-        raise InputError("--data", given, f"@ and a file that can be read ({error.strerror})") from error
+        raise InputError("--data", given, f"@ followed by a readable file ({error.strerror})") from error
 
 
 def show(answer: Answer) -> None:

@@ -20,9 +20,9 @@ EXAMPLES = """
 canopsis dead-letters list --engine cleaner_events --limit 5
 canopsis dead-letters show ID         with the original bytes
 canopsis dead-letters replay ID ID    publish the original bytes again
-canopsis dead-letters replay ID --body mended.json    publish that in its place (- for the standard input)
+canopsis dead-letters replay ID --body fixed.json    publish this file instead (- for standard input)
 canopsis dead-letters replay --all    all that were neither replayed nor discarded
-canopsis dead-letters discard ID --comment "a test of ours"
+canopsis dead-letters discard ID --comment "only a test"
 """
 
 HEADER = ("ID", "RECEIVED", "ENGINE", "REASON")
@@ -42,20 +42,20 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis dead-letters", "List events that could not be processed, or replay them.", EXAMPLES)
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="list|show|replay|discard")
-    listing = verbs.add_parser("list", help="the latest ones")
+    listing = verbs.add_parser("list", help="list the latest dead letters")
     listing.add_argument("--engine", help="only those of this engine")
     listing.add_argument("--field", help="only those refused because of this field")
-    listing.add_argument("--search", help="words of the reason")
+    listing.add_argument("--search", help="words to search for in the reason")
     listing.add_argument("--limit", type=int, default=20, help="maximum number (%(default)s)")
-    show = verbs.add_parser("show", help="one with its original bytes")
+    show = verbs.add_parser("show", help="show a dead letter with its original bytes")
     show.add_argument("id", metavar="ID")
     replay = verbs.add_parser("replay", help="publish the original bytes again")
     replay.add_argument("ids", nargs="*", metavar="ID")
     replay.add_argument("--all", action="store_true", help="all that were neither replayed nor discarded")
     replay.add_argument("--body", type=argparse.FileType(encoding="utf-8"), metavar="FILE", help="publish this instead")
-    discard = verbs.add_parser("discard", help="mark it as done without replaying it")
+    discard = verbs.add_parser("discard", help="mark as done without replaying")
     discard.add_argument("ids", nargs="+", metavar="ID")
-    discard.add_argument("--comment", default="", help="why")
+    discard.add_argument("--comment", default="", help="the reason")
     for verb, run in ((listing, _list), (show, _show), (replay, _replay), (discard, _discard)):
         verb.set_defaults(run=run)
         verb.add_argument("--json", action="store_true", help="print JSON")
@@ -63,7 +63,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     if args.verb == "replay" and bool(args.ids) == args.all:
         parse.error("give one ID or more, or --all")
     if args.verb == "replay" and args.body and len(args.ids) != 1:
-        parse.error("--body takes the place of one letter: give its ID")
+        parse.error("--body replaces a single dead letter: give one ID")
     return args
 
 

@@ -26,15 +26,15 @@ from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis rules list                      every rule of the event filter, with its counts
-canopsis rules show owners               one as a file, with what it did and why it failed last
-canopsis rules apply rules.yml more/     make or replace what the files hold (YAML or JSON; - for the standard input)
-canopsis rules try rules.yml --event event.json        what the rules would do, beside those that are saved
-canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored event, without the others
+canopsis rules show owners               one rule as YAML, with its counts and last failure
+canopsis rules apply rules.yml more/     create or replace rules (YAML or JSON; - for standard input)
+canopsis rules try rules.yml --event event.json        dry run, together with the saved rules
+canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored event, without the saved rules
 canopsis rules delete owners
-canopsis rules list --kind table         tables that rules look into
-canopsis rules list --kind notification-rule           who is told of alarms
+canopsis rules list --kind table         lookup tables
+canopsis rules list --kind notification-rule           notification rules
 canopsis rules list --kind mail-server                 the servers that send their mail
-canopsis rules try mapper.yml --payload payload.json   what a mapper would make of what a tool sends
+canopsis rules try mapper.yml --payload payload.json   dry run of a mapper on a tool's payload
 """
 
 KINDS = kinds()
@@ -63,17 +63,17 @@ def run(prog: str, description: str, examples: str, first: str, argv: Sequence[s
 def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:
     noun = "rule" if first == FIRST else first
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
-    listing = verbs.add_parser("list", help=f"every {noun}")
-    show = verbs.add_parser("show", help=f"one {noun} as a file")
+    listing = verbs.add_parser("list", help=f"list {noun}s")
+    show = verbs.add_parser("show", help=f"print one {noun} as YAML")
     show.add_argument("id", metavar="ID")
-    apply = verbs.add_parser("apply", help=f"make or replace the {noun}s in files")
+    apply = verbs.add_parser("apply", help=f"create or replace {noun}s from files")
     apply.add_argument("files", nargs="+", metavar="FILE", help=f"a file of {noun}s, a folder of them, or -")
     delete = verbs.add_parser("delete", help=f"delete {noun}s")
     delete.add_argument("ids", nargs="+", metavar="ID")
     for verb, run in ((listing, _list), (show, _show), (apply, _apply), (delete, _delete)):
         verb.set_defaults(run=run, kind=first)
         verb.add_argument("--json", action="store_true", help="print JSON")
-    kinds_help = "of this kind (%(default)s)" if first == FIRST else argparse.SUPPRESS
+    kinds_help = "kind of rule (%(default)s)" if first == FIRST else argparse.SUPPRESS
     for verb in (listing, show, delete):
         verb.add_argument("--kind", choices=KINDS, default=first, help=kinds_help)
     if first == FIRST:
@@ -81,13 +81,13 @@ def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | Non
     args = parse.parse_args(argv)
     if args.verb == "try" and len(_tried(args)) != 1:
         ways = [f"--{kind.tried_on} FILE" for kind in KINDS.values() if kind.tried_on]
-        parse.error(f"give what they are tried on: {', '.join(ways)} or --stored EVENT_ID")
+        parse.error(f"give the input for the dry run: {', '.join(ways)} or --stored EVENT_ID")
     return args
 
 
 def _add_try(attempt: argparse.ArgumentParser) -> None:
     attempt.set_defaults(run=_try)
-    attempt.add_argument("files", nargs="*", metavar="FILE", help="rules to try that are not saved")
+    attempt.add_argument("files", nargs="*", metavar="FILE", help="unsaved rules to try")
     for kind in KINDS.values():
         if kind.tried_on:
             told = f"{kind.tried_on}s to try each {kind.noun or kind.name} on"

@@ -180,7 +180,7 @@ def test_an_interrupted_start_goes_on_by_itself(slow):
     starting.send_signal(signal.SIGINT)
     _, errors = starting.communicate(timeout=60)
     assert starting.returncode == 130
-    assert errors == "interrupted: run the same again, it goes on from what is there\n"
+    assert errors == "interrupted: run the same command again to continue\n"
     (slow.prefix.path / "gate").touch()
     assert slow.command("service", "mongodb", "start").returncode == 0
     assert copies(slow) == {"mongodb": 1}

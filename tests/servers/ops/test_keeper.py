@@ -63,7 +63,7 @@ def test_f7_a_keeper_that_is_gone_is_named_and_comes_back_with_the_next_command(
     assert list(status._unkept(kept.prefix)) == []
     assert processes.end(kept.keepers(), signal.SIGKILL, 10) == []
     (found,) = status._unkept(kept.prefix)
-    assert "its keeper is gone" in found.text()
+    assert "the keeper is not running" in found.text()
     assert kept.command("hypcontrol", "start").returncode == 0
     assert list(status._unkept(kept.prefix)) == []
 

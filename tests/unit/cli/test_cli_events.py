@@ -146,7 +146,7 @@ class TestInput:
 
     def test_a_file_that_is_not_there(self, taking, capsys):
         assert send_event.main(["/nowhere.json"]) == 2
-        assert "FILE: '/nowhere.json' is refused; allowed: a file that can be read" in capsys.readouterr().err
+        assert "FILE: '/nowhere.json' is refused; allowed: a readable file" in capsys.readouterr().err
         assert taking.asked == []
 
     def test_b13_bytes_that_are_not_utf8(self, taking, monkeypatch):

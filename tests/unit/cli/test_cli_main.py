@@ -128,7 +128,7 @@ def test_f7_ctrl_c_says_that_the_same_command_again_heals(capsys, monkeypatch):
     for module, argv in ((hypcontrol, ["start"]), (service, ["mongodb", "start"])):
         monkeypatch.setattr(module, "own_prefix", interrupted)
         assert module.main(argv) == 130
-        assert capsys.readouterr().err == "interrupted: run the same again, it goes on from what is there\n"
+        assert capsys.readouterr().err == "interrupted: run the same command again to continue\n"
 
 
 def test_a_bug_is_not_hidden():

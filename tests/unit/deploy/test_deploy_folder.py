@@ -45,7 +45,7 @@ def test_g1_a_sample_says_who_logs_in(tmp_path, sample, capsys):
 
 
 def test_g1_a_user_that_cannot_be_put_in_is_refused(tmp_path):
-    with pytest.raises(InputError, match="a name of a user"):
+    with pytest.raises(InputError, match="a user name"):
         folders.init(ROOT, tmp_path / "a", "small", "a user")
     with pytest.raises(InputError, match="without SSH"):
         folders.init(ROOT, tmp_path / "a", "local", "debian")

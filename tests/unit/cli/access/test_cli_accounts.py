@@ -81,9 +81,7 @@ class TestUser:
 
     def test_a_secret_file_that_is_not_there(self, database, capsys):
         assert user.main(["ensure", "bob", "--password-file", "/nowhere"]) == 2
-        assert (
-            "--password-file: '/nowhere' is refused; allowed: a text file that can be read" in capsys.readouterr().err
-        )
+        assert "--password-file: '/nowhere' is refused; allowed: a readable text file" in capsys.readouterr().err
         assert database == {}
 
     def test_a_short_password(self, database, tmp_path, capsys):
@@ -137,7 +135,7 @@ class TestUser:
     @pytest.mark.parametrize("verb", ["logout", "enable", "disable"])
     def test_a_user_that_is_not_there(self, database, verb, capsys):
         assert user.main([verb, "bob"]) == 2
-        assert "NAME: 'bob' is refused; allowed: (there is no user yet)" in capsys.readouterr().err
+        assert "NAME: 'bob' is refused; allowed: (no users yet)" in capsys.readouterr().err
         database["alice"] = User(name="alice")
         user.main([verb, "bob"])
         assert "allowed: alice" in capsys.readouterr().err

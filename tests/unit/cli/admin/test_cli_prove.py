@@ -46,7 +46,7 @@ def fake(prefix, monkeypatch, struck):
 def test_a_proof_ends_with_0(fake, struck, capsys):
     assert prove.main([*SMALL, "--yes", "--seed", "1"]) == 0
     out = capsys.readouterr().out
-    assert "sends 2 rounds of 40 events, about 9999 a second" in out
+    assert "sends 2 rounds of 40 events, about 9999 per second" in out
     assert "at random: cut" in out
     assert "proved: " in out
     assert out.count("  cut 0.") == 2
@@ -69,7 +69,7 @@ def test_what_is_wrong_ends_with_1_and_is_named(fake, capsys):
 def test_a_strike_that_fails_ends_with_2(fake, monkeypatch, capsys):
     monkeypatch.setattr(prove.outages, "of_programs", lambda *_: [Command("cut", "exit 7", "true")])
     assert prove.main([*SMALL, "--yes"]) == 2
-    assert "the proof was given up: cut: ended with 7" in capsys.readouterr().err
+    assert "the proof was aborted: cut: ended with 7" in capsys.readouterr().err
     assert all(entity.alarms[-1].state == 0 for entity in fake.entities.values() if entity.alarms)
 
 
@@ -81,7 +81,7 @@ def test_ctrl_c_takes_the_strike_back_and_tells_so(fake, struck, monkeypatch, ca
     assert prove.main([*SMALL, "--yes"]) == 130
     done = capsys.readouterr()
     assert "proved" not in done.out
-    assert "the site is well" in done.err
+    assert "the site is healthy" in done.err
     assert not struck.exists()
     assert all(entity.alarms[-1].state == 0 for entity in fake.entities.values() if entity.alarms)
 
@@ -89,7 +89,7 @@ def test_ctrl_c_takes_the_strike_back_and_tells_so(fake, struck, monkeypatch, ca
 def test_without_a_terminal_nothing_is_done_unless_told(fake, monkeypatch, capsys):
     monkeypatch.setattr("sys.stdin.isatty", lambda: False, raising=False)
     assert prove.main([*SMALL]) == 2
-    assert "there is no terminal to ask; --yes" in capsys.readouterr().err
+    assert "no terminal for confirmation; use --yes" in capsys.readouterr().err
     assert fake.posts == []
 
 
@@ -104,7 +104,7 @@ def test_on_a_terminal_it_asks(fake, monkeypatch, answer, code):
 def test_a_site_that_is_not_well_is_left_alone(fake, monkeypatch, capsys):
     monkeypatch.setattr(prove, "look", lambda _prefix: Report([], problems=[Problem("down", "mongodb", "is FATAL")]))
     assert prove.main([*SMALL, "--yes"]) == 2
-    assert "the site is not well, nothing was done:\n  mongodb: is FATAL" in capsys.readouterr().err
+    assert "the site is not healthy, nothing was done:\n  mongodb: is FATAL" in capsys.readouterr().err
     assert fake.posts == []
 
 
@@ -115,7 +115,7 @@ def test_a_site_that_is_not_well_is_left_alone(fake, monkeypatch, capsys):
             ("--strikes", "disks"),
             "--strikes: 'disks' is refused; allowed: engines, webserver, broker, database, freeze",
         ),
-        (("--strikes", ""), "else nothing is proved"),
+        (("--strikes", ""), "needs at least one fault"),
         (("--events", "4000"), "--events: 4000 is refused; allowed: at most 40 for each of 12 entities"),
     ],
 )

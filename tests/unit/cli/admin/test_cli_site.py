@@ -185,14 +185,14 @@ class TestStatus:
         api.answer([SITE | {"problems": [problem], "servers": [blocked]}])
         assert status.main([]) == 3
         out = capsys.readouterr().out
-        assert out.endswith("\n\nit does not work; what is wrong:\n  queue q: does not exist; restart it\n")
+        assert out.endswith("\n\nthe site is down:\n  queue q: does not exist; restart it\n")
         assert ["mongodb", "BLOCKED", "6.0.5", "127.0.0.1:1"] in [line.split() for line in out.splitlines()]
 
     def test_a6_a_site_that_starts_is_not_well(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.answer([SITE | {"problems": [{"severity": "starting", "where": "worker", "what": "no partitions yet"}]}])
         assert status.main([]) == 1
-        assert capsys.readouterr().out.endswith("\n\nit is starting:\n  worker: no partitions yet\n")
+        assert capsys.readouterr().out.endswith("\n\nthe site is starting:\n  worker: no partitions yet\n")
 
     def test_a1_the_end_of_a_log_names_the_cause(self, api, prefix, programs, capsys):
         log = prefix.path / "worker.log"

@@ -34,7 +34,7 @@ def posted(api: FakeApi) -> dict[str, Any]:
 def test_alarms_by_their_ids(done, capsys):
     assert act.main(["ack", "a1", "a2", "--message", "on it"]) == 0
     assert posted(done) == {"action": "ack", "parameters": {"message": "on it"}, "alarm_ids": ["a1", "a2"]}
-    assert capsys.readouterr().out == "ack: 2 alarms, 2 changed, 0 not\n"
+    assert capsys.readouterr().out == "ack: 2 alarms, 2 changed, 0 failed\n"
 
 
 def test_d8_an_alarm_by_the_name_that_is_shown_and_a_time_with_its_unit(done):
@@ -97,7 +97,7 @@ def test_where_nobody_can_be_asked_it_wants_yes(api, capsys, monkeypatch):
     api.answer([TASK], total=70)
     monkeypatch.setattr(sys, "stdin", io.StringIO())
     assert act.main(["ack", "--component", "web1"]) == 1
-    assert "ack: 70 alarms; give --yes" in capsys.readouterr().err
+    assert "ack: 70 alarms; use --yes" in capsys.readouterr().err
 
 
 def test_it_waits_for_what_comes_of_it_and_says_why_not(api, capsys):
@@ -113,13 +113,13 @@ def test_it_waits_for_what_comes_of_it_and_says_why_not(api, capsys):
     api.respond = respond
     assert act.main(["ack", "a1", "a2"]) == 1
     out, err = capsys.readouterr()
-    assert out == "ack: 2 alarms, 1 changed, 1 not\n"
+    assert out == "ack: 2 alarms, 1 changed, 1 failed\n"
     assert "a2: gone" in err
 
 
 def test_who_does_not_wait_gets_the_task(api, capsys):
     api.answer([TASK | {"pending": 2, "applied": 0}])
     assert act.main(["ack", "a1", "a2", "--wait", "0"]) == 1
-    assert "2 not handled yet (task t1)" in capsys.readouterr().out
+    assert "2 pending (task t1)" in capsys.readouterr().out
     assert act.main(["ack", "a1", "a2", "--wait", "0", "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["task_id"] == "t1"

@@ -65,7 +65,7 @@ class TestApi:
     def test_a_file_that_is_not_there(self, api, capsys):
         api.answer([])
         assert run_api("POST", "/x", "--data", "@/nowhere") == 2
-        assert "--data: '@/nowhere' is refused; allowed: @ and a file that can be read" in capsys.readouterr().err
+        assert "--data: '@/nowhere' is refused; allowed: @ followed by a readable file" in capsys.readouterr().err
         assert api.asked == []
 
     def test_a_path_without_a_slash(self, api, capsys):
