@@ -76,7 +76,7 @@ class Turns(Generic[T]):
 
     def _take_turn(self) -> None:
         tasks = self._next()
-        lost: Exception | None = TransportError("the thread that did it for several was ended by an error of its own")
+        lost: Exception | None = TransportError("the thread that handled this batch failed")
         try:
             self._serve(tasks)
             lost = None

@@ -76,7 +76,7 @@ class MongoDatabase:
 
 
 def _hello(db: Store) -> tuple[str, tuple[str, ...], dict[str, str]]:
-    with store_errors("asking the database for itself"):
+    with store_errors("checking the database"):
         hello = db.client.admin.command("hello")
         version = db.client.admin.command("buildInfo")["version"]
     return str(version), tuple(hello.get("hosts", ())), _away(db)

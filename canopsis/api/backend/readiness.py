@@ -167,7 +167,7 @@ class Readiness:
             return health.refusals(servers, *self._entry(), GRACE)
         except (TransportError, StoreError):
             # Between two questions a server went away: the next look names it.
-            return ["a server goes away just now"]
+            return ["a server is becoming unavailable"]
 
     def _entry(self) -> tuple[Queue | None, float]:
         """Return the queue of new events, None when no process is known to read it, and how long nobody has."""

@@ -41,5 +41,5 @@ class RuleCounting:
         try:
             database.ask(rules.count, counts)
         except StoreError as error:
-            _LOG.warning("what rules did is counted later: %s", error)
+            _LOG.warning("cannot save the rule counts, will retry: %s", error)
             self.add(counts, database)

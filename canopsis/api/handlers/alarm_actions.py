@@ -25,7 +25,7 @@ CONNECTOR, CONNECTOR_NAME = "canopsis", "api"
 
 
 _AUTHOR = Meta(
-    description="Who says so, where it is not who asks; stands behind the message.",
+    description="The author, if different from the caller; shown after the message.",
     max_length=255,
     extra={"allowed": "a text of at most 255 characters"},
     extra_json_schema={"deprecated": True},
@@ -36,18 +36,18 @@ _AUTHOR = Meta(
 class Said(msgspec.Struct, forbid_unknown_fields=True):
     """What an operator says about an alarm."""
 
-    message: Annotated[str, text("Why; shown with the alarm.")] = ""
+    message: Annotated[str, text("The reason, shown with the alarm.")] = ""
     author: Annotated[str, _AUTHOR] = ""
 
 
 class Remark(Said, forbid_unknown_fields=True, kw_only=True):
     """What an operator says, where it is the text that counts."""
 
-    message: Annotated[str, text("The text.")]
+    message: Annotated[str, text("The comment.")]
 
 
 class Accepted(msgspec.Struct):
-    """An action whose event the broker has."""
+    """An action whose event is queued."""
 
     alarm_id: str
     event_id: str
@@ -55,10 +55,10 @@ class Accepted(msgspec.Struct):
 
 
 _ANSWERS = {
-    202: "The broker has the event; `data` has its `event_id`. What came of it is the `outcome` of that event.",
+    202: "The event is queued; `data` has its `event_id`. The `outcome` of that event gives the result.",
     404: "There is no such alarm.",
-    409: "The action makes no sense for the alarm as it is now.",
-    503: "The database does not answer, or the broker does not confirm: send it again, with the `event_id` of `data`.",
+    409: "The action does not apply to the alarm in its current state.",
+    503: "The database or the broker is unavailable: retry with the `event_id` in `data`.",
 }
 
 
@@ -111,7 +111,7 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
         alarm = convert(thing.find(call), Alarm)
         why = objection(action, alarm)
         if why:
-            raise RequestError(409, f"{action.name} makes no sense for alarm {alarm.id}: {why}")
+            raise RequestError(409, f"{action.name} does not apply to alarm {alarm.id}: {why}")
         event_id = given.pop("event_id")
         taken = event_intake.publish([event_of(action, alarm, given, call, event_id)], call.backend)
         return one(Accepted(alarm.id, taken[0].event_id), status=202)
@@ -131,7 +131,12 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
     )(act)
 
 
-_EVENT_ID = text("Id of the event; with the one of an answer 503 it counts once.", 64, EVENT_ID.pattern, EVENT_IDS)
+_EVENT_ID = text(
+    "Id of the event. After a 503, retry with the returned id so that the action counts once.",
+    64,
+    EVENT_ID.pattern,
+    EVENT_IDS,
+)
 
 
 def objection(action: EventType, alarm: Alarm) -> str:

@@ -28,28 +28,31 @@ MOST_KEYS = 100
 
 _ADDRESS = {"key_id": "Name of the key."}
 _NONE = {404: "There is no such key."}
-_MADE = {201: "It is made. The secret is shown here, and never again.", 409: "There is a key of this name."}
+_MADE = {
+    201: "The key is created. Its secret is shown only in this response.",
+    409: "A key with this name already exists.",
+}
 
 
 class OwnKey(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
-    """A key that is to be made. ``role`` is the most that it gives, ``until`` when it ends: both are optional."""
+    """A new key. ``role`` limits its rights and ``until`` is its expiry; both are optional."""
 
-    id: Annotated[str, word("Name of the key: where it is used.")]
-    role: Annotated[str, text("The most that it gives, where that is less than its user may.", 64)] = ""
+    id: Annotated[str, word("Name of the key, such as the tool that uses it.")]
+    role: Annotated[str, text("A role that limits the key to fewer rights than its user has.", 64)] = ""
     until: Time | None = None
     state_scale: Annotated[
-        str, text("What the states 0 to 3 mean in events sent with it that do not say it.", 64, allowed=SCALES)
+        str, text("Default meaning of states 0 to 3 in events sent with this key.", 64, allowed=SCALES)
     ] = ""
 
 
 class NewKey(OwnKey, kw_only=True):
-    """A key that is to be made for a user."""
+    """A new key for a user."""
 
-    user: Annotated[str, text("Whose key.", MOST_NAME)]
+    user: Annotated[str, text("The owner of the key.", MOST_NAME)]
 
 
 class Key(msgspec.Struct, kw_only=True):
-    """A key as one is shown. ``last_used`` may be a minute behind."""
+    """An API key. ``last_used`` may be a minute behind."""
 
     id: str
     user: str
@@ -61,7 +64,7 @@ class Key(msgspec.Struct, kw_only=True):
 
 
 class MadeKey(Key, kw_only=True):
-    """A key that was just made, with its secret."""
+    """A new key, with its secret."""
 
     authkey: str
 
@@ -71,14 +74,14 @@ def declare(resource: Resource) -> None:
     write: dict[str, Any] = {"verb": "update", "role": "admin"}
     made: dict[str, Any] = {"answer": MadeKey, "answers": _MADE, "shown_once": True}
     gone: dict[str, Any] = {"answer": Deleted, "answers": _NONE}
-    whose = {"user_id": "Whose key."} | _ADDRESS
+    whose = {"user_id": "The owner of the key."} | _ADDRESS
     resource.get("/keys", "List the keys of all users.", role="admin", query=KeyQuery, answer=Key)(keys)
-    resource.post("/keys", "Make a key for a user.", body=body_of(NewKey), **write | made)(make_key)
-    resource.delete("/keys/<user_id>/<key_id>", "Take a key away.", segments=whose, **write | gone)(revoke_key)
+    resource.post("/keys", "Create a key for a user.", body=body_of(NewKey), **write | made)(make_key)
+    resource.delete("/keys/<user_id>/<key_id>", "Revoke a key.", segments=whose, **write | gone)(revoke_key)
     own: dict[str, Any] = {"own": True, "verb": "update"}
     resource.get("/me/keys", "List your own keys.", own=True, query=OwnKeyQuery, answer=Key)(own_keys)
-    resource.post("/me/keys", "Make a key for yourself.", body=body_of(OwnKey), **own | made)(make_own_key)
-    resource.delete("/me/keys/<key_id>", "Take a key of yours away.", segments=_ADDRESS, **own | gone)(revoke_own_key)
+    resource.post("/me/keys", "Create a key for yourself.", body=body_of(OwnKey), **own | made)(make_own_key)
+    resource.delete("/me/keys/<key_id>", "Revoke one of your keys.", segments=_ADDRESS, **own | gone)(revoke_own_key)
 
 
 def keys(call: Call) -> Response:
@@ -116,7 +119,7 @@ def _made(call: Call, name: str, wish: OwnKey) -> Response:
     """Make a key that gives no more than who asks has."""
     user = call.ask(users.get, name)
     if user is None:
-        raise InputError("user", name, "a user that there is")
+        raise InputError("user", name, "an existing user")
     _demand(call, user, wish)
     until = wish.until.timestamp() if wish.until else None
     key, secret = new_key(wish.id, wish.role or None, until, call.now, wish.state_scale or None)
@@ -143,9 +146,9 @@ def _with(key: AuthKey, user: User | None) -> User | None:
         return None
     if any(each.id == key.id for each in user.authkeys):
         members = {"field": "id", "value": key.id, "allowed": "a name that no key of this user has"}
-        raise RequestError(409, f"{user.name} has a key {key.id} already: take it away first", members)
+        raise RequestError(409, f"{user.name} already has a key {key.id}: revoke it first", members)
     if len(user.authkeys) >= MOST_KEYS:
-        raise InputError("id", key.id, f"at most {MOST_KEYS} keys a user: take one away first")
+        raise InputError("id", key.id, f"at most {MOST_KEYS} keys per user: revoke one first")
     return user.with_key(key)
 
 
@@ -154,12 +157,14 @@ def _demand(call: Call, user: User, wish: OwnKey) -> None:
     if wish.role:
         call.site.roles.demand_known({"role": wish.role})
     if wish.until is not None and not 0 < wish.until.timestamp() - call.now <= LONGEST:
-        raise InputError("until", wish.until.isoformat(), f"a time to come, in {LONGEST // 86_400} days at the latest")
+        raise InputError("until", wish.until.isoformat(), f"a future time, at most {LONGEST // 86400} days from now")
     roles = tuple(user.roles)
     call.site.roles.demand_as_much(call.identity, Identity(user.name, roles, "authkey", wish.role or None))
     end = _end(call)
     if end is not None and (wish.until is None or wish.until.timestamp() > end):
-        allowed = f"{datetime.fromtimestamp(end, UTC).isoformat()} at the latest, when the key ends that you ask with"
+        allowed = (
+            f"{datetime.fromtimestamp(end, UTC).isoformat()} at the latest, when the key used for this request expires"
+        )
         raise RequestError(403, f"until: {allowed}", {"field": "until", "allowed": allowed})
 
 

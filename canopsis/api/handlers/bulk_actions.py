@@ -43,17 +43,17 @@ class Bulk(msgspec.Struct, forbid_unknown_fields=True):
 
     action: Annotated[str, Meta(extra_json_schema={"enum": list(ACTIONS)})]
     parameters: Annotated[
-        dict[str, Any], Meta(description="What the action takes for one alarm: `message` and more.")
+        dict[str, Any], Meta(description="The action's parameters, as for one alarm, such as `message`.")
     ] = {}
     alarm_ids: Annotated[list[str] | None, Meta(description=f"At most {MOST} ids.")] = None
     filter: Annotated[
         dict[str, Any] | None, Meta(description='The parameters of `GET /alarms`, such as `{"component": "web1"}`.')
     ] = None
-    task_id: Annotated[str, text("Of a task that is to be sent again.", 50, r"[A-Za-z0-9_:-]{1,50}", _TASK_IDS)] = ""
+    task_id: Annotated[str, text("The id of a task to retry.", 50, r"[A-Za-z0-9_:-]{1,50}", _TASK_IDS)] = ""
 
 
 class Failure(msgspec.Struct):
-    """An alarm that the action did nothing to, and why."""
+    """An alarm that the action did not change, and why."""
 
     alarm_id: str
     event_id: str
@@ -61,7 +61,7 @@ class Failure(msgspec.Struct):
 
 
 class Task(msgspec.Struct):
-    """How far a task is: ``pending`` are published and not handled yet. ``sent`` is false when it was cut off."""
+    """The progress of a task: ``pending`` are published and not handled yet. ``sent`` is false when it was cut off."""
 
     task_id: str
     action: str
@@ -78,9 +78,9 @@ class Task(msgspec.Struct):
 TASK = Thing("task", "task_id", tasks.get)
 
 _ANSWERS = {
-    409: "There is a task with this id that does something else.",
-    202: "The broker has the events; `GET /alarms/actions/{task_id}` says what comes of them.",
-    503: "A server does not answer: send it again with the same `task_id`, then each event counts once.",
+    409: "A different task already has this id.",
+    202: "The events are queued; `GET /alarms/actions/{task_id}` shows the results.",
+    503: "A server is unavailable: retry with the same `task_id`, so that each event counts once.",
 }
 
 
@@ -88,7 +88,7 @@ def declare(resource: Resource) -> None:
     """Declare the calls."""
     resource.post(
         "/alarms/actions",
-        "Do something to many alarms.",
+        "Apply an action to many alarms.",
         role="operator",
         verb="act",
         bounded=True,
@@ -98,7 +98,7 @@ def declare(resource: Resource) -> None:
     )(_start)
     resource.get(
         "/alarms/actions/<task_id>",
-        "Show how far an action on many alarms is, and what failed.",
+        "Show the progress and failures of a bulk action.",
         segments=TASK.segments,
         answer=Task,
         answers={404: TASK.none},
@@ -148,22 +148,20 @@ def _new(call: Call, given: Bulk) -> Document:
 def _same(task: Document, given: Bulk) -> Document:
     if task["action"] != given.action:
         members = {"field": "task_id", "value": given.task_id}
-        raise RequestError(409, f"task {given.task_id} is another one: {task['action']} by {task['author']}", members)
+        raise RequestError(409, f"task {given.task_id} already exists: {task['action']} by {task['author']}", members)
     return task
 
 
 def _show(call: Call) -> Response:
     found = TASK.find(call)
     if call.perimeter is not None and found["author"] != call.user:
-        raise RequestError(
-            404, f"there is no task {found['_id']} of yours", {"field": "task_id", "value": found["_id"]}
-        )
+        raise RequestError(404, f"you have no task {found['_id']}", {"field": "task_id", "value": found["_id"]})
     return one(_task(call, found))
 
 
 def _ids(call: Call, given: Bulk) -> Sequence[str]:
     if (given.alarm_ids is None) == (given.filter is None):
-        raise InputError("alarm_ids", given.alarm_ids, "alarm_ids or filter, one of them")
+        raise InputError("alarm_ids", given.alarm_ids, "either alarm_ids or filter")
     ids = _found(call, given.filter) if given.filter is not None else list(dict.fromkeys(given.alarm_ids or ()))
     if len(ids) > MOST:
         raise InputError("alarm_ids" if given.filter is None else "filter", f"{len(ids)} alarms", f"at most {MOST}")

@@ -54,9 +54,7 @@ class Wish(msgspec.Struct, frozen=True):
     """How a request is to be read: ``atomic``, all or nothing; ``state_scale``, of events that name none."""
 
     atomic: Annotated[bool, flag("All events or none: nothing is published when one is refused.")] = False
-    state_scale: Annotated[
-        str | None, scale("What the states 0 to 3 mean, in events that do not say it themselves.")
-    ] = None
+    state_scale: Annotated[str | None, scale("Meaning of states 0 to 3 in events that have no `state_scale`.")] = None
 
 
 _PLAIN = Wish()
@@ -105,7 +103,7 @@ def examine(
     Raises InvalidEvent for too many.
     """
     if len(raws) > MAX_EVENTS:
-        raise InvalidEvent("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events a request")
+        raise InvalidEvent("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
     now = backend.now()
     examined = Examined()
     ids: dict[str, dict[str, Any]] = {}
@@ -115,7 +113,7 @@ def examine(
                 raise raw
             found = _examine_one(raw, now, backend, wish)
             if within is not None and not within.holds(found.event.entity_id):
-                raise InvalidEvent("component", found.event.entity_id, "entities in the perimeter of who sends")
+                raise InvalidEvent("component", found.event.entity_id, "entities in the sender's scope")
             if _is_new(found, raw, ids):
                 examined.taken.append(found)
             examined.results.append(_accepted(index, found))

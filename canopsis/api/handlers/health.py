@@ -17,12 +17,12 @@ resource = Resource("health")
 
 
 class Said(msgspec.Struct):
-    """How it is."""
+    """The result of a health check."""
 
     status: Literal["alive", "ready"]
 
 
-@resource.get("/healthz", "Tell that the process is alive.", role=None, light=True, answer=Said)
+@resource.get("/healthz", "Check that the process is alive.", role=None, light=True, answer=Said)
 def healthz(_call: Call) -> Response:
     """Answer, whatever else is wrong."""
     return one(Said("alive"))
@@ -30,10 +30,10 @@ def healthz(_call: Call) -> Response:
 
 @resource.get(
     "/readyz",
-    "Tell whether this web server can take requests.",
+    "Check that this web server is ready for requests.",
     role=None,
     answer=Said,
-    answers={503: "It cannot; `reasons` says why, `servers` which server is the cause."},
+    answers={503: "Not ready; `reasons` says why, and `servers` shows which server is the cause."},
 )
 def readyz(call: Call) -> Response:
     """Answer 503 when events are not accepted, or not processed. Details are for those who may see ``/status``.

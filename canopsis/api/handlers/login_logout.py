@@ -24,16 +24,16 @@ resource = Resource("account")
 
 
 class Login(msgspec.Struct, forbid_unknown_fields=True):
-    """Who wants to come in."""
+    """Login credentials."""
 
     username: Annotated[str, text("Name of the user.", limit=128)]
     password: Annotated[str, text("The password.", limit=1024, secret=True)]
 
 
 class Me(msgspec.Struct):
-    """Who one is, what one may do, and how one said who one is.
+    """The current user, their rights and their login method.
 
-    ``bounded`` are the rights that a perimeter bounds: they open only the calls that are about entities one by one,
+    ``bounded`` are the rights that a scope limits: they open only the calls that are about entities one by one,
     ``x-bounded`` in the description of the API.
     """
 
@@ -47,16 +47,16 @@ class Me(msgspec.Struct):
 
 
 class Done(msgspec.Struct):
-    """What was done."""
+    """The result of a request."""
 
     status: str
 
 
-OFF = {404: "Nobody can log in: each request says who asks."}
+OFF = {404: "Sessions are turned off: each request must carry credentials."}
 ANSWERS = {
     401: "The name or the password is wrong.",
-    403: "They are right, and none of the groups of this account gives a role here.",
-    404: "No provider that knows passwords is on.",
+    403: "The password is correct, but none of the account's groups maps to a role.",
+    404: "No password provider is enabled.",
     429: "Too many wrong passwords.",
     503: "Too many logins at once, or the database or the directory does not answer.",
 }
@@ -64,7 +64,7 @@ ANSWERS = {
 
 @resource.post(
     "/login",
-    "Log in with name and password; the answer sets the cookie of the session.",
+    "Log in with name and password; the response sets the session cookie.",
     role=None,
     body=body_of(Login),
     answer=Me,
@@ -113,10 +113,10 @@ def with_session(call: Call, response: Response, cookie: str) -> Response:
 class Logout(msgspec.Struct, frozen=True):
     """What is to end."""
 
-    everywhere: Annotated[bool, flag("All sessions of this user, in every browser.")] = False
+    everywhere: Annotated[bool, flag("End all sessions of this user, in every browser.")] = False
 
 
-@resource.post("/logout", "End the session of the cookie.", role=None, query=Logout, answer=Done, answers=OFF)
+@resource.post("/logout", "End the current session.", role=None, query=Logout, answer=Done, answers=OFF)
 def logout(call: Call) -> Response:
     """End a session; without one there is nothing to do."""
     wish: Logout = call.query
@@ -128,7 +128,7 @@ def logout(call: Call) -> Response:
     return with_session(call, one(Done("logged out")), "")
 
 
-@resource.get("/me", "Show who one is.", answer=Me)
+@resource.get("/me", "Show the current user.", answer=Me)
 def me(call: Call) -> Response:
     """Return name, roles, rights and provider of who asks."""
     return one(shown(call, call.identity) if call.identity else {})

@@ -35,14 +35,14 @@ _PATH = re.compile(r"/(?![/\\])[!-\[\]-~]{0,1000}")
 
 
 class Way(msgspec.Struct):
-    """A way to log in: at ``url`` with GET by a browser, or with POST of name and password."""
+    """A login method: at ``url`` with GET by a browser, or with POST of name and password."""
 
     name: str
     kind: Literal["password", "redirect"]
     url: str
 
 
-@resource.get("/login", "List the ways to log in.", role=None, answer=Way)
+@resource.get("/login", "List the login methods.", role=None, answer=Way)
 def ways(call: Call) -> Response:
     """Return what a page to log in has to offer."""
     found = []
@@ -61,7 +61,7 @@ def _read_path(value: str, _now: float) -> str:
 
 
 _NEXT = Parameter(
-    "Where the browser goes once it is back.",
+    "The page to open after login.",
     "a path of this site, beginning with one /",
     _read_path,
     {"type": "string", "pattern": rf"^{_PATH.pattern}$"},
@@ -74,17 +74,17 @@ class LoginTarget(msgspec.Struct, frozen=True):
     next: Annotated[str, _NEXT] = "/"
 
 
-_SEGMENTS = {"provider": "Name of a way to log in whose kind is `redirect`."}
-_NONE = "There is no such way to log in."
+_SEGMENTS = {"provider": "Name of a login method whose kind is `redirect`."}
+_NONE = "There is no such login method."
 
 
 @resource.get(
     "/login/<provider>",
-    "Lead a browser to a login server, and back to `next` once it is logged in.",
+    "Redirect the browser to a login server, and to `next` after login.",
     role=None,
     query=LoginTarget,
     segments=_SEGMENTS,
-    answers={303: "The page to log in at.", 404: _NONE, 503: "The login server does not answer."},
+    answers={303: "Redirect to the login page.", 404: _NONE, 503: "The login server does not answer."},
 )
 def leave(call: Call) -> Response:
     """Send a browser away, and remember it."""
@@ -109,18 +109,18 @@ def leave(call: Call) -> Response:
 class Arrival(Foreign, frozen=True):
     """What a login server sends back; each sends more."""
 
-    state: Annotated[str, text("The state that the browser left with.", limit=100)] = ""
+    state: Annotated[str, text("The state value issued when the login began.", limit=100)] = ""
 
 
 @resource.get(
     "/login/<provider>/callback",
-    "Take a browser back from a login server; the answer sets the cookie of the session.",
+    "Complete a login at a login server; the response sets the session cookie.",
     role=None,
     query=Arrival,
     segments=_SEGMENTS,
     answers={
         303: "Logged in.",
-        401: "What came back proves nothing, or is used up.",
+        401: "The login server's reply is invalid or was already used.",
         403: "The login server knows the user, who is disabled here or has no role.",
         404: _NONE,
         503: "The login server does not answer.",
@@ -135,7 +135,9 @@ def arrive(call: Call) -> Response:
     facts = call.ask(login_states.take, digest(state), provider.source) if state and is_same else None
     if facts is None:
         again = f"{call.site.settings.url}{_path(provider)}"
-        raise unauthorized(f"this login began in another browser, too long ago, or is over: begin again at {again}")
+        raise unauthorized(
+            f"this login has expired, was already used or began in another browser: start again at {again}"
+        )
     with audit.login(call, ""):
         user = provider.arrive(_callback(call, provider), request.args.to_dict(), facts["kept"])
     _, cookie = begun(call, user, _login(provider, provider.login_of(request.args)))
@@ -145,7 +147,7 @@ def arrive(call: Call) -> Response:
 
 
 class Ended(msgspec.Struct):
-    """What a CAS server sends to the address that it led a browser to, once somebody logs out there."""
+    """The request that a CAS server sends when a user logs out there."""
 
     message: Annotated[str, field_text("A `samlp:LogoutRequest`; its `SessionIndex` is the ticket.")] = msgspec.field(
         name="logoutRequest"
@@ -154,7 +156,7 @@ class Ended(msgspec.Struct):
 
 @resource.post(
     "/login/<provider>/callback",
-    "End the session of somebody who logged out at the login server.",
+    "End the session of a user who logged out at the login server.",
     role=None,
     query=Arrival,
     segments=_SEGMENTS,
@@ -181,8 +183,8 @@ def _login(provider: RedirectLogin, name: str) -> str:
 def _provider(call: Call) -> RedirectLogin:
     name, known = call.path["provider"], call.site.login_methods.redirects
     if name not in known:
-        members = {"field": "provider", "value": name, "allowed": ", ".join(known) or "none is on"}
-        raise RequestError(404, f"no way to log in is called {name}", members)
+        members = {"field": "provider", "value": name, "allowed": ", ".join(known) or "none is enabled"}
+        raise RequestError(404, f"there is no login method {name}", members)
     return known[name]
 
 

@@ -27,21 +27,21 @@ def new_password(description: str) -> msgspec.Meta:
 
 
 class Passwords(msgspec.Struct, forbid_unknown_fields=True):
-    """One's password, and the one that takes its place."""
+    """The current password and the new one."""
 
-    old: Annotated[str, text("The password as it is.", MAX_LENGTH, secret=True)]
-    password: Annotated[str, new_password("The new one.")]
+    old: Annotated[str, text("The current password.", MAX_LENGTH, secret=True)]
+    password: Annotated[str, new_password("The new password.")]
 
 
 def declare(resource: Resource) -> None:
     """Add the call to ``resource``."""
     resource.put(
         "/me/password",
-        "Change your own password; all your sessions end, this one too.",
+        "Change your password. This ends all your sessions, including this one.",
         own=True,
         body=body_of(Passwords),
         answer=Done,
-        answers={403: "The old password is wrong.", 409: "This site does not keep your password."},
+        answers={403: "The old password is wrong.", 409: "An external provider manages your password."},
     )(change_password)
 
 
@@ -50,7 +50,7 @@ def change_password(call: Call) -> Response:
     given: Passwords = call.body
     user = call.ask(users.get, call.user)
     if user is None or user.source != "local":
-        raise RequestError(409, f"this site does not keep the password of {call.user}: change it where it is kept")
+        raise RequestError(409, f"an external provider manages the password of {call.user}: change it there")
     _demand_right(call, user, given.old)
     new = hash_password(given.password)
     call.ask(users.change, user.name, lambda old: old and msgspec.structs.replace(old, password=new))
@@ -64,5 +64,5 @@ def _demand_right(call: Call, user: User, password: str) -> None:
     throttle.check(user.name, address)
     if not verify(user.password, password):
         throttle.failed(user.name, address)
-        raise RequestError(403, "the old password is wrong", {"field": "old", "allowed": "the password as it is"})
+        raise RequestError(403, "the old password is wrong", {"field": "old", "allowed": "the current password"})
     throttle.succeeded(user.name, address)

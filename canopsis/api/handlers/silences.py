@@ -24,11 +24,11 @@ from canopsis.core.events.timestamps import moment_of
 from canopsis.core.parameters import repeated
 from canopsis.errors import InputError, RequestError
 
-_NONE = "no alarm that burns matches: a silence snoozes those that are open, and none that comes later"
+_NONE = "no firing alarm matches: a silence snoozes only open alarms, not future ones"
 
 
 class Matching(msgspec.Struct):
-    """What a label must be."""
+    """A condition on a label."""
 
     name: str
     value: str
@@ -37,7 +37,7 @@ class Matching(msgspec.Struct):
 
 
 class Wanted(msgspec.Struct, kw_only=True):
-    """A silence as a client sends it; one with an ``id`` takes the place of that."""
+    """A silence as a client sends it; one with an ``id`` replaces that silence."""
 
     matchers: Annotated[list[Matching], msgspec.Meta(min_length=1)]
     endsAt: str  # noqa: N815 - the form of Alertmanager
@@ -56,7 +56,7 @@ class Made(msgspec.Struct):
 class Filter(msgspec.Struct, frozen=True):
     """Which labels, as Alertmanager has it."""
 
-    filter: Annotated[list[str] | None, repeated("A matcher of labels.", 'such as name="text"')] = None
+    filter: Annotated[list[str] | None, repeated("A label matcher.", 'such as name="text"')] = None
 
 
 def silence_of(snooze: Snoozed) -> str:
@@ -81,7 +81,7 @@ def declare(resource: Resource) -> None:
         answer=Made,
         bare=True,
         bounded=True,
-        answers={200: "The broker has an event for each alarm.", 404: "No alarm that burns matches."},
+        answers={200: "An event is queued for each alarm.", 404: "No firing alarm matches."},
     )(_add)
     resource.delete("/silence/<silence_id>", "End a silence.", role="operator", subject="alarms", verb="act", **item)(
         _end
@@ -124,7 +124,7 @@ def _add(call: Call) -> Response:
     given: Wanted = call.body
     ends = moment_of(given.endsAt)
     if ends is None or ends <= call.now:
-        raise InputError("endsAt", given.endsAt, "a time to come, such as 2030-01-31T12:00:00Z")
+        raise InputError("endsAt", given.endsAt, "a future time, such as 2030-01-31T12:00:00Z")
     wanted = [matcher(each.name, each.value, is_regex=each.isRegex, is_equal=each.isEqual) for each in given.matchers]
     found = list(burning(call, wanted))
     if not found:

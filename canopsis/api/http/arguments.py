@@ -23,10 +23,10 @@ EVERYWHERE = ("authkey",)
 _PLACE = 4096
 """Characters of the place where a page ends: it has names of entities."""
 
-_LIMIT = replace(integer("How many at most.", 0, MAX_LIMIT), name="limit", default=50)
-_START = replace(integer("How many to leave out at the beginning.", 0, MAX_SKIP), name="start", default=0)
-_AFTER = replace(text("Where to go on: the `next` of the page before.", _PLACE), name="after")
-_TEXT = replace(words("All of it as one text, as in `state:critical component:web1 disk`."), name="q")
+_LIMIT = replace(integer("Maximum number of results.", 0, MAX_LIMIT), name="limit", default=50)
+_START = replace(integer("Number of results to skip.", 0, MAX_SKIP), name="start", default=0)
+_AFTER = replace(text("Cursor: the `next` value of the previous page.", _PLACE), name="after")
+_TEXT = replace(words("All filters as one query, such as `state:critical component:web1 disk`."), name="q")
 _PAGING = "paging"
 
 
@@ -63,7 +63,7 @@ def _sorting(listing: Listing) -> tuple[Parameter, ...]:
     if len(listing.sortable) < 2:
         return ()
     names = [sign + each for each in listing.sortable for sign in ("", "-")]
-    description = f"Order of the list; - before a name for descending. {listing.note}".strip()
+    description = f"Sort order; prefix a name with - for descending. {listing.note}".strip()
     return (replace(choice(description, names), name="sort", default=None if listing.note else listing.default_sort),)
 
 
@@ -167,4 +167,4 @@ def _escape(parameter: Parameter, given: str, now: float) -> str:
         parameter.read(given.replace(" ", "+"), now)
     except (ValueError, OverflowError):
         return ""
-    return "; a + is written %2B in an address"
+    return "; write + as %2B in a URL"

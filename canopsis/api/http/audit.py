@@ -44,7 +44,7 @@ def _conclude(call: Call, entry: Entry, status: int, reason: str, changes: Mappi
         call.ask(audit.conclude, entry.id, status, reason, changes)
     except StoreError as error:
         # What was done is done: the client shall not hear that it was not.
-        _LOG.warning("the outcome of the entry %s of the audit trail is missing: %s", entry.id, error)
+        _LOG.warning("cannot save the outcome of audit entry %s: %s", entry.id, error)
 
 
 @contextmanager

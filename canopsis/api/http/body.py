@@ -149,7 +149,7 @@ def read(request: Request, body: Body, lease: Lease) -> Content:
 
 
 def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
-    allowed = "a whole body: of its length, or in chunks"
+    allowed = "a complete body, with Content-Length or chunked"
     # One byte more than is taken: a body without a length is cut there, and seen to be too long.
     request.max_content_length = limit + 1
     parts: list[bytes] = []
@@ -176,7 +176,9 @@ def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
 
 def _demand_in_time(request: Request) -> None:
     if getattr(request.environ["wsgi.input"], "late", False):
-        raise RequestError(408, "the body did not come in time: send it in one go", headers={"Connection": "close"})
+        raise RequestError(
+            408, "the body did not arrive in time: send it without pauses", headers={"Connection": "close"}
+        )
 
 
 def _weigh(data: bytes, marks: Sequence[bytes], lease: Lease) -> None:
@@ -237,5 +239,5 @@ def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:
 
 def _unsupported(name: str, value: str, allowed: Collection[str]) -> RequestError:
     choices = " or ".join(allowed)
-    detail = f"{name}: {value or '(none)'} is not taken; send {choices}"
+    detail = f"{name}: {value or '(none)'} is not supported; send {choices}"
     return RequestError(415, detail, {"field": name, "value": value, "allowed": choices})

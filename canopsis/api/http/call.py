@@ -224,7 +224,7 @@ def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
     found: dict[str, Shipped] = {}
     for each in endpoints:
         if each.right and each.role and found.setdefault(each.right, each.role) != each.role:
-            raise ValueError(f"{each.method} {each.path}: {each.right} is of {found[each.right]} elsewhere")
+            raise ValueError(f"{each.method} {each.path}: {each.right} belongs to {found[each.right]} elsewhere")
     return found
 
 

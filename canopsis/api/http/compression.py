@@ -10,7 +10,7 @@ from http import HTTPStatus
 
 from flask import Response, request
 
-NOT_AGAIN = {304: "The client has it, as `If-None-Match` says."}
+NOT_AGAIN = {304: "Not modified: `If-None-Match` matches."}
 """What the endpoint of a file may answer, too."""
 
 SMALL = 4 << 10

@@ -28,29 +28,32 @@ KEY = "id"
 S = TypeVar("S", bound=msgspec.Struct)
 Q = TypeVar("Q", bound=Query)
 
-_CHANGED = "It is not what `If-Match` or `If-None-Match` says; nothing is written."
-_MADE = {201: "It is made; `Location` says where it is."}
-_TAKEN = {409: "There is one with this id; PUT replaces it."}
-_PUT = _MADE | {200: "It is replaced.", 412: _CHANGED}
+_CHANGED = "The `If-Match` or `If-None-Match` condition failed; nothing is written."
+_MADE = {201: "Created; `Location` has its URL."}
+_TAKEN = {409: "This id already exists; use PUT to replace it."}
+_PUT = _MADE | {200: "Replaced.", 412: _CHANGED}
 _PARTLY = {200: "All are stored.", 207: "Some are refused, as `data` says; the others are stored."}
-_LATE = {409: "It was changed meanwhile: send it again."}
+_LATE = {409: "Another request changed it at the same time: retry."}
 
 
 class Deleted(msgspec.Struct):
-    """What is gone."""
+    """The deleted item."""
 
     id: str
     status: str = "deleted"
 
 
 class Several(msgspec.Struct, forbid_unknown_fields=True):
-    """Things that are made, or put in place of those with their ids."""
+    """Items to create or replace."""
 
-    data: Annotated[list[dict[str, Any]], msgspec.Meta(max_length=1000, description="Each as it is sent alone.")]
+    data: Annotated[
+        list[dict[str, Any]],
+        msgspec.Meta(max_length=1000, description="The items, each in the same format as when sent alone."),
+    ]
 
 
 class Outcome(msgspec.Struct, omit_defaults=True):
-    """What became of one of several things; ``reason`` says why it was refused."""
+    """The result for one item; ``reason`` says why it was refused."""
 
     id: str
     outcome: Literal["made", "replaced", "refused"]
@@ -108,8 +111,8 @@ class Crud(Generic[S, Q]):
         resource.listing(self.path, f"List every {noun}.", self.listing, self.query, **read)
         resource.item(path, f"Show a {noun}.", self.thing, **read)
         declared = (
-            (resource.post(self.path, f"Make a {noun}.", body=body, answers=_MADE | _TAKEN, **write), self.create),
-            (resource.put(path, f"Make or replace a {noun}.", body=whole, answers=_PUT, **on_one), self.replace),
+            (resource.post(self.path, f"Create a {noun}.", body=body, answers=_MADE | _TAKEN, **write), self.create),
+            (resource.put(path, f"Create or replace a {noun}.", body=whole, answers=_PUT, **on_one), self.replace),
             (resource.patch(path, f"Change a {noun}.", body=part, answers=none | _LATE, **on_one), self.change),
             (resource.delete(path, f"Delete a {noun}.", answers=none, **on_one | {"answer": Deleted}), self.remove),
         )
@@ -118,7 +121,9 @@ class Crud(Generic[S, Q]):
         if self.put_all is not None:
             several = replace(body_of(Several), limit=body.limit)
             facts = write | {"answer": Outcome, "answers": _PARTLY}
-            resource.put(self.path, f"Make or replace several, each a {noun}.", body=several, **facts)(self.replace_all)
+            resource.put(self.path, f"Create or replace several items, each a {noun}.", body=several, **facts)(
+                self.replace_all
+            )
 
     def create(self, call: Call) -> Response:
         """Store a new thing."""
@@ -128,8 +133,8 @@ class Crud(Generic[S, Q]):
         call.changes["after"] = stored
         if stored is None:
             key = getattr(sent, KEY)
-            members = {"field": KEY, "value": key, "allowed": f"an id that no {self.thing.noun} has; PUT replaces one"}
-            raise RequestError(409, f"there is a {self.thing.noun} {key} already", members)
+            members = {"field": KEY, "value": key, "allowed": f"an unused id; use PUT to replace a {self.thing.noun}"}
+            raise RequestError(409, f"{self.thing.noun} {key} already exists", members)
         return _made(stored, f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}")
 
     def replace(self, call: Call) -> Response:
@@ -178,7 +183,7 @@ class Crud(Generic[S, Q]):
         self.allow(call, None, found)
         key = call.path[self.thing.segment]
         if not call.ask(self.delete, key, found["rev"] if is_conditional(request) else None):
-            raise refusal(request, "If-Match", "it was changed since")
+            raise refusal(request, "If-Match", "it has changed since you read it")
         call.changes["before"] = found
         return one(Deleted(key))
 
@@ -193,8 +198,8 @@ class Crud(Generic[S, Q]):
             call.changes.update(before=found, after=stored)
             return stored
         if is_conditional(request):
-            raise refusal(request, "If-Match", "it was changed since")
-        raise RequestError(409, f"the {self.thing.noun} was changed meanwhile: send it again")
+            raise refusal(request, "If-Match", "it has changed since you read it")
+        raise RequestError(409, f"another request changed the {self.thing.noun} at the same time: retry")
 
 
 def _with_path(kind: type[msgspec.Struct]) -> type[msgspec.Struct]:

@@ -66,8 +66,8 @@ def _admit(endpoint: Endpoint, site: Site) -> Admitted:
         if endpoint.right:
             perimeter = site.roles.scope(identity, endpoint.right)
         if perimeter is not None and not endpoint.bounded:
-            detail = f"this is about every entity, and the roles of {identity.name} have a perimeter"
-            raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a perimeter"})
+            detail = f"this call covers all entities, but the roles of {identity.name} have a scope"
+            raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a scope"})
         demand_same_site(request, identity, site.settings.trusted_proxies)
     _demand_service(endpoint, site)
     return identity, perimeter

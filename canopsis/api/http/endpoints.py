@@ -113,7 +113,7 @@ class Resource:
         def show(call: Call) -> Response:
             return tagged(request, shown(thing.find(call)))
 
-        answers = {304: "The client has it, as `If-None-Match` says.", 404: thing.none}
+        answers = {304: "Not modified: `If-None-Match` matches.", 404: thing.none}
         told = {"segments": thing.segments, "answers": answers, "bounded": bool(thing.entity)}
         self.get(path, summary, **told | facts)(show)
 

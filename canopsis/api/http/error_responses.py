@@ -100,8 +100,8 @@ def unconfirmed(error: TransportError, results: Sequence[Mapping[str, object]]) 
     """Return the answer for events that the broker did not confirm: ``results`` say of each under which id it went."""
     _note("broker", error)
     detail = (
-        "the broker does not confirm now: whether the events count is not known; "
-        "send them again, each with the event_id that data names, then each counts once"
+        "the broker did not confirm, so the events may or may not be queued; send them again, each with its "
+        "event_id from data, so that each counts once"
     )
     members = {"server": "rabbitmq-server", "data": results}
     return RequestError(503, detail, members, {"Retry-After": RETRY_AFTER})
@@ -109,30 +109,30 @@ def unconfirmed(error: TransportError, results: Sequence[Mapping[str, object]]) 
 
 def _on_transport(error: TransportError) -> Response:
     _note("broker", error)
-    detail = "the broker does not confirm now: whether the request was done is not known; send it again"
+    detail = "the broker did not confirm, so the request may or may not have taken effect; send it again"
     return problem(503, detail, {"server": "rabbitmq-server"}, {"Retry-After": RETRY_AFTER})
 
 
 def _on_store(error: StoreError) -> Response:
     _note("database", error)
-    detail = "the database does not answer now: send the request again"
+    detail = "the database is unavailable: send the request again"
     return problem(503, detail, {"server": "mongodb"}, {"Retry-After": RETRY_AFTER})
 
 
 def _note(server: str, error: Exception) -> None:
     if _SELDOM.allows(server):
-        _LOG.warning("answering 503, the %s is away: %s", server, error)
+        _LOG.warning("answering 503, the %s is unavailable: %s", server, error)
 
 
 def _on_method(error: MethodNotAllowed) -> Response:
     allowed = ", ".join(sorted(set(error.valid_methods or ()) - {"HEAD"}))
     members = {"field": "method", "allowed": allowed}
-    return problem(405, f"this address takes {allowed}", members, {"Allow": allowed})
+    return problem(405, f"this URL accepts {allowed}", members, {"Allow": allowed})
 
 
 def _on_bug(error: InternalServerError) -> Response:
-    _LOG.error("a bug", exc_info=error.original_exception)
-    return problem(500, "a bug of Canopsis: its log file of the web server has the details")
+    _LOG.error("internal error", exc_info=error.original_exception)
+    return problem(500, "internal error in Canopsis: see the web server's log")
 
 
 def _on_http(error: HTTPException) -> Response:

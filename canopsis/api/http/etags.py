@@ -38,18 +38,18 @@ def is_conditional(request: Request) -> bool:
 def demand(request: Request, found: Mapping[str, Any] | None) -> None:
     """Raise RequestError (412) unless ``found`` (None: there is nothing) is what ``request`` may write over."""
     if "If-None-Match" in request.headers and found is not None:
-        raise refusal(request, "If-None-Match", "there is one already")
+        raise refusal(request, "If-None-Match", "it already exists")
     if "If-Match" not in request.headers:
         return
     if found is None:
-        raise refusal(request, "If-Match", "there is none")
+        raise refusal(request, "If-Match", "it does not exist")
     seen = {tag.partition(".")[0] for tag in request.if_match.as_set()}
     if not request.if_match.star_tag and str(found.get("rev", 0)) not in seen:
-        raise refusal(request, "If-Match", "it was changed since")
+        raise refusal(request, "If-Match", "it has changed since you read it")
 
 
 def refusal(request: Request, header: str, why: str) -> RequestError:
     """Return the error (412) of a write whose condition does not hold."""
-    allowed = "the ETag of what is there now: read it, and look whether the change is still wanted"
+    allowed = "the current ETag: read the item again and check that your change still applies"
     members = {"field": header, "value": request.headers.get(header), "allowed": allowed}
     return RequestError(412, f"{header}: {why}; nothing is written", members)

@@ -20,7 +20,7 @@ from canopsis.store.coordination.idempotency_keys import Answer
 
 HEADER, REPLAYED = "Idempotency-Key", "Idempotency-Replayed"
 KEY = re.compile(r"[!-~]{1,255}")
-ALLOWED = "1 to 255 letters, digits and signs of ASCII"
+ALLOWED = "1 to 255 ASCII letters, digits and punctuation marks"
 
 _KEPT = ("Content-Type", "Location", "ETag")
 """Headers that belong to an answer, and not to its connection."""
@@ -51,10 +51,10 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
 def _again(known: Answer, digest: str, given: str) -> Response:
     members = {"field": HEADER, "value": given}
     if known.digest != digest:
-        allowed = {"allowed": "a key that no other request of the last 24 hours has"}
-        raise RequestError(422, f"{HEADER}: another request had this one", members | allowed)
+        allowed = {"allowed": "a key that no other request used in the last 24 hours"}
+        raise RequestError(422, f"{HEADER}: a different request already used this key", members | allowed)
     if not known.status:
-        detail = f"{HEADER}: the request with this one is not answered yet; send it again for its answer"
+        detail = f"{HEADER}: a request with this key is still running; retry to get its response"
         raise RequestError(409, detail, members, {"Retry-After": "2"})
     return Response(known.body, known.status, {**known.headers, REPLAYED: "true"})
 

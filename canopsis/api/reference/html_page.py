@@ -24,7 +24,7 @@ _POLICY = "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'n
 
 @resource.get(
     "/docs",
-    "Show the API as a page to read.",
+    "Show the API reference as a web page.",
     role=None,
     light=True,
     answer=str,
@@ -42,7 +42,7 @@ def page(_call: Call) -> Response:
 
 @resource.get(
     "/docs/style.css",
-    "Show how that page looks.",
+    "Get the style sheet of the API reference.",
     role=None,
     light=True,
     answer=str,

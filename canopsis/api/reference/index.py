@@ -50,7 +50,10 @@ def index(_call: Call) -> Response:
     light=True,
     own_query=True,
     answer=Listed,
-    answers={200: "Done.", 303: "A browser is led to the console; where it is off, to the page that shows the API."},
+    answers={
+        200: "Done.",
+        303: "Redirects a browser to the console, or to the API reference if the console is turned off.",
+    },
 )
 def start(call: Call) -> Response:
     """Return the same; lead a browser to what is made for people, with the query that says what is shown there."""
@@ -65,9 +68,9 @@ def start(call: Call) -> Response:
 
 def missing(_error: NotFound) -> Response:
     """Answer for an address that is not there; name the one that is meant."""
-    everything = f"GET {PREFIX} lists all addresses"
+    everything = f"GET {PREFIX} lists all paths"
     found = meant(request.path, [each.shown_path for each in _endpoints()])
-    detail = f"there is no address {request.path}; {f'{found} is meant? ' if found else ''}{everything}"
+    detail = f"there is no path {request.path}; {f'did you mean {found}? ' if found else ''}{everything}"
     members = {"field": "path", "value": request.path, "allowed": found or everything}
     return problem(404, detail, members)
 

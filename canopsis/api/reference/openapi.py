@@ -64,7 +64,7 @@ def document(endpoints: Sequence[Endpoint], schemes: Mapping[str, object]) -> Do
 _KEY: Document = {
     "name": idempotency.HEADER,
     "in": "header",
-    "description": "Sent again with it within 24 hours, the request is answered as before and not done again.",
+    "description": "A retry with the same key within 24 hours gets the first response and has no further effect.",
     "schema": {"type": "string", "pattern": f"^{idempotency.KEY.pattern}$"},
 }
 
@@ -138,27 +138,30 @@ def _responses(endpoint: Endpoint, known: Schemas) -> Document:
 
 def _common(endpoint: Endpoint) -> Iterator[tuple[int, str]]:
     """Yield what every call of the kind of ``endpoint`` may answer."""
-    yield 400, "Something in the request is wrong; `field`, `value` and `allowed` say what."
-    yield 414, f"The address is too long. Allowed: {HEAD_LIMITS}."
+    yield 400, "The request is invalid; see `field`, `value` and `allowed`."
+    yield 414, f"The URL is too long. Allowed: {HEAD_LIMITS}."
     yield 431, f"The header is too large. Allowed: {HEAD_LIMITS}."
-    yield 500, "A bug of Canopsis; the log file of the web server has the details."
+    yield 500, "Internal error in Canopsis; see the web server's log."
     if endpoint.body:
-        yield 408, "The body did not come in time."
+        yield 408, "The body did not arrive in time."
         yield 413, f"The body is longer than {endpoint.body.limit} bytes, or has too many values."
-        yield 415, "The body is not of a type that is taken."
+        yield 415, "The content type is not supported."
     if endpoint.is_keyed:
-        yield 409, "The request with this `Idempotency-Key` is not answered yet."
-        yield 422, "Another request had this `Idempotency-Key`."
+        yield 409, "A request with this `Idempotency-Key` is still running."
+        yield 422, "A different request already used this `Idempotency-Key`."
     if not endpoint.light:
         yield 503, "Too many requests at once, or a server does not answer; try again after `Retry-After` seconds."
     if endpoint.service:
         yield 404, "The web service is turned off."
     if endpoint.role:
-        yield 401, "Nobody, or not known."
+        yield 401, "Credentials are missing or invalid."
         yield 429, "Too many wrong passwords by HTTP Basic; try again after `Retry-After` seconds."
         yield (
             403,
-            f"The role {endpoint.role} is needed, or one with this right; or a write with a cookie lacks its proof.",
+            (
+                f"The caller needs the role {endpoint.role} or one with this right; or a write with a session cookie "
+                "failed the CSRF check."
+            ),
         )
 
 

@@ -26,7 +26,9 @@ WHOLE = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
 class StepsQuery(msgspec.Struct, frozen=True):
     """Which part of the steps of an alarm."""
 
-    older: Annotated[str | None, parameters.text("The part that an answer named as `older`.", limit=64)] = None
+    older: Annotated[str | None, parameters.text("Cursor: the `older` value of the previous response.", limit=64)] = (
+        None
+    )
 
 
 resource.listing(
@@ -37,7 +39,7 @@ resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", WHOL
 
 @resource.get(
     "/alarms/<alarm_id>/steps",
-    "List the steps of an alarm, newest first, part by part: `older` of an answer leads to the next part.",
+    "List the steps of an alarm, newest first, in parts: `older` in a response points to the next part.",
     segments=ALARM.segments,
     query=StepsQuery,
     bounded=True,

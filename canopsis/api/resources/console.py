@@ -38,7 +38,7 @@ resource = Resource("console", service="console", prefix=PAGE)
 
 @resource.get(
     "",
-    "Show the console to people with a browser.",
+    "Show the console.",
     role=None,
     light=True,
     own_query=True,
@@ -69,8 +69,8 @@ def page(_call: Call) -> Response:
     role=None,
     light=True,
     segments={
-        "release": "What the page names: other files have another one.",
-        "name": "Its path.",
+        "release": "The version of the console's files, as given by its page.",
+        "name": "Path of the file.",
     },
     shown=f"{PAGE}/{{release}}/{{name}}",
     answer=str,

@@ -30,15 +30,15 @@ _NONE = {404: LETTER.none}
 
 
 class Mended(msgspec.Struct, forbid_unknown_fields=True):
-    """What is published."""
+    """The body to replay."""
 
-    body: Annotated[str, text("What is published in place of the original bytes.", limit=1 << 20)] = ""
+    body: Annotated[str, text("A body to publish instead of the original.", limit=1 << 20)] = ""
 
 
 class Reason(msgspec.Struct, forbid_unknown_fields=True):
-    """Why nothing more is to be done."""
+    """The reason for discarding a dead letter."""
 
-    comment: Annotated[str, text("Why nothing more is to be done.")] = ""
+    comment: Annotated[str, text("The reason for discarding it.")] = ""
 
 
 class Whole(DeadLetter, kw_only=True):
@@ -49,7 +49,7 @@ class Whole(DeadLetter, kw_only=True):
 
 
 class Marked(msgspec.Struct):
-    """What was done with a letter."""
+    """The result of a replay or a discard."""
 
     id: str = msgspec.field(name="_id")
     status: Literal["accepted", "discarded"]
@@ -78,7 +78,7 @@ resource.item("/dead-letters/<letter_id>", "Show a dead letter with its body.", 
 
 @resource.post(
     "/dead-letters/<letter_id>/replay",
-    "Publish the original bytes, or mended ones, again.",
+    "Replay a dead letter with its original or a corrected body.",
     role="admin",
     verb="act",
     segments=LETTER.segments,
@@ -86,9 +86,9 @@ resource.item("/dead-letters/<letter_id>", "Show a dead letter with its body.", 
     answer=Marked,
     answers=_NONE
     | {
-        202: "The broker has the message.",
-        409: "Only a part of its body was kept, or it is no event.",
-        503: "The database does not answer, or the broker does not confirm: replay it again, it counts once.",
+        202: "The message is queued.",
+        409: "Its body was truncated, or it is not an event.",
+        503: "The database or the broker is unavailable: replay it again; it counts once.",
     },
 )
 def replay(call: Call) -> Response:
@@ -97,7 +97,7 @@ def replay(call: Call) -> Response:
     mended = call.body.body.encode()
     if "cut_from_bytes" in letter and not mended:
         raise RequestError(
-            409, f"of {letter['cut_from_bytes']} bytes only the first are kept: nothing to publish again; send a body"
+            409, f"the original of {letter['cut_from_bytes']} bytes was truncated and cannot be replayed; send a body"
         )
     call.backend.broker.publish([message_of(letter, mended)])
     call.ask(dead_letters.mark_replayed, letter, call.user, bool(mended))
@@ -106,7 +106,7 @@ def replay(call: Call) -> Response:
 
 @resource.post(
     "/dead-letters/<letter_id>/discard",
-    "Say that a dead letter needs nothing more.",
+    "Discard a dead letter.",
     role="admin",
     verb="act",
     segments=LETTER.segments,
@@ -130,7 +130,9 @@ def message_of(letter: Document, mended: bytes = b"") -> Publication:
     """
     exchange, key = _origin(letter)
     if exchange == ALERTS:
-        raise RequestError(409, "it was an alert, not an event: the alarm shows what it said; discard the letter")
+        raise RequestError(
+            409, "this is an alert, not an event, and its alarm already shows the change; discard the dead letter"
+        )
     return Publication(
         # What was on its way between two engines goes through the door again: its event id is in it.
         exchange if exchange in DOORS else EVENTS,

@@ -37,17 +37,17 @@ _EXAMPLE = {
     "perf_data": "/=95%;80;90",
 }
 ANSWERS = {
-    202: "The broker has every event safely; `data` has one `{index, event_id, status, warnings?}` for each.",
-    207: "Some events are refused, the broker has the others safely; `data` says which: `status`, `detail`, `field`.",
+    202: "All events are safely queued; `data` has one `{index, event_id, status, warnings?}` for each.",
+    207: "Some events are refused, the others are safely queued; `data` says which: `status`, `detail`, `field`.",
     400: "All events are refused, or some and `atomic` is true; nothing is published, `errors` lists the refused ones.",
     413: "The body is longer than 16 MiB.",
-    415: "The body is not of a type that is taken.",
-    503: "The broker did not confirm: what became of the events is not known; `data` has their ids to send them again.",
+    415: "The content type is not supported.",
+    503: "The broker did not confirm, so the events may or may not be queued; retry with the ids in `data`.",
 }
 
 
 class Result(msgspec.Struct):
-    """What became of an event: its id when it is published, what is wrong with it when it is refused."""
+    """The result for one event: its id if it is published, the error if it is refused."""
 
     index: int
     status: Literal["accepted", "refused", "unknown"]
@@ -78,7 +78,7 @@ def send(call: Call) -> Response:
 
 @classic.post(
     "/event",
-    'Send events in the form of 2015: the form field `event`, or `{"event": …}`, or bare.',
+    'Send events in the 2015 format: the form field `event`, or `{"event": …}`, or bare.',
     role="operator",
     audited=False,
     query=Wish,
@@ -114,7 +114,7 @@ def _take(call: Call, decode: Callable[[bytes], object]) -> Response:
 
 EVENT = Thing("event", "event_id", event_log.get, entity="entity_id")
 
-resource.item("/events/<event_id>", "Show an event; of an action also what came of it.", EVENT, answer=StoredEvent)
+resource.item("/events/<event_id>", "Show an event, with its outcome if it is an action.", EVENT, answer=StoredEvent)
 resource.listing("/events", "List events, latest received first.", events.listing, EventQuery, answer=StoredEvent)
 
 

@@ -39,24 +39,22 @@ class Metric(msgspec.Struct):
 class WindowQuery(msgspec.Struct, frozen=True):
     """Which points of a metric."""
 
-    since: Annotated[float | None, parameters.moment("Begin of the window; by default an hour before its end.")] = (
+    since: Annotated[float | None, parameters.moment("Start of the window; by default an hour before its end.")] = (
         msgspec.field(name="from", default=None)
     )
-    until: Annotated[float | None, parameters.moment("End of the window, not in it; by default now.")] = msgspec.field(
+    until: Annotated[float | None, parameters.moment("End of the window, exclusive; by default now.")] = msgspec.field(
         name="to", default=None
     )
     interval: Annotated[
         float | None,
-        parameters.seconds("One point for each so many seconds; without it every point.", 0.001, 3.2e8),
+        parameters.seconds("Seconds per aggregated point; by default all raw points.", 0.001, 3.2e8),
     ] = None
-    aggregation: Annotated[Aggregate, parameters.choice("How the points of an interval become one.", AGGREGATES)] = (
+    aggregation: Annotated[Aggregate, parameters.choice("How to aggregate the points of an interval.", AGGREGATES)] = (
         "avg"
     )
 
 
-@resource.get(
-    "/metrics", "List which metrics exist, by entity and name.", query=MetricQuery, answer=Metric, bounded=True
-)
+@resource.get("/metrics", "List metrics, by entity and name.", query=MetricQuery, answer=Metric, bounded=True)
 def listing(call: Call) -> Response:
     """Return a page of metrics."""
     page = call.ask(metrics.names, call.query)

@@ -20,13 +20,13 @@ NOTIFICATION = Thing("notification", "notification_id", notifications.get, entit
 
 
 class Whole(Notification, kw_only=True):
-    """A notification with the alert that it tells."""
+    """A notification with its alert."""
 
     alert: dict[str, Any]
 
 
 class Marked(msgspec.Struct):
-    """What was done with a notification."""
+    """The result of a retry."""
 
     id: str = msgspec.field(name="_id")
     status: str = "accepted"
@@ -40,17 +40,17 @@ resource.item("/notifications/<notification_id>", "Show a notification.", NOTIFI
 
 @resource.post(
     "/notifications/<notification_id>/retry",
-    "Try a notification again that failed.",
+    "Retry a failed notification.",
     role="admin",
     verb="act",
     bounded=True,
     segments=NOTIFICATION.segments,
     answer=Marked,
-    answers={202: "It is tried again.", 404: NOTIFICATION.none, 409: "It has not failed."},
+    answers={202: "The retry is scheduled.", 404: NOTIFICATION.none, 409: "The notification has not failed."},
 )
 def retry(call: Call) -> Response:
     """Have the sender take it once more, as the rule is now."""
     found = NOTIFICATION.find(call)
     if not call.ask(notifications.retry, found["_id"], call.user, call.now):
-        raise RequestError(409, f"the notification {found['_id']} is not one that failed: it is {found['state']}")
+        raise RequestError(409, f"the notification {found['_id']} has not failed: it is {found['state']}")
     return one(Marked(found["_id"]), status=202)

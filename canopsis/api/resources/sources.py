@@ -41,24 +41,24 @@ class SourceQuery(msgspec.Struct, frozen=True):
     """How the payload is to be read."""
 
     labels: Annotated[
-        str | None, text("Labels that tell apart what has one name, with commas; they become part of the resource.")
+        str | None, text("Comma-separated labels that distinguish alerts with the same name; added to the resource.")
     ] = None
     component: Annotated[
-        str | None, text("Labels that may say what an alert is about, with commas: the first that it has, as it is.")
+        str | None, text("Comma-separated labels that may name the component; the first one present is used unchanged.")
     ] = None
 
 
-_SEGMENTS = {"kind": "Kind of source.", "name": "Which one of its kind: the `connector_name` of its events."}
+_SEGMENTS = {"kind": "Kind of source.", "name": "Name of the source: the `connector_name` of its events."}
 
 
-@resource.get("/sources", "List the kinds of sources that may send here.", answer=SourceInfo, bounded=True)
+@resource.get("/sources", "List the supported kinds of sources.", answer=SourceInfo, bounded=True)
 def kinds(_call: Call) -> Response:
     """Return the kinds of sources."""
     return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all()])
 
 
 for _name, _why in sources().broken.items():
-    _LOG.error("the source %s is not served, for it cannot be loaded: %s", _name, _why)
+    _LOG.error("the source %s is disabled because it cannot be loaded: %s", _name, _why)
 
 
 def _all() -> list[Source]:
@@ -68,7 +68,7 @@ def _all() -> list[Source]:
 def _take(call: Call) -> Response:
     found = sources().things.get(call.path["kind"])
     if found is None:
-        detail = f"there is no source {call.path['kind']}; there are {', '.join(sorted(sources().things))}"
+        detail = f"there is no source {call.path['kind']}; available: {', '.join(sorted(sources().things))}"
         raise RequestError(404, detail, {"field": "kind", "value": call.path["kind"]})
     name = call.path["name"]
     labels, component = _names(call.query.labels), _names(call.query.component)
@@ -103,7 +103,7 @@ def _warn_of_shared(examined: Examined) -> None:
     for result in examined.results:
         entity = entities.get(str(result.get("event_id")), "")
         if len(alerts.get(entity, ())) > 1:
-            warning = f"{len(alerts[entity])} alerts here speak of {entity}: they are one alarm, as bad as the worst"
+            warning = f"{len(alerts[entity])} alerts are about {entity}: they form one alarm with the worst state"
             known = result.get("warnings")
             result["warnings"] = [*(known if isinstance(known, list) else ()), warning]
 
@@ -125,7 +125,9 @@ def _declare(suffix: str) -> None:
     take.__name__ = f"take{suffix.replace('/', '_')}"
     resource.post(
         f"/sources/<kind>/<name>{suffix}",
-        "Send what a tool of this kind sends." if not suffix else "The same, for senders that add this to the address.",
+        "Send a payload in the tool's own format."
+        if not suffix
+        else "Send a payload, for tools that append this path to the URL.",
         role="operator",
         audited=False,
         query=SourceQuery,

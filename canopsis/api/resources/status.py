@@ -21,7 +21,7 @@ resource = Resource("status", service="status")
 
 
 class SiteProblem(msgspec.Struct):
-    """One thing that is wrong: how bad, where, what, and what to do about it."""
+    """A problem: its severity, location, description and remedy."""
 
     severity: health.Severity
     where: str
@@ -30,7 +30,7 @@ class SiteProblem(msgspec.Struct):
 
 
 class SiteServer(msgspec.Struct):
-    """A server: its hosts, those of them that are away and why, why it does not answer or takes no messages."""
+    """A server: its hosts, the unreachable ones, and why it is unavailable or blocks messages."""
 
     name: str
     hosts: Sequence[str]
@@ -50,7 +50,7 @@ class HeldPartition(msgspec.Struct):
 
 
 class SiteQueue(msgspec.Struct):
-    """A queue of the chain; null where there is none of the name."""
+    """A queue of the chain; values are null if it does not exist."""
 
     name: str
     messages: int | None
@@ -76,7 +76,7 @@ class Status(msgspec.Struct):
     queues: list[SiteQueue]
 
 
-@resource.get("/status", "Show what is wrong, and engines, queues, partitions and servers.", answer=Status)
+@resource.get("/status", "Show problems, engines, queues, partitions and servers.", answer=Status)
 def status(call: Call) -> Response:
     """Return the state of the site; answers also while the broker or the database is away."""
     facts, found, look = call.site.readiness.gather()

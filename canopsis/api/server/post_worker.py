@@ -119,7 +119,7 @@ class PostWorker(Worker):
     def _published(self, batch: Sequence[tuple[Post, Admission]], done: Future[dict[Post, Answer]]) -> None:
         self._queue.batch_done()
         if bug := done.exception():
-            self.log.error("a bug, in the fast path", exc_info=bug)
+            self.log.error("internal error in the fast path", exc_info=bug)
         answers = {} if bug else done.result()
         for post, _ in batch:
             if post not in answers:

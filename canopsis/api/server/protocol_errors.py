@@ -20,16 +20,20 @@ from canopsis.api.http.error_responses import MEDIA_TYPE, document
 HEAD_LIMITS = "a request line of at most 8190 bytes, and at most 100 header fields of at most 8190 bytes each"
 
 _ANSWERS: tuple[tuple[type[BaseException], int, str], ...] = (
-    (errors.LimitRequestLine, 414, f"the address is too long; allowed: {HEAD_LIMITS}"),
+    (errors.LimitRequestLine, 414, f"the URL is too long; allowed: {HEAD_LIMITS}"),
     (errors.LimitRequestHeaders, 431, f"the header is too large; allowed: {HEAD_LIMITS}"),
-    (errors.ExpectationFailed, 417, "the header Expect is not understood; allowed: 100-continue"),
+    (errors.ExpectationFailed, 417, "the header Expect is not supported; allowed: 100-continue"),
     # RFC 9112 would have 501 here. A status of 500 and more says that the fault is ours.
-    (errors.UnsupportedTransferCoding, 400, "the header Transfer-Encoding is not understood; allowed: chunked"),
-    (errors.InvalidRequestLine, 400, "the first line is no HTTP; allowed: METHOD ADDRESS HTTP/1.1, ADDRESS in ASCII"),
-    (errors.InvalidRequestMethod, 400, "the method is no HTTP; allowed: GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE"),
-    (errors.InvalidHTTPVersion, 400, "the version is not understood; allowed: HTTP/1.0, HTTP/1.1"),
-    (SSLError, 400, "this port takes another protocol; allowed: https"),
-    (errors.ParseException, 400, "the request is no HTTP/1.1: a header, or the frame of the body, is malformed"),
+    (errors.UnsupportedTransferCoding, 400, "the header Transfer-Encoding is not supported; allowed: chunked"),
+    (
+        errors.InvalidRequestLine,
+        400,
+        "the request line is invalid; allowed: METHOD URL HTTP/1.1, with the URL in ASCII",
+    ),
+    (errors.InvalidRequestMethod, 400, "the method is invalid; allowed: GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE"),
+    (errors.InvalidHTTPVersion, 400, "the HTTP version is not supported; allowed: HTTP/1.0, HTTP/1.1"),
+    (SSLError, 400, "this port uses another protocol; allowed: https"),
+    (errors.ParseException, 400, "the request is not valid HTTP/1.1: a header or the body's framing is malformed"),
 )
 
 
@@ -38,7 +42,7 @@ def refuse(worker: Any, req: Any, client: Any, addr: Any, error: BaseException) 
     status, detail = answer_to(error)
     address = addr[0] if isinstance(addr, tuple) else ""
     if status == HTTPStatus.INTERNAL_SERVER_ERROR:
-        worker.log.error("a bug, in the answer to %s", getattr(req, "uri", "(no address)"), exc_info=error)
+        worker.log.error("internal error in the response to %s", getattr(req, "uri", "(no address)"), exc_info=error)
     else:
         worker.log.warning("refused a request from %s: %s, %s", address, status, type(error).__name__)
     body = msgspec.json.encode(document(status, detail))
@@ -63,7 +67,7 @@ def answer_to(error: BaseException) -> tuple[int, str]:
             error, errors.InvalidResponseHeader | errors.InvalidResponseHeaderName
         ):
             return status, detail
-    return 500, "a bug of Canopsis: its log file of the web server has the details"
+    return 500, "internal error in Canopsis: see the web server's log"
 
 
 def _head(status: int, length: int) -> bytes:

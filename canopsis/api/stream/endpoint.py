@@ -39,13 +39,13 @@ class StreamQuery(AlarmQuery, frozen=True):
     ] = ""
     view: Annotated[
         Sequence[str] | None,
-        parameters.repeated("The query of a list of alarms, in place of filters; once for each list.", "a query"),
+        parameters.repeated("The query of an alarm list, instead of filters; repeat it for each list.", "a query"),
     ] = None
 
 
 @resource.get(
     "/stream",
-    "Tell what changes of alarms, as it happens.",
+    "Stream alarm changes as they happen.",
     query=StreamQuery,
     bounded=True,
     media=MEDIA,
@@ -74,7 +74,7 @@ def _views(call: Call) -> Views:
     if len(given) > MOST_VIEWS:
         raise InputError("view", f"{len(given)} views", f"at most {MOST_VIEWS}")
     for name in request.args.keys() - {"view", "last_event_id", *arguments.EVERYWHERE}:
-        raise InputError(name, request.args[name], "no filter beside view: put it into each view")
+        raise InputError(name, request.args[name], "either filters or view: put the filters into each view")
     queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)
     return tuple(View(arguments.read(AlarmQuery, query, call.now), call.perimeter) for query in queries)
 

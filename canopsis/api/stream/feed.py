@@ -47,7 +47,7 @@ class Feed:
                 self._thread = threading.Thread(target=self._run, name="feed", daemon=True)
                 self._thread.start()
         if not self._complete.wait(PATIENCE):
-            raise StoreError("following alarms: the database does not tell what changed")
+            raise StoreError("following alarms: the database does not report changes")
         return self._history
 
     def behind(self) -> float:
@@ -61,7 +61,7 @@ class Feed:
             while True:
                 self._begin(back)
                 self._follow()
-                _LOG.warning("the database does not know what followed: all streams begin anew")
+                _LOG.warning("the database cannot resume the change stream: all streams restart")
                 self._end()
                 back = 0.0
         finally:
@@ -83,7 +83,7 @@ class Feed:
             try:
                 self._database.ask(alarm_changes.follow, self._history.position, self._see)
             except StoreError as error:
-                _LOG.info("reading on in a moment: %s", error)
+                _LOG.info("the change stream will resume shortly: %s", error)
                 self._paused.wait(PAUSE)
             else:
                 return

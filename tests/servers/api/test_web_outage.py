@@ -127,7 +127,7 @@ def test_a4_what_a_frozen_broker_got_has_the_ids_of_the_answers(web, tap, broker
     told: list[str] = []
     for answer in answers:
         assert_away(answer, "rabbitmq-server")
-        assert "is not known" in answer.json["detail"]
+        assert "may or may not" in answer.json["detail"]
         assert [(each["index"], each["status"]) for each in answer.json["data"]] == [(0, "unknown"), (1, "unknown")]
         told += [each["event_id"] for each in answer.json["data"]]
     assert len(set(told)) == 32

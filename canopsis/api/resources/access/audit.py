@@ -10,5 +10,5 @@ resource = Resource("audit", service="audit")
 
 ENTRY = Thing("entry", "entry_id", audit.get)
 
-resource.listing("/audit", "List what was done, latest first.", audit.listing, AuditQuery, role="admin", answer=Entry)
+resource.listing("/audit", "List the audit trail, newest first.", audit.listing, AuditQuery, role="admin", answer=Entry)
 resource.item("/audit/<entry_id>", "Show an entry of the audit trail.", ENTRY, role="admin", answer=Entry)

@@ -24,7 +24,7 @@ _NONE = {404: "There is no such session."}
 
 
 class Session(msgspec.Struct, kw_only=True):
-    """A session. ``browser`` is what that says of itself; ``current`` marks the session that asks."""
+    """A session. ``browser`` is the user agent; ``current`` marks the caller's session."""
 
     id: str
     user: str
@@ -44,10 +44,10 @@ class Ended(msgspec.Struct):
 class Whose(msgspec.Struct, frozen=True):
     """Whose sessions are to end."""
 
-    user: Annotated[str | None, text("Only those of this user; without it everybody's.", 64)] = None
+    user: Annotated[str | None, text("Only sessions of this user; by default all.", 64)] = None
 
 
-@resource.get("/sessions", "List who is logged in.", role="admin", query=SessionQuery, answer=Session)
+@resource.get("/sessions", "List the sessions of all users.", role="admin", query=SessionQuery, answer=Session)
 def listing(call: Call) -> Response:
     """Return sessions, those of who asks marked."""
     return _page(call, call.query)
@@ -59,7 +59,7 @@ def own_listing(call: Call) -> Response:
     return _page(call, SessionQuery(user=call.user, paging=call.query.paging))
 
 
-@resource.delete("/sessions", "End all sessions of a user, or of everybody.", role="admin", query=Whose, answer=Ended)
+@resource.delete("/sessions", "End all sessions of a user, or of all users.", role="admin", query=Whose, answer=Ended)
 def end_all(call: Call) -> Response:
     """End sessions."""
     return one(Ended(call.ask(sessions.end, call.query.user)))
@@ -80,7 +80,7 @@ def end(call: Call) -> Response:
 
 
 @resource.delete(
-    "/me/sessions/<session_id>", "End a session of yours.", own=True, segments=_SEGMENT, answer=Deleted, answers=_NONE
+    "/me/sessions/<session_id>", "End one of your sessions.", own=True, segments=_SEGMENT, answer=Deleted, answers=_NONE
 )
 def end_own(call: Call) -> Response:
     """End a session of who asks."""

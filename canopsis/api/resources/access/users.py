@@ -33,28 +33,28 @@ slashes.allow(resource.blueprint, "/users", "/keys", "/me/keys")
 MOST_ROLES = 50
 
 _NAME = msgspec.Meta(
-    description="The name to log in with.",
+    description="The login name.",
     min_length=1,
     max_length=MOST_NAME,
     pattern=NAME,
     extra={"allowed": NAMES},
 )
-_PASSWORD = new_password("A new password, which ends all sessions. Left out, it stays as it is.")
+_PASSWORD = new_password("A new password ends all sessions. Omit it to keep the current one.")
 
 
 class Account(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
-    """A user as one is sent."""
+    """A user in a request."""
 
     id: Annotated[str, _NAME]
     roles: Annotated[list[str], msgspec.Meta(max_length=MOST_ROLES)] = msgspec.field(default_factory=lambda: ["reader"])
     enabled: bool = True
-    full_name: Annotated[str, text("The name of the person, or what the account is for.", 200)] = ""
+    full_name: Annotated[str, text("The person's name, or the account's purpose.", 200)] = ""
     mail: Annotated[str, text("The mail address.", 254)] = ""
     password: Annotated[str, _PASSWORD] = ""
 
 
 class ShownUser(msgspec.Struct, kw_only=True):
-    """A user as one is shown. ``source`` is the provider that vouches for them; ``keys`` are names."""
+    """A user. ``source`` is their login provider; ``keys`` are names."""
 
     id: str
     roles: list[str]
@@ -96,7 +96,9 @@ def _wanted(sent: Account, old: User | None) -> User:
     """Return what a user becomes by what is sent. Raises InputError."""
     user = old or User(name=sent.id)
     if sent.password and user.source != "local":
-        raise InputError("password", HIDDEN, f"none: the provider {user.source} knows the one of {user.name}")
+        raise InputError(
+            "password", HIDDEN, f"no password: the provider {user.source} manages the password of {user.name}"
+        )
     facts = {"roles": sent.roles, "enabled": sent.enabled, "full_name": sent.full_name, "mail": sent.mail}
     return msgspec.structs.replace(user, **facts, password=sent.password or user.password)
 

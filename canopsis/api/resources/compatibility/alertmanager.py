@@ -29,12 +29,12 @@ RECEIVER = "canopsis"
 class AlertsQuery(silences.Filter, frozen=True):
     """Which alerts, as Alertmanager has it."""
 
-    active: Annotated[bool, flag("With those that are active.")] = True
-    silenced: Annotated[bool, flag("With those that are snoozed.")] = True
-    inhibited: Annotated[bool, flag("Taken, and without effect: no alarm inhibits another.")] = True
-    unprocessed: Annotated[bool, flag("Taken, and without effect.")] = True
-    muted: Annotated[bool, flag("Taken, and without effect.")] = True
-    receiver: Annotated[str | None, text(f"An expression for receivers: there is one, {RECEIVER}.")] = None
+    active: Annotated[bool, flag("Include active alerts.")] = True
+    silenced: Annotated[bool, flag("Include snoozed alerts.")] = True
+    inhibited: Annotated[bool, flag("Accepted but ignored: no alarm inhibits another.")] = True
+    unprocessed: Annotated[bool, flag("Accepted but ignored.")] = True
+    muted: Annotated[bool, flag("Accepted but ignored.")] = True
+    receiver: Annotated[str | None, text(f"An expression for receivers; the only receiver is {RECEIVER}.")] = None
 
 
 class Status(msgspec.Struct):
@@ -62,7 +62,7 @@ class Alert(msgspec.Struct):
 
 @resource.get(
     "/alerts",
-    "List open alarms as alerts of Alertmanager.",
+    "List open alarms as Alertmanager alerts.",
     query=AlertsQuery,
     answer=list[Alert],
     bare=True,
@@ -91,13 +91,13 @@ def groups(call: Call) -> Response:
     return bare(shown)
 
 
-@resource.get("/receivers", "List the receivers: one.", answer=Any, bare=True, bounded=True)
+@resource.get("/receivers", "List the only receiver.", answer=Any, bare=True, bounded=True)
 def receivers(_call: Call) -> Response:
     """Return what its readers may choose from."""
     return bare([{"name": RECEIVER}])
 
 
-@resource.get("/status", "Show the version in the form of Alertmanager.", answer=Any, bare=True, bounded=True)
+@resource.get("/status", "Show the version in Alertmanager's format.", answer=Any, bare=True, bounded=True)
 def status(call: Call) -> Response:
     """Return what its readers want to know first."""
     unknown = dict.fromkeys(("branch", "buildDate", "buildUser", "goVersion", "revision"), "")

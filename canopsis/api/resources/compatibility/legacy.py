@@ -51,7 +51,7 @@ S = TypeVar("S", bound=msgspec.Struct)
 
 resource.post(
     "/auth",
-    "Log in by a form or JSON; the answer sets the cookie of the session.",
+    "Log in with a form or JSON; the response sets the session cookie.",
     role=None,
     body=body_of(Login, types=(FORM, JSON)),
     answer=Me,
@@ -61,11 +61,15 @@ resource.post(
 
 @resource.get(
     "/autologin/<key>",
-    "Begin a session with a key, for a browser that nobody types at.",
+    "Start a session with an API key, for an unattended browser.",
     role=None,
-    segments={"key": "A key that may do what its user may, and does not end."},
+    segments={"key": "A key with all the rights of its user and no expiry."},
     answer=Me,
-    answers={401: "The key is not known.", 403: "The key may do less than its user.", 404: "A provider is off."},
+    answers={
+        401: "The key is not known.",
+        403: "The key has fewer rights than its user.",
+        404: "A required provider is turned off.",
+    },
 )
 def autologin(call: Call) -> Response:
     """Begin a session for who has the key of the path."""
@@ -74,18 +78,18 @@ def autologin(call: Call) -> Response:
         raise RequestError(404, "the provider authkey is not in etc/webserver.conf, section [auth]")
     user, key = keys.holder(call.path["key"], request)
     if key.role is not None or key.until is not None:
-        raise RequestError(403, f"the key {key.id} has a role or an end of its own, which a session would not have")
+        raise RequestError(403, f"the key {key.id} has its own role or expiry, which a session cannot enforce")
     return login_logout.welcome(call, user)
 
 
-@resource.get("/logout", "End the session of the cookie.", role=None, answer=Done, answers=login_logout.OFF)
+@resource.get("/logout", "End the current session.", role=None, answer=Done, answers=login_logout.OFF)
 def leave(call: Call) -> Response:
     """End a session."""
     return login_logout.logout(replace(call, query=Logout()))
 
 
 class Account(msgspec.Struct):
-    """Who one is, as a record."""
+    """The current user, in the 2015 format."""
 
     id: str
     crecord_name: str
@@ -96,7 +100,7 @@ class Account(msgspec.Struct):
     enable: bool = True
 
 
-@resource.get("/account/me", "Show who one is.", own=True, answer=Account)
+@resource.get("/account/me", "Show the current user.", own=True, answer=Account)
 def me(call: Call) -> Response:
     """Return the record of who asks."""
     assert call.identity is not None  # noqa: S101 - the call has a role
@@ -105,7 +109,7 @@ def me(call: Call) -> Response:
 
 
 class Condition(msgspec.Struct):
-    """What a field must be."""
+    """A condition on a field."""
 
     property: str
     value: Any
@@ -117,20 +121,24 @@ Conditions = dict[str, Any] | list[Condition]
 class Wanted(msgspec.Struct, frozen=True):
     """Which records."""
 
-    limit: Annotated[int, integer("How many at most; 0: as many as there may be.", 0, MAX_LIMIT)] = 20
-    start: Annotated[int, integer("How many to leave out at the beginning.", 0, MAX_LIMIT)] = 0
+    limit: Annotated[int, integer("Maximum number of results; 0: the highest allowed.", 0, MAX_LIMIT)] = 20
+    start: Annotated[int, integer("Number of results to skip.", 0, MAX_LIMIT)] = 0
     search: Annotated[str | None, words("Words that must all be found.")] = None
     filter: Annotated[
-        str | None, text('What fields must be, as JSON: `{"component": "web1"}`, or a list of `{property, value}`.')
+        str | None, text('Field values to match, as JSON: `{"component": "web1"}`, or a list of `{property, value}`.')
     ] = None
 
 
 class Search(msgspec.Struct, forbid_unknown_fields=True):
-    """Which entities or metrics."""
+    """A search for entities or metrics."""
 
-    limit: Annotated[int, Meta(ge=0, le=MAX_LIMIT, description="How many at most; 0: as many as there may be.")] = 0
-    start: Annotated[int, Meta(ge=0, le=MAX_LIMIT, description="How many to leave out at the beginning.")] = 0
-    filter: Annotated[Conditions, Meta(description="What fields must be.")] = msgspec.field(name="_filter", default={})
+    limit: Annotated[
+        int, Meta(ge=0, le=MAX_LIMIT, description="Maximum number of results; 0: the highest allowed.")
+    ] = 0
+    start: Annotated[int, Meta(ge=0, le=MAX_LIMIT, description="Number of results to skip.")] = 0
+    filter: Annotated[Conditions, Meta(description="Field values to match.")] = msgspec.field(
+        name="_filter", default={}
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,10 +206,10 @@ def _declare(path: str, kind: RecordType) -> None:
 
     name = re.sub(r"\W", "_", path.strip("/"))
     listing.__name__, search.__name__ = name, f"search_{name}"
-    resource.get(path, f"List {kind.subject} in the form of 2015.", query=Wanted, **facts)(listing)
+    resource.get(path, f"List {kind.subject} in the 2015 format.", query=Wanted, **facts)(listing)
     if path in CONTEXT:
         body = body_of(Search, types=(JSON, FORM), optional=True)
-        resource.post(path, f"List {kind.subject} in the form of 2015.", body=body, **facts)(search)
+        resource.post(path, f"List {kind.subject} in the 2015 format.", body=body, **facts)(search)
 
 
 for _path, _kind in (RECORDS | CONTEXT).items():
@@ -257,26 +265,26 @@ def record(call: Call) -> Response:
 
 
 class Window(msgspec.Struct, forbid_unknown_fields=True):
-    """From when to when, in seconds since the epoch; by default the last day."""
+    """A time range, in seconds since the epoch; by default the last day."""
 
     start: Annotated[float, Meta(ge=0, le=LATEST)] | None = None
     stop: Annotated[float, Meta(ge=0, le=LATEST)] | None = None
 
 
 class Points(msgspec.Struct, forbid_unknown_fields=True):
-    """Which points."""
+    """A query for metric points."""
 
     metric_id: Annotated[
         str | list[str], Meta(description=f"{legacy_formats.METRIC}, or at most {MOST_METRICS} of them.")
     ]
     timewindow: Window = msgspec.field(default_factory=Window)
-    limit: Annotated[int, Meta(ge=0, description="How many at most, the oldest first; 0: all.")] = 0
-    skip: Annotated[int, Meta(ge=0, description="How many to leave out at the beginning.")] = 0
+    limit: Annotated[int, Meta(ge=0, description="Maximum number of points, oldest first; 0: all.")] = 0
+    skip: Annotated[int, Meta(ge=0, description="Number of points to skip.")] = 0
     with_meta: bool = True
 
 
 class Series(msgspec.Struct, omit_defaults=True):
-    """The points of a metric as `[seconds, value]`, oldest first; none of a metric that is not there."""
+    """The points of a metric as `[seconds, value]`, oldest first; empty for an unknown metric."""
 
     points: list[tuple[float, float]]
     meta: dict[str, Any] | None = None

@@ -28,11 +28,11 @@ resource = Resource("v4", service="v4", prefix="/api/v4")
 SCALE = "canopsis4"
 """What states mean here, unless the event, the address or the key says otherwise."""
 
-NO_WINDOWS = "maintenance windows are not kept: alarms of these entities are shown and told as always"
+NO_WINDOWS = "maintenance windows are not stored: alarms of these entities are shown and notified as usual"
 
 
 class Sent(msgspec.Struct):
-    """What became of events: ``errors`` say why some failed, each with its ``index``."""
+    """The results for the events: ``errors`` say why some failed, each with its ``index``."""
 
     sent_events: list[dict[str, Any]]
     failed_events: list[dict[str, Any]]
@@ -42,7 +42,7 @@ class Sent(msgspec.Struct):
 
 @resource.post(
     "/event",
-    "Send one event, or a list of them, in the form of Canopsis 4.",
+    "Send one event, or a list of them, in the Canopsis 4 format.",
     role="operator",
     subject="events",
     audited=False,
@@ -52,7 +52,7 @@ class Sent(msgspec.Struct):
     bounded=True,
     takes_events=True,
     body=Body(EVENTS, limit=MAX_BODY),
-    answers={200: "The broker has those of `sent_events` safely; those of `failed_events` are refused for good."},
+    answers={200: "`sent_events` are safely queued; `failed_events` are permanently refused."},
 )
 def send(call: Call) -> Response:
     """Publish the events that are good, and name the others."""
@@ -69,7 +69,7 @@ def send(call: Call) -> Response:
 
 
 class Version(msgspec.Struct):
-    """What answers here."""
+    """The product and its version."""
 
     version: str
 
@@ -81,7 +81,7 @@ def info(_call: Call) -> Response:
 
 
 class Listed(msgspec.Struct):
-    """A page of things."""
+    """A page of results."""
 
     data: list[Any]
     meta: dict[str, int]
@@ -108,7 +108,7 @@ def reasons(_call: Call) -> Response:
 
 
 class Given(msgspec.Struct):
-    """A window, a comment or a reason as it was sent, and why nothing comes of it."""
+    """A window, a comment or a reason as it was sent, and why it is ignored."""
 
     id: str = msgspec.field(name="_id")
     name: str
@@ -125,19 +125,19 @@ _UNKEPT: dict[str, Any] = {"role": "operator", "subject": "events", "audited": F
 _TAKEN: dict[str, Any] = _UNKEPT | {"body": Body({"type": "object"}, limit=1 << 20), "answer": Given}
 
 
-@resource.post("/pbehaviors", "Take a maintenance window, and keep nothing of it.", **_TAKEN)
+@resource.post("/pbehaviors", "Accept a maintenance window and ignore it.", **_TAKEN)
 def begin(call: Call) -> Response:
     """Take a window."""
     return _let_pass(call)
 
 
-@resource.post("/pbehavior-comments", "Take a comment on a maintenance window, and keep nothing of it.", **_TAKEN)
+@resource.post("/pbehavior-comments", "Accept a comment on a maintenance window and ignore it.", **_TAKEN)
 def comment(call: Call) -> Response:
     """Take a comment."""
     return _let_pass(call)
 
 
-@resource.post("/pbehavior-reasons", "Take a reason of maintenance windows, and keep nothing of it.", **_TAKEN)
+@resource.post("/pbehavior-reasons", "Accept a maintenance reason and ignore it.", **_TAKEN)
 def reason(call: Call) -> Response:
     """Take a reason."""
     return _let_pass(call)
@@ -145,7 +145,7 @@ def reason(call: Call) -> Response:
 
 @resource.delete(
     "/pbehaviors",
-    "Take the end of a maintenance window, of which there are none.",
+    "Accept the end of a maintenance window and ignore it.",
     query=Foreign,
     answer=dict[str, Any],
     **_UNKEPT,
@@ -165,7 +165,7 @@ class Refused(msgspec.Struct):
 
 @resource.post(
     "/bulk/pbehaviors",
-    "Refuse maintenance windows, each by itself.",
+    "Refuse each maintenance window in a list.",
     role="operator",
     subject="events",
     audited=False,
@@ -173,7 +173,7 @@ class Refused(msgspec.Struct):
     body=Body({"type": "array", "items": {"type": "object"}}, limit=1 << 20),
     answer=list[Refused],
     bare=True,
-    answers={207: "No window is kept; the answer says so of each."},
+    answers={207: "No window is stored; the response has an error for each."},
 )
 def windows(call: Call) -> Response:
     """Tell of each window that it is not kept; nothing is changed."""

@@ -219,13 +219,13 @@ def test_d8_an_index_names_every_call(api, path):
 def test_d7_an_address_of_another_version_is_told_the_right_one(api, method, path, right):
     answer = api.call(method, path)
     assert (answer.status_code, answer.json["allowed"]) == (404, right)
-    assert f"{right} is meant?" in answer.json["detail"]
+    assert f"did you mean {right}?" in answer.json["detail"]
 
 
 @pytest.mark.parametrize("path", ["/admin", "/api/v1/nothing", "/favicon.ico", "/" + "a" * 5000])
 def test_d7_an_address_that_is_like_none_is_told_the_index(api, path):
     answer = api.get(path)
-    assert (answer.status_code, answer.json["allowed"]) == (404, "GET /api/v1 lists all addresses")
+    assert (answer.status_code, answer.json["allowed"]) == (404, "GET /api/v1 lists all paths")
 
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE", "PATCH", "OPTIONS"])

@@ -171,7 +171,7 @@ def test_before_now_is_that_much_before_now(now, unit, number):
 
 
 def test_d7_a_plus_that_became_a_blank_is_told():
-    with pytest.raises(InputError, match="a \\+ is written %2B in an address"):
+    with pytest.raises(InputError, match="write \\+ as %2B in a URL"):
         read(("from", "2026-02-28T12:00:00 01:00"))
     for text in ("2026-02-28 12:00", "a b"):
         with pytest.raises(InputError) as refused:

@@ -84,7 +84,7 @@ class TestClients:
         ("changed", "status", "said"),
         [
             ({"endsAt": "yesterday"}, 400, "endsAt"),
-            ({"matchers": [{"name": "instance", "value": "db"}]}, 404, "no alarm that burns matches"),
+            ({"matchers": [{"name": "instance", "value": "db"}]}, 404, "no firing alarm matches"),
             ({"matchers": [{"name": "instance", "value": "(", "isRegex": True}]}, 400, "filter"),
             ({"matchers": []}, 400, "matchers"),
         ],

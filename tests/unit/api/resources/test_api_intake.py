@@ -237,7 +237,7 @@ def test_a4_a_broker_that_does_not_confirm_is_a_503_that_claims_nothing(api):
     assert answer.status_code == 503
     assert int(answer.headers["Retry-After"]) > 0
     assert answer.json["server"] == "rabbitmq-server"
-    assert "is not known" in answer.json["detail"]
+    assert "may or may not" in answer.json["detail"]
     told = [(each["index"], each.get("event_id"), each["status"]) for each in answer.json["data"]]
     assert told == [(0, "id0", "unknown"), (1, "own", "unknown"), (2, None, "refused")]
 

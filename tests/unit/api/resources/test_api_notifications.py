@@ -132,6 +132,6 @@ def test_a_notification_that_failed_is_tried_again(api):
     answer = api.post(f"{path}/retry")
     assert (answer.status_code, answer.json["detail"]) == (
         409,
-        "the notification n1 is not one that failed: it is sent",
+        "the notification n1 has not failed: it is sent",
     )
     assert api.post("/api/v1/notifications/n2/retry").status_code == 404

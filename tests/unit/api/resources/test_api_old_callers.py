@@ -138,7 +138,7 @@ def test_centreon_hears_of_each_window_that_it_is_not_kept(api):
     for path in ("pbehaviors", "pbehavior-comments", "pbehavior-reasons"):
         answer = api.post(f"/api/v4/{path}", {"_id": "centreon-downtime-1", "name": "x", "tstart": 1}, "operator")
         assert (answer.status_code, answer.json["_id"]) == (200, "centreon-downtime-1")
-        assert "are not kept" in answer.json["error"]
+        assert "are not stored" in answer.json["error"]
     assert api.call("DELETE", "/api/v4/pbehaviors?name=centreon-downtime-1", "operator").status_code == 200
     answer = api.post("/api/v4/bulk/pbehaviors", [{"_id": "centreon-downtime-1"}, {"name": "x"}], "operator")
     assert answer.status_code == 207

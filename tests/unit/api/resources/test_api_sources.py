@@ -12,5 +12,5 @@ def test_alerts_that_become_one_alarm_are_told(api):
     alerts = [alert("web1:9100", "web"), alert("web1:9100", "ops"), alert("web2:9100", "web")]
     answer = api.post("/api/v1/sources/alertmanager/am1", {"version": "4", "alerts": alerts})
     warnings = [each.get("warnings", []) for each in answer.json["data"]]
-    shared = "2 alerts here speak of resource:web1/DiskFull: they are one alarm, as bad as the worst"
+    shared = "2 alerts are about resource:web1/DiskFull: they form one alarm with the worst state"
     assert warnings == [[shared], [shared], []]

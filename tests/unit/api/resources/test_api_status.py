@@ -97,7 +97,7 @@ class TestStatus:
         api = working()
         api.broker.look = api.broker.depth = _gone
         assert told(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
-        assert api.get("/api/v1/readyz", None).json["reasons"] == ["a server goes away just now"]
+        assert api.get("/api/v1/readyz", None).json["reasons"] == ["a server is becoming unavailable"]
 
     def test_a_database_that_goes_between_two_questions(self):
         api = working()
