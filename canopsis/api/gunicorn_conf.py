@@ -1,4 +1,4 @@
-"""What gunicorn is told beside its command line: threads, limits, an access log without keys.
+"""gunicorn's configuration: threads, limits, and an access log that masks keys.
 
 ``gunicorn -c python:canopsis.api.gunicorn_conf``; the address, the number of workers and the log
 files stand in the command of ``etc/supervisord.d/webserver.conf``.

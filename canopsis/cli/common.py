@@ -1,4 +1,4 @@
-"""What all commands share: parsers, errors as exit codes, output."""
+"""Helpers for all commands: argument parsers, exit codes for errors, and output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis-deploy``: a site from the controller. Each playbook is a verb, a plain call of ansible-playbook."""
+"""``canopsis-deploy``: deploy a site from the controller. Each playbook is a verb that runs ansible-playbook."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``hypcontrol``: everything this host runs."""
+"""``hypcontrol``: start, stop or check all services of this host."""
 
 from __future__ import annotations
 

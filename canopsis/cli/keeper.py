@@ -1,4 +1,4 @@
-"""What brings a killed supervisord back: ``python -m canopsis.cli.keeper PREFIX``, started beside supervisord."""
+"""Restart supervisord if it is killed. Runs beside it as ``python -m canopsis.cli.keeper PREFIX``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the commands that send events share: how long they try, and where they keep what is left."""
+"""The retry and spool options of the commands that send events."""
 
 from __future__ import annotations
 

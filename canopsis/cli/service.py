@@ -1,4 +1,4 @@
-"""``service``: one service of this host."""
+"""``service``: start, stop or check one service of this host."""
 
 from __future__ import annotations
 

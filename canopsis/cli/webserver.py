@@ -1,4 +1,4 @@
-"""What gunicorn calls: ``gunicorn -c python:canopsis.api.gunicorn_conf 'canopsis.cli.webserver:application()'``.
+"""WSGI entry point: ``gunicorn -c python:canopsis.api.gunicorn_conf 'canopsis.cli.webserver:application()'``.
 
 ``stream()`` in place of ``application()`` serves live streams alone.
 """

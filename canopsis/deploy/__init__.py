@@ -1,1 +1,1 @@
-"""What the controller does: a folder for a site, its secrets, calls of ansible-playbook. Ansible is a program here."""
+"""The controller: a site's folder, its secrets and its playbooks. Ansible runs as a subprocess."""

@@ -1,4 +1,4 @@
-"""``init``: a folder of the operator's own with hosts, variables and an ``ansible.cfg`` that finds the roles."""
+"""``init``: create a site's folder with hosts, variables and an ``ansible.cfg`` that finds the roles."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where the roles and playbooks are: around this package in a checkout, inside it in an installed wheel."""
+"""Find the roles and playbooks: beside this package in a checkout, inside it in an installed wheel."""
 
 from __future__ import annotations
 

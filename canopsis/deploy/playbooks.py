@@ -1,4 +1,4 @@
-"""One verb a playbook: the command line of ansible-playbook, shown before it runs."""
+"""Build, print and run the ansible-playbook command line for each verb."""
 
 from __future__ import annotations
 

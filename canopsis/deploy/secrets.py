@@ -1,4 +1,4 @@
-"""The secrets of a site against what its roles declare: which are missing, which nobody knows; new ones are made."""
+"""Compare a site's secrets with those that the roles declare, and generate the missing ones."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-/** The console begins here. */
+/** The entry point of the console. */
 import { Problem, session } from "./base/api.js";
 import { html, render } from "./base/html.js";
 import { enter, me } from "./base/me.js";

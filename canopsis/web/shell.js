@@ -1,4 +1,4 @@
-/** What stands around every screen: the ways to the others, whether all is live, and who one is. */
+/** The frame around every screen: navigation, connection badge and account menu. */
 import { Badge } from "./alarms/badge.js";
 import { address, call } from "./base/api.js";
 import { operation } from "./base/document.js";

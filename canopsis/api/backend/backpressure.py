@@ -1,4 +1,4 @@
-"""While the engines are behind, large posts wait before they are read: a bulk load does not hold up other senders.
+"""Delay large posts while the engines are behind, so that a bulk load does not hold up other senders.
 
 Nothing may overtake in the broker's queues, for the events of an entity keep their order. So the queues stay short.
 """

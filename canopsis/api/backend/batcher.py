@@ -1,4 +1,4 @@
-"""One answer for many: threads that want the same done at once are served together, by one of them.
+"""Batch concurrent calls: one thread does the work for all waiting threads.
 
 Nobody waits who comes alone. Who comes while the others are being served waits for the next turn, with all who come
 meanwhile: that a turn takes its time makes it larger, not the waiting longer.

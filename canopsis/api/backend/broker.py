@@ -1,4 +1,4 @@
-"""The broker, as the web server uses it: one confirmed publisher a process, which its threads share."""
+"""The web server's broker client: one confirming publisher per process, shared by its threads."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Answer at once while a server is known to be away, instead of waiting for it each time."""
+"""Fail fast while a server is known to be unavailable."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The database, as the web server uses it: one client a process, short time-outs."""
+"""The web server's database client: one per process, with short time-outs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the application needs of the database and of the broker; tests hand in their own."""
+"""The application's interfaces to the database and the broker; tests supply fakes."""
 
 from __future__ import annotations
 

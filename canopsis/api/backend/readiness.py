@@ -1,4 +1,4 @@
-"""What is known of the site, asked of its servers at most once a second."""
+"""The health of the site, read from its servers at most once per second."""
 
 from __future__ import annotations
 

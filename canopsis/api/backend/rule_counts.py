@@ -1,4 +1,4 @@
-"""What rules did in a web server, counted in memory and written a while later: no request waits for it."""
+"""Count rule matches in memory and write them later, so that no request waits for the write."""
 
 from __future__ import annotations
 

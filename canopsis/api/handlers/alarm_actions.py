@@ -1,4 +1,4 @@
-"""What operators do to alarms: each action publishes an event, for one alarm or for many."""
+"""Actions on alarms, such as acknowledge and snooze. Each action publishes an event."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keys of users: one's own under ``/me``, everybody's for who has the right on users."""
+"""API keys: the caller's under ``/me``, and all keys for callers who may manage users."""
 
 from __future__ import annotations
 

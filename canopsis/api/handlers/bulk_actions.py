@@ -1,4 +1,4 @@
-"""One action on many alarms: named by their ids, or by what a list of alarms can be asked for."""
+"""Apply one action to many alarms, selected by ids or by a filter."""
 
 from __future__ import annotations
 

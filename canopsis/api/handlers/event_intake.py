@@ -1,4 +1,4 @@
-"""Events that come in over HTTP: each has its own answer; the good ones are published."""
+"""Validate events sent over HTTP, publish the valid ones and return a result for each."""
 
 from __future__ import annotations
 

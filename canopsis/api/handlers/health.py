@@ -1,4 +1,4 @@
-"""Is this process alive, and can it do its work? Open to anybody, for load balancers and installers."""
+"""Liveness and readiness checks for load balancers and installers. They need no login."""
 
 from __future__ import annotations
 

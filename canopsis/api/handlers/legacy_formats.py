@@ -1,4 +1,4 @@
-"""Things in the form that Canopsis 2015 gave them: records, entities of its context, ids of metrics."""
+"""The formats of Canopsis 2015: records, context entities and metric ids."""
 
 from __future__ import annotations
 

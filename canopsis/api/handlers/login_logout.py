@@ -1,4 +1,4 @@
-"""Logging in with a password, logging out, and who one is."""
+"""Password login, logout, and the current user."""
 
 from __future__ import annotations
 

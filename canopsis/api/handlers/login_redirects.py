@@ -1,4 +1,4 @@
-"""Logging in at another server's page: a browser leaves for it, and comes back with a proof.
+"""Single sign-on: redirect the browser to a login server and verify the reply.
 
 Each departure has a state that is good once, for ten minutes, on all web hosts, in the browser that left.
 """

@@ -1,4 +1,4 @@
-"""Passwords that are set over the API: one's own with the old one, anybody's for who has the right on users."""
+"""Password changes: users confirm their old password; callers who may manage users can set any."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Silences of Alertmanager: one snoozes the alarms that its matchers find, and is over for all of them at once."""
+"""Alertmanager silences: a silence snoozes the matching alarms and ends for all of them at once."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""How declared endpoints become routes, answers and errors."""
+"""Turn declared endpoints into routes, responses and errors."""

@@ -1,4 +1,4 @@
-"""The query of a request: read into the struct that an endpoint declares for it."""
+"""Parse a request's query string into the struct that its endpoint declares."""
 
 from __future__ import annotations
 

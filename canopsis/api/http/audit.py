@@ -1,4 +1,4 @@
-"""Each write leaves an entry in the audit trail, whatever came of it."""
+"""Record every write request in the audit trail, whether or not it succeeds."""
 
 from __future__ import annotations
 

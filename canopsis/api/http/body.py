@@ -1,4 +1,4 @@
-"""Request bodies: what they may be, what they may cost, and reading the small ones."""
+"""Request bodies: content types, size limits and parsing."""
 
 from __future__ import annotations
 

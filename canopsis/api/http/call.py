@@ -1,4 +1,4 @@
-"""What a handler gets: the call, its endpoint, and the site that serves it."""
+"""The context of a handler: the call, its endpoint and the site."""
 
 from __future__ import annotations
 

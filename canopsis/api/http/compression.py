@@ -1,4 +1,4 @@
-"""Answers sent packed; what a browser has already is not sent again."""
+"""Compress responses, and answer 304 if the browser's copy is current."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which pages of other sites may call the API from a browser (CORS): those of the origins that are named, with a key.
+"""CORS: pages from the configured origins may call the API with a key.
 
 No answer allows credentials, so this opens no session, but for live streams to pages of the same host: those come from
 the web server's own port. Not Flask-Cors: it tells methods that are configured, this tells those that an address has.

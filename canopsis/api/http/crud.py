@@ -1,4 +1,4 @@
-"""Things that clients make, change and delete: one declaration is their list and all calls on one of them."""
+"""Build the list, read, create, update and delete endpoints of a resource from one declaration."""
 
 from __future__ import annotations
 

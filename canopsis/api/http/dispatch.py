@@ -1,4 +1,4 @@
-"""The way of a request to its handler: login, rights, limits, query and body."""
+"""Dispatch a request to its handler after checking login, rights, limits, query and body."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Entity tags: which state of a thing a client saw.
+"""ETags and conditional requests.
 
 A tag is ``"<revision>.<digest>"``. Whether a client has what it would get is told by the whole of it; whether it may
 write over what is there, by the revision alone: counts and times beside it are no reason to refuse.

@@ -1,4 +1,4 @@
-"""``Idempotency-Key``: a request that makes something is done once, however often it is sent.
+"""``Idempotency-Key``: a repeated request takes effect only once.
 
 A client that got no answer sends the same again, and gets the first answer. What failed did nothing, and is done anew.
 """

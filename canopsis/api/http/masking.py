@@ -1,4 +1,4 @@
-"""Addresses as they may be written down: without the keys and passwords that a request may carry."""
+"""Mask keys and passwords in URLs before they are logged."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The API describes itself."""
+"""The API reference: index, OpenAPI document and HTML page."""

@@ -1,4 +1,4 @@
-"""The API as a page to read in a browser, made from the document that describes it: no script, no network."""
+"""Render the OpenAPI document as an HTML page that needs no scripts or external files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where to begin: which calls there are, and which one an address that is not there may have meant."""
+"""The index of API calls, and suggestions for unknown paths."""
 
 from __future__ import annotations
 

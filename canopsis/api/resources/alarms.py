@@ -1,4 +1,4 @@
-"""Alarms: looking at them, and what an operator does with one."""
+"""Read alarms and act on them."""
 
 from __future__ import annotations
 

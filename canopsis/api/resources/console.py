@@ -1,4 +1,4 @@
-"""The console: the page that an operations room looks at, and the files that it is made of.
+"""Serve the console's page and static files.
 
 It is a client of this API as any other: nothing here knows more than a file.
 """

@@ -1,4 +1,4 @@
-"""Dead letters: what could not be processed, why, and once more."""
+"""List, replay and discard dead letters: messages that could not be processed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Entities: what events speak of."""
+"""List entities: the connectors, components and resources that events are about."""
 
 from __future__ import annotations
 

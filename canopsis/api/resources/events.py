@@ -1,4 +1,4 @@
-"""Events: sending them in, and looking at those that came."""
+"""Send events and read stored ones."""
 
 from __future__ import annotations
 

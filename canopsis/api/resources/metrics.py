@@ -1,4 +1,4 @@
-"""Metrics: which there are, and their points."""
+"""List metrics and read their points."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Notifications: what was told to whom, what they answered, and why not."""
+"""List notifications with their delivery results, and retry failed ones."""
 
 from __future__ import annotations
 

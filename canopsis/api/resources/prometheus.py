@@ -1,4 +1,4 @@
-"""Figures of the site for Prometheus: what engines did, what waits, which alarms are open, what is away."""
+"""Prometheus metrics for engines, queues, open alarms and servers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The site at a glance: what is wrong, engine processes, queues, partitions, servers."""
+"""The status of the site: problems, engine processes, queues, partitions and servers."""
 
 from __future__ import annotations
 

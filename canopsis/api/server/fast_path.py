@@ -1,4 +1,4 @@
-"""Posts whose head the application accepted a moment ago: only their events are checked, and all share one confirm.
+"""The fast path: posts with recently accepted headers have only their events checked, and share one confirm.
 
 The application alone decides who may send what, and words every refusal.
 """

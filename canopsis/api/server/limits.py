@@ -1,4 +1,4 @@
-"""What requests share: slots of work and bytes of memory, of which nobody gets more than a share."""
+"""Limits on concurrent requests and their memory, with a bounded share for each client."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where small posts wait: for the next batch of the fast path, or for one of a few threads. A burst only waits."""
+"""Queue small posts for the next fast-path batch or a free thread, so that a burst waits instead of failing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Small posts of events that have arrived whole: they wait without a thread, and no client can make them slow."""
+"""Small, fully received posts of events. They wait without a thread, so a slow client cannot delay them."""
 
 from __future__ import annotations
 

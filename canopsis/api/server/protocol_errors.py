@@ -1,4 +1,4 @@
-"""What gunicorn answers and logs itself: requests that never reach the application.
+"""Responses and logs for malformed requests that never reach the application.
 
 What was sent is neither logged nor sent back: a line that is no HTTP may hold a key anywhere in it.
 """

@@ -1,4 +1,4 @@
-"""What the processes of a web server tell each other, in memory that they share: their answers and connections."""
+"""Response and connection counters, in memory shared by the processes of a web server."""
 
 from __future__ import annotations
 

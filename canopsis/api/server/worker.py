@@ -1,4 +1,4 @@
-"""gunicorn's worker with threads, which no slow client can keep from the others.
+"""A threaded gunicorn worker that slow clients cannot block.
 
 A thread is given to a connection when its first bytes are there, and waits for the rest of a request no
 longer than a deadline. There are many more threads than slots of work (``limits``), so that those who wait

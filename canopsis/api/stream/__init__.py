@@ -1,1 +1,1 @@
-"""The live stream of alarms: one thread reads what changes, and each client has a thread that tells it."""
+"""The live alarm stream: one thread reads changes, and one thread per client sends them."""

@@ -1,4 +1,4 @@
-"""``GET /stream``: what changes of alarms, told as it happens to who may list them."""
+"""``GET /stream``: send alarm changes live to callers who may list alarms."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One thread that reads what changes, for all streams of a process."""
+"""The thread that reads alarm changes for all streams of a process."""
 
 from __future__ import annotations
 

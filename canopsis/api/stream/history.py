@@ -1,4 +1,4 @@
-"""What changed of late, each alarm once: whoever knows what was before a position gets what came after it."""
+"""Recent changes, one per alarm, so that a client can resume from its last position."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The streams of a process: how many there may be, and what each is sent."""
+"""The streams of a process: their limit, and the messages sent to each."""
 
 from __future__ import annotations
 

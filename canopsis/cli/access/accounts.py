@@ -1,4 +1,4 @@
-"""What commands do to users in the database itself, each change with its entry in the audit trail."""
+"""Change users directly in the database, with an audit entry for each change."""
 
 from __future__ import annotations
 

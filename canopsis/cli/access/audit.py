@@ -1,4 +1,4 @@
-"""``canopsis audit``: who did what, when and from where."""
+"""``canopsis audit``: list or export the audit trail."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The audit trail of what commands change in the database itself."""
+"""Audit entries for commands that write directly to the database."""
 
 from __future__ import annotations
 

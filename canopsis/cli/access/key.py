@@ -1,4 +1,4 @@
-"""``canopsis key``: what programs prove with who they are."""
+"""``canopsis key``: list, create and revoke API keys."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis user``: who may use the API."""
+"""``canopsis user``: list and change users."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis config``: what the files say, whether they are right, what they may say."""
+"""``canopsis config``: show, check and explain the configuration files."""
 
 from __future__ import annotations
 

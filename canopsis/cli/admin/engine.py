@@ -1,4 +1,4 @@
-"""``canopsis engine``: one engine process, as supervisord starts it; a host that will not come back."""
+"""``canopsis engine``: run an engine process under supervisord, or forget a removed host."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis migrate``: the database in this release's shape."""
+"""``canopsis migrate``: update the database for this release."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis prove``: strikes a site while events are sent, and tells whether every alarm is as it must be."""
+"""``canopsis prove``: inject faults while sending events, then check every event and alarm."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis status``: what is running, and what problems there are."""
+"""``canopsis status``: show running services and problems."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis dead-letters``: what could not be processed, why, and once more."""
+"""``canopsis dead-letters``: list, replay and discard messages that could not be processed."""
 
 from __future__ import annotations
 

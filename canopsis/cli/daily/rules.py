@@ -1,4 +1,4 @@
-"""``canopsis rules``: what the event filter does and how well; rules out of files, tried before they are saved."""
+"""``canopsis rules``: list rules, apply them from files, and try them before saving."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-/** What can be done to alarms. The API says which actions there are and what they take. */
+/** Actions on alarms. The API describes them and their parameters. */
 import { getOne, post, Problem } from "../base/api.js";
 import { below, operation } from "../base/document.js";
 import { may } from "../base/me.js";

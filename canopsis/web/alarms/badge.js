@@ -1,4 +1,4 @@
-/** Whether what is shown is how the site is. */
+/** The connection badge: live, delayed or disconnected. */
 import { html, useEffect, useState } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";

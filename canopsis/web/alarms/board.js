@@ -1,4 +1,4 @@
-/** The list on a wall: nothing to press, large, and always as new as the site. */
+/** The wall board: a large, read-only, live list. */
 import { fetched } from "../base/api.js";
 import { html, useEffect } from "../base/html.js";
 import { change, route, show } from "../base/route.js";

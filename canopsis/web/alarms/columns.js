@@ -1,4 +1,4 @@
-/** What a row of the list of alarms can show: one line a column. */
+/** The columns of the alarm list. */
 import { html } from "../base/html.js";
 import { exact, t } from "../base/text.js";
 import { Moment, shown, State, statusOf } from "../ui/format.js";

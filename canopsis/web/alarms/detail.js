@@ -1,4 +1,4 @@
-/** An alarm beside the list: how it is, who does what about it, what happened, the metrics of its entity. */
+/** The alarm details panel: state, actions, history and metrics. */
 import { get, getOne } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { change, follow, link } from "../base/route.js";

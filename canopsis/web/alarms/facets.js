@@ -1,4 +1,4 @@
-/** What the alarms of the list have in common, counted; a press narrows the list. */
+/** The filter panel: counts by field value; a click narrows the list. */
 import { html, useMemo, useState } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { number, t, title } from "../base/text.js";

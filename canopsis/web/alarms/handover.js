@@ -1,4 +1,4 @@
-/** What the next shift is to know of the alarms of a list, as a text to send. */
+/** The handover report for the next shift. */
 import { html } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { brief, number, relative, t } from "../base/text.js";

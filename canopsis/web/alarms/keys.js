@@ -1,4 +1,4 @@
-/** What the keys do to the alarms. */
+/** Keyboard shortcuts of the alarm list. */
 import { change, route } from "../base/route.js";
 import { t } from "../base/text.js";
 import { undo } from "../ui/toast.js";

@@ -1,4 +1,4 @@
-/** Which columns the list has, in which order and how wide: by the menu, or by the edge of a column's head. */
+/** Choose, reorder and resize columns, from the menu or by dragging a header's edge. */
 import { html } from "../base/html.js";
 import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";

@@ -1,5 +1,5 @@
 /**
- * Keeps a list of alarms as it is on the site: by the live stream, or by asking again and again where there is none.
+ * Keeps an alarm list current, by the live stream or else by polling.
  */
 import { encoded, get, Problem } from "../base/api.js";
 import { operation } from "../base/document.js";

@@ -1,5 +1,5 @@
 /**
- * Tells of new alarms those who do not look: by a notice of the browser, or also by a sound.
+ * Announces new alarms with a browser notification and an optional sound.
  *
  * Each search, and so each view, has its own choice: silent by default.
  */

@@ -1,4 +1,4 @@
-/** The rows of the list: only those that are seen are in the page. */
+/** The rows of the list. Only visible rows are rendered. */
 import { html, useEffect, useLayoutEffect, useRef, useState } from "../base/html.js";
 import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";

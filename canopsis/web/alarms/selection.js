@@ -1,4 +1,4 @@
-/** Which alarms are chosen, and on which one the keys work. */
+/** The selected alarms and the keyboard cursor. */
 import { Store } from "../base/store.js";
 import { t } from "../base/text.js";
 import { complain } from "../ui/toast.js";

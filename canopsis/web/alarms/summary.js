@@ -1,4 +1,4 @@
-/** How many alarms of each state there are now: rows may wait, the counters never do. */
+/** Alarm counts by state. They update at once, even while new rows are held back. */
 import { html, useMemo } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";

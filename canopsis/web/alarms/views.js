@@ -1,4 +1,4 @@
-/** Views that are saved: which alarms, in which order, with which columns, how wide and how high. */
+/** Saved views: filter, order, columns and row height. */
 import { call, get, post } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect } from "../base/html.js";

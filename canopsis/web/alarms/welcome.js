@@ -1,4 +1,4 @@
-/** What a site shows that never had an alarm: how to send the first event. */
+/** The welcome screen of a site without alarms: how to send the first event. */
 import { address, post } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useState } from "../base/html.js";

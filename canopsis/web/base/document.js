@@ -1,4 +1,4 @@
-/** What the API says of itself (OpenAPI): lists, forms and actions are made from it. */
+/** The API's OpenAPI document, from which lists, forms and actions are built. */
 import { call } from "./api.js";
 
 /** @typedef {Record<string, any>} Schema */

@@ -1,4 +1,4 @@
-/** The way to write what is shown: `html` makes nodes of Preact of a template. */
+/** The `html` template tag, which creates Preact nodes. */
 import { Fragment, h, render } from "../vendor/preact.js";
 import htm from "../vendor/htm.js";
 

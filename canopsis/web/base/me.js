@@ -1,4 +1,4 @@
-/** Who looks at the console, and what they may do. */
+/** The current user and their rights. */
 import { getOne, post } from "./api.js";
 import { loadDocument } from "./document.js";
 import { Store } from "./store.js";

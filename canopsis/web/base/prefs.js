@@ -1,4 +1,4 @@
-/** What a person chose, kept in this browser. */
+/** User preferences, stored in the browser. */
 import { Store } from "./store.js";
 
 const KEY = "canopsis";

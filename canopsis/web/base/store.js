@@ -1,4 +1,4 @@
-/** A value that parts of the screen look at. */
+/** An observable value. */
 import { useEffect, useState } from "./html.js";
 
 /** @template T */

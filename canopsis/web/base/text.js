@@ -1,5 +1,5 @@
 /**
- * Texts in the language of the reader, and times and numbers as they are written there.
+ * Translations, and local formats for times and numbers.
  *
  * The text in the code is English and the key of the others: `languages/fr.json` has the French one.
  */

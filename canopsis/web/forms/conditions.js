@@ -1,4 +1,4 @@
-/** The conditions of a rule: rows of field, comparison and value; what rows cannot say is a text. */
+/** The condition editor: rows of field, comparison and value, or text for complex patterns. */
 import { html } from "../base/html.js";
 import { t, title } from "../base/text.js";
 import { Control, worded } from "./control.js";

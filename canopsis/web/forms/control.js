@@ -1,4 +1,4 @@
-/** One control of a form: what is typed, ticked or chosen. */
+/** A form control: text input, checkbox or choice. */
 import { html } from "../base/html.js";
 import { resolved } from "../base/document.js";
 import { span, t } from "../base/text.js";

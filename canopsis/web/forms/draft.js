@@ -1,4 +1,4 @@
-/** What stands in a form while it is filled in: a draft for each field, made of a value and read as one. */
+/** Converts between API values and the drafts that a form edits. */
 import { Problem } from "../base/api.js";
 import { applies, resolved } from "../base/document.js";
 import { t } from "../base/text.js";

@@ -1,4 +1,4 @@
-/** The fields of a form, each with what it means and what is wrong with it. */
+/** Form fields with their help texts and errors. */
 import { html, useId } from "../base/html.js";
 import { t, title } from "../base/text.js";
 import { Conditions } from "./conditions.js";

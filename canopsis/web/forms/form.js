@@ -1,4 +1,4 @@
-/** A form made of the schema of what a call takes. */
+/** A form built from the schema of a request body. */
 import { Problem } from "../base/api.js";
 import { html, useEffect, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";

@@ -1,4 +1,4 @@
-/** A list of things of several types, such as the actions of a rule: each has the fields of its type. */
+/** A list of items of several types, such as a rule's actions, each with the fields of its type. */
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
 import { worded } from "./control.js";

@@ -1,4 +1,4 @@
-/** Patterns of rules as rows of conditions: a field, a comparison, a value. What rows cannot say stays a text. */
+/** Converts between rule patterns and condition rows. Complex patterns stay text. */
 import { Problem } from "../base/api.js";
 import { t } from "../base/text.js";
 import { isObject, read, same, write } from "./value.js";

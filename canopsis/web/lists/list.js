@@ -1,4 +1,4 @@
-/** Any list of the API: searched, read page by page, with what can be done to its things. */
+/** A generic list screen with search, paging and actions. */
 import { get, post } from "../base/api.js";
 import { keyOf, operation, pathOfOne, whole } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";

@@ -1,4 +1,4 @@
-/** What rules did in a trial: of each event or alarm that they match, what is changed or said. */
+/** Dry run results: the changes or messages for each matching event or alarm. */
 import { html } from "../base/html.js";
 import { number, t, title } from "../base/text.js";
 import { shown, State } from "../ui/format.js";

@@ -1,4 +1,4 @@
-/** What there is about an entity: its open alarms, its newest events, its metrics. */
+/** An entity's open alarms, newest events and metrics. */
 import { get } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";

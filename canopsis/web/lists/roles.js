@@ -1,4 +1,4 @@
-/** The roles of a site's own, and what the ones that every site has may do. */
+/** Custom roles, and the rights of the built-in ones. */
 import { get } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";

@@ -1,4 +1,4 @@
-/** What forms for rules know beyond the description of a call: the fields of conditions, the settings of notifiers. */
+/** Extra schemas for rule forms: condition fields and notifier settings. */
 import { get } from "../base/api.js";
 import { component, operation, resolved } from "../base/document.js";
 import { STATES, STATUSES } from "../ui/format.js";

@@ -1,4 +1,4 @@
-/** How the site itself is. */
+/** The status screen. */
 import { getOne } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { t } from "../base/text.js";

@@ -1,4 +1,4 @@
-/** Things as a table. */
+/** A table of items. */
 import { keyOf } from "../base/document.js";
 import { html } from "../base/html.js";
 import { t, title } from "../base/text.js";

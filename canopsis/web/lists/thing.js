@@ -1,4 +1,4 @@
-/** One thing of a list: all that is known of it, and what can be done to it. */
+/** The details and actions of one list item. */
 import { call, get } from "../base/api.js";
 import { below, operation, pathOfOne, placeOf, whole } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";

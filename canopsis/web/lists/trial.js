@@ -1,4 +1,4 @@
-/** What rules would do, before they are stored. */
+/** Dry runs of rules. */
 import { get, post } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";

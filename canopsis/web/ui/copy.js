@@ -1,4 +1,4 @@
-/** Texts to take along. */
+/** Text with a copy button. */
 import { html, useState } from "../base/html.js";
 import { t } from "../base/text.js";
 import { complain } from "./toast.js";

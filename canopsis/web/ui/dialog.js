@@ -1,4 +1,4 @@
-/** Questions that wait for an answer, over the screen. */
+/** Modal dialogs. */
 import { html, useEffect, useRef, useState } from "../base/html.js";
 import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";

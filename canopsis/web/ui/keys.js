@@ -1,4 +1,4 @@
-/** Keys that do something: each can be switched off, and none does anything while one types. */
+/** Keyboard shortcuts. Each can be disabled, and all are inactive while the user types. */
 import { html, useEffect } from "../base/html.js";
 import { prefer, prefs } from "../base/prefs.js";
 import { useStore } from "../base/store.js";

@@ -1,4 +1,4 @@
-/** Coming in. */
+/** The login form. */
 import { address, get, Problem } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { logIn } from "../base/me.js";

@@ -1,4 +1,4 @@
-/** A button that opens a list of things to do. */
+/** A drop-down menu. */
 import { html, useEffect, useRef } from "../base/html.js";
 
 /** @param {{label: any, name?: string, children?: any, plain?: boolean}} props `name` is said where the label is a sign; `plain` holds no menu items */

@@ -1,4 +1,4 @@
-/** Metrics, drawn. */
+/** Metric charts. */
 import { get } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { html, useEffect, useRef, useState } from "../base/html.js";

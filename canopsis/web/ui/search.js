@@ -1,4 +1,4 @@
-/** The field in which a list is searched. */
+/** The search field. */
 import { html, useEffect, useId, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";
 import { read, suggestions, write } from "./query.js";

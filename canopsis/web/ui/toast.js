@@ -1,4 +1,4 @@
-/** Short messages about what was done, with a way back. */
+/** Toast messages, with undo. */
 import { html } from "../base/html.js";
 import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";

@@ -1,4 +1,4 @@
-"""The audit trail: who did what, when and from where."""
+"""Read the audit trail."""
 
 from __future__ import annotations
 

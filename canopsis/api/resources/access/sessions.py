@@ -1,4 +1,4 @@
-"""Sessions: who is logged in, since when and from where. What is one's own stands under ``/me``."""
+"""List and end login sessions. The caller's own are under ``/me``."""
 
 from __future__ import annotations
 

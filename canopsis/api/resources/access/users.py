@@ -1,4 +1,4 @@
-"""Users of the API: what they are called, what they may do, whether they are let in."""
+"""Manage users: their names, roles and whether they are enabled."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Calls of Canopsis 2015 that connectors and scripts still make: the functions of today in the form of then.
+"""The calls of Canopsis 2015 that connectors and scripts still make, in their original formats.
 
 Each takes the right of what it is about. ``POST /event`` is with the events.
 """
