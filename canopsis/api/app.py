@@ -24,7 +24,7 @@ from canopsis.api.http.masking import hide_keys
 from canopsis.api.reference import html_page, index, openapi
 from canopsis.api.resources import MODULES, SERVICES
 from canopsis.api.settings import WebSettings
-from canopsis.api.stream import endpoint as stream
+from canopsis.api.stream import endpoint as stream_endpoint
 from canopsis.api.stream.streams import Streams
 from canopsis.ids import new_id
 from canopsis.store.mongo.settings import StoreSettings
@@ -43,7 +43,7 @@ RESOURCES = (
     health.resource,
     login_logout.resource,
     login_redirects.resource,
-    stream.resource,
+    stream_endpoint.resource,
     *(resource for service in SERVICES for resource in declared(service)),
     openapi.resource,
     html_page.resource,
@@ -68,7 +68,7 @@ def create_app(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Fl
 def create_stream(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Flask:
     """Return the application that serves live streams, and nothing else."""
     backend = _backend(store, amqp)
-    return build(web, backend, (health.resource, stream.resource), Streams(backend.database))
+    return build(web, backend, (health.resource, stream_endpoint.resource), Streams(backend.database))
 
 
 def _backend(store: StoreSettings, amqp: AmqpSettings) -> Backend:

@@ -14,9 +14,8 @@ import msgspec
 
 from canopsis.api.auth.passwords import hash_password, verify
 from canopsis.api.auth.providers.authkey import digest
-from canopsis.cli.access import key as keys
 from canopsis.cli.access.accounts import Accounts, perform, tell
-from canopsis.cli.access.key import MAIN
+from canopsis.cli.access.key import MAIN, make_key, revoke_key
 from canopsis.cli.common import command, parser, say, show_json, table
 from canopsis.errors import InputError
 from canopsis.store.access import users
@@ -102,7 +101,7 @@ def _shown(user: User) -> dict[str, object]:
 
 
 def _key(site: Accounts, args: argparse.Namespace) -> None:
-    (keys.revoke_key if args.revoke else keys.make_key)(site, args)
+    (revoke_key if args.revoke else make_key)(site, args)
 
 
 def _limits(key: AuthKey) -> str:

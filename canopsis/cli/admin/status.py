@@ -12,7 +12,7 @@ from canopsis.core.health import Problem
 from canopsis.errors import CanopsisError, SiteError
 from canopsis.ops import free_disk, health
 from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.configuration import files as config
+from canopsis.ops.configuration.files import client, sections_of_host
 from canopsis.ops.health import Facts, Report
 from canopsis.ops.host import daemon, programs, services
 from canopsis.ops.prefix import Prefix
@@ -41,7 +41,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def look(prefix: Prefix) -> Report:
     """Return the state of the site as this host sees it. Raises ConfigError for a broken hypcontrol.conf."""
-    wanted = [service for _, names in config.sections_of_host(prefix) for service in names]
+    wanted = [service for _, names in sections_of_host(prefix) for service in names]
     found = services.status(prefix)
     problems = [*free_disk.problems(prefix), *_unkept(prefix), *health.of_programs(found, wanted)]
     status, asking = _ask(prefix)
@@ -60,7 +60,7 @@ def _ask(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
     if not prefix.etc("client.conf").exists():
         return None, []
     try:
-        api = Api(config.client(prefix))
+        api = Api(client(prefix))
         (status,) = api.data("GET", f"{PREFIX}/status")
         silent = api.silent()
     except (CanopsisError, ValueError) as error:

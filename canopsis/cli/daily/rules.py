@@ -19,7 +19,7 @@ from canopsis.core.rules.rule import ADDED, DeclaredKind, Rule
 from canopsis.errors import InputError, SiteError, bounded
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import pages
-from canopsis.ops.configuration import files as config
+from canopsis.ops.configuration.files import client
 from canopsis.ops.formats import spreadsheets, yaml12
 from canopsis.ops.formats.encodings import lines_of
 from canopsis.ops.prefix import Prefix
@@ -57,7 +57,7 @@ def run(prog: str, description: str, examples: str, first: str, argv: Sequence[s
     """Run a command for rules, which are of the kind ``first`` where nothing else is said; return its exit code."""
     args = _parse(parser(prog, description, examples), first, argv)
     verb: Callable[[Api, argparse.Namespace], int] = args.run
-    return verb(Api(config.client(Prefix.find())), args)
+    return verb(Api(client(Prefix.find())), args)
 
 
 def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:

@@ -11,7 +11,7 @@ import msgspec
 
 from canopsis.api.auth import Identity
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.handlers import api_keys as keys
+from canopsis.api.handlers import api_keys
 from canopsis.api.handlers import password_change
 from canopsis.api.handlers.password_change import new_password
 from canopsis.api.http import slashes
@@ -123,5 +123,5 @@ USERS = Crud(
     allow=_allow,
 )
 USERS.declare(resource)
-keys.declare(resource)
+api_keys.declare(resource)
 password_change.declare(resource)
