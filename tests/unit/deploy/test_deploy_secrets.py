@@ -64,7 +64,7 @@ def test_the_local_site_makes_its_own(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     before = (tmp_path / SECRETS).read_bytes()
     assert deploy.main(["secrets", "init"]) == 0
-    assert "makes its own" in capsys.readouterr().out
+    assert "generates its own" in capsys.readouterr().out
     assert (tmp_path / SECRETS).read_bytes() == before
     code, report = checked(capsys)
     assert (code, report["made_by_hosts"]) == (0, True)
@@ -83,7 +83,7 @@ def test_what_is_there_is_kept(folder, capsys):
     assert after.pop("rabbitmq_erlang_cookie") != before.pop("rabbitmq_erlang_cookie")
     assert after == before
     assert deploy.main(["secrets", "init"]) == 0
-    assert "made nothing" in capsys.readouterr().out
+    assert "generated nothing" in capsys.readouterr().out
 
 
 @pytest.mark.long
