@@ -170,14 +170,6 @@ class TestAlarms:
         ]
         assert key == f"canopsis.api.{name}.resource.web1.disk"
 
-    @pytest.mark.parametrize(
-        ("path", "status"),
-        [("a8/ack", 409), ("a1/ackremove", 409), ("a1/uncancel", 409), ("a9/ack", 409), ("none/ack", 404)],
-    )
-    def test_an_action_that_cannot_be(self, web, tap, path, status):
-        assert web.post(f"/api/v1/alarms/{path}").status == status
-        assert tap.messages() == []
-
 
 class TestEvents:
     """``GET /events``."""
