@@ -66,6 +66,7 @@ def test_alarms_are_handled_on_a_phone(browser, site, session):
         visitor.page.get_by_label("Message").fill("seen on the way")
         visitor.page.get_by_role("dialog").get_by_role("button", name="Comment").tap()
         expect(visitor.page.locator(".steps li", has_text="seen on the way")).to_be_visible()
+        expect(visitor.page.locator(".steps .what", has_text="acknowledged")).to_be_visible()
         visitor.page.locator(".drawer").get_by_role("button", name="Close").tap()
         visitor.take_picture("phone")
         width = visitor.page.evaluate("document.documentElement.scrollWidth")

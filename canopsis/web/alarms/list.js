@@ -37,7 +37,7 @@ const KEYS = { state: (alarm) => RANK[alarm.state] ?? 0, resource: (alarm) => al
  * the site lists them, so that rows stay where they are while the rest of the list is read.
  * @param {string} sort
  */
-export function ordering(sort) {
+function ordering(sort) {
   const keys = `${sort},-created,-_id`.split(",").filter(Boolean).map((each) => {
     const name = each.replace(/^-/, "");
     return { read: KEYS[name] ?? ((/** @type {Row} */ alarm) => alarm[name] ?? ""), sign: each.startsWith("-") ? -1 : 1 };
