@@ -11,8 +11,7 @@ import msgspec
 
 from canopsis.api.auth import Identity
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.handlers import api_keys
-from canopsis.api.handlers import password_change
+from canopsis.api.handlers import api_keys, password_change
 from canopsis.api.handlers.password_change import new_password
 from canopsis.api.http import slashes
 from canopsis.api.http.body import read_struct, text
