@@ -154,7 +154,7 @@ def _same(task: Document, given: Bulk) -> Document:
 
 def _show(call: Call) -> Response:
     found = TASK.find(call)
-    if call.perimeter is not None and found["author"] != call.user:
+    if call.scope is not None and found["author"] != call.user:
         raise RequestError(404, f"you have no task {found['_id']}", {"field": "task_id", "value": found["_id"]})
     return one(_task(call, found))
 
@@ -169,7 +169,7 @@ def _ids(call: Call, given: Bulk) -> Sequence[str]:
 
 
 def _found(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
-    query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.perimeter)
+    query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.scope)
     return call.ask(alarms.matching, query, MOST + 1)
 
 

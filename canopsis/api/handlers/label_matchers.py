@@ -35,9 +35,7 @@ def burning(call: Call, wanted: Sequence[Matcher]) -> Iterator[Alarm]:
     """Yield the alarms that all matchers match, but for those that are back to OK. Raises StoreError."""
     count, after = 0, ""
     while count < MOST:
-        page = call.ask(
-            alarms.listing, AlarmQuery(paging=Paging(0, _PAGE, "created", call.weigh, after, call.perimeter))
-        )
+        page = call.ask(alarms.listing, AlarmQuery(paging=Paging(0, _PAGE, "created", call.weigh, after, call.scope)))
         found = (convert(document, Alarm) for document in page.data)
         yield from (alarm for alarm in found if alarm.state and all(matches(labels_of(alarm)) for matches in wanted))
         if page.next is None:

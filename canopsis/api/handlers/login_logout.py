@@ -137,6 +137,6 @@ def me(call: Call) -> Response:
 def shown(call: Call, identity: Identity) -> Me:
     """Return what somebody is told of themselves."""
     rights = call.site.roles.rights(identity)
-    bounded = [right for right, perimeter in rights.items() if perimeter is not None]
+    bounded = [right for right, scope in rights.items() if scope is not None]
     first = next(iter(identity.roles), "")
     return Me(identity.name, identity.roles, list(rights), bounded, identity.via, first)

@@ -85,7 +85,7 @@ class Site:
 class Call:
     """A request that may go ahead: who asks, and what they ask, read and checked.
 
-    ``query`` is of the struct that its endpoint declares. ``perimeter`` has the entities that it may be about, None for
+    ``query`` is of the struct that its endpoint declares. ``scope`` has the entities that it may be about, None for
     all.
     """
 
@@ -96,7 +96,7 @@ class Call:
     path: Mapping[str, str]
     content: Content
     weigh: Weigh = free
-    perimeter: Scope | None = None
+    scope: Scope | None = None
     changes: dict[str, Any] = field(default_factory=dict)
     """What the audit trail shall tell: ``before`` and ``after``, of a call that changes something."""
 
@@ -130,8 +130,8 @@ class Call:
         return self.backend.now()
 
     def reaches(self, entity_id: str) -> bool:
-        """Tell whether an entity is in the perimeter of who asks."""
-        return self.perimeter is None or self.perimeter.holds(entity_id)
+        """Tell whether an entity is in the scope of who asks."""
+        return self.scope is None or self.scope.holds(entity_id)
 
     @property
     def user(self) -> str:
@@ -148,7 +148,7 @@ class Endpoint:
 
     ``service`` is its name in ``[webservices]``. Its right is ``subject`` (by default the service) and ``verb``, where
     its method does not tell. A call without a service takes no right: whoever is known may use it, as they may use one
-    that is about what is their ``own``. One that is ``bounded`` shows and changes nothing beyond the perimeter of who
+    that is about what is their ``own``. One that is ``bounded`` shows and changes nothing beyond the scope of who
     asks; others are closed to those who have one. What writes is ``audited`` unless it says otherwise. An answer that
     is ``shown_once`` has a secret: nothing keeps it.
 

@@ -37,13 +37,13 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
             return endpoint.handler(_call(endpoint, site, (None, None), path, None))
         address = client_address(request, site.settings.trusted_proxies)
         with site.slots.held(address):
-            identity, perimeter = _admit(endpoint, site)
+            identity, scope = _admit(endpoint, site)
         if endpoint.takes_events:
             site.backpressure.wait(request.content_length or 0)
         holder = identity.name if identity else address
         lease = Lease(site.memory, holder)
         try:
-            call = _call(endpoint, site, (identity, perimeter), path, lease)
+            call = _call(endpoint, site, (identity, scope), path, lease)
             with site.slots.held(holder):
                 is_keyed = endpoint.is_keyed and idempotency.HEADER in request.headers
                 response = idempotency.once(call, _work) if is_keyed else _work(call)
@@ -60,17 +60,17 @@ def _work(call: Call) -> Response:
 
 def _admit(endpoint: Endpoint, site: Site) -> Admitted:
     """Return who asks, and with which entities they may do this. Raises RequestError (401, 403, 404), StoreError."""
-    identity = perimeter = None
+    identity = scope = None
     if endpoint.role is not None:
         identity = auth.identify(site.providers, request)
         if endpoint.right:
-            perimeter = site.roles.scope(identity, endpoint.right)
-        if perimeter is not None and not endpoint.bounded:
+            scope = site.roles.scope(identity, endpoint.right)
+        if scope is not None and not endpoint.bounded:
             detail = f"this call covers all entities, but the roles of {identity.name} have a scope"
             raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a scope"})
         demand_same_site(request, identity, site.settings.trusted_proxies)
     _demand_service(endpoint, site)
-    return identity, perimeter
+    return identity, scope
 
 
 def _demand_service(endpoint: Endpoint, site: Site) -> None:

@@ -100,10 +100,10 @@ def send_classic(call: Call) -> Response:
 
 
 def _take(call: Call, decode: Callable[[bytes], object]) -> Response:
-    backend, wish, perimeter = call.backend, wish_of(call), call.perimeter
+    backend, wish, scope = call.backend, wish_of(call), call.scope
 
     def examine(data: bytes) -> Examined:
-        return event_intake.examine(elements_of(decode(data)), backend, wish, perimeter)
+        return event_intake.examine(elements_of(decode(data)), backend, wish, scope)
 
     # A session ends at once, an idempotency key is good for one body, and debugging wants to see each request.
     has_key = call.identity is not None and call.identity.via == "authkey"

@@ -70,13 +70,13 @@ def _views(call: Call) -> Views:
     """Return which alarms the client asks for. Raises InputError."""
     given = call.query.view
     if given is None:
-        return View(call.query, call.perimeter)
+        return View(call.query, call.scope)
     if len(given) > MOST_VIEWS:
         raise InputError("view", f"{len(given)} views", f"at most {MOST_VIEWS}")
     for name in request.args.keys() - {"view", "last_event_id", *arguments.EVERYWHERE}:
         raise InputError(name, request.args[name], "either filters or view: put the filters into each view")
     queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)
-    return tuple(View(arguments.read(AlarmQuery, query, call.now), call.perimeter) for query in queries)
+    return tuple(View(arguments.read(AlarmQuery, query, call.now), call.scope) for query in queries)
 
 
 def _elsewhere(call: Call) -> Response:
@@ -94,7 +94,7 @@ def _admission(call: Call) -> Callable[[], bool]:
     def is_admitted() -> bool:
         try:
             identity = auth.identify(site.providers, asked)
-            return identity.name == call.user and site.roles.scope(identity, right) == call.perimeter
+            return identity.name == call.user and site.roles.scope(identity, right) == call.scope
         except RequestError as error:
             return error.status not in (401, 403)
         except StoreError:

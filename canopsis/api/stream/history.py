@@ -29,18 +29,18 @@ _BESIDE = 300
 class View:
     """The alarms that a client is told of. Those with equal ``key`` share their messages.
 
-    ``perimeter`` has the entities that the client may see, None for all.
+    ``scope`` has the entities that the client may see, None for all.
     """
 
-    def __init__(self, query: AlarmQuery, perimeter: Scope | None) -> None:
-        self.key = encode(alarms.condition(query)), perimeter
-        self.perimeter = perimeter
+    def __init__(self, query: AlarmQuery, scope: Scope | None) -> None:
+        self.key = encode(alarms.condition(query)), scope
+        self.scope = scope
         self._may_meet = alarms.may_meet(query)
         self.meets = alarms.meets(query)
 
     def concerns(self, alarm: Document) -> bool:
         """Tell whether the client may see an alarm, and its filter may have found it earlier."""
-        return self._may_meet(alarm) and (self.perimeter is None or self.perimeter.holds(alarm["entity_id"]))
+        return self._may_meet(alarm) and (self.scope is None or self.scope.holds(alarm["entity_id"]))
 
 
 Views = View | tuple[View, ...]
@@ -99,7 +99,7 @@ class Batch:
         for change, alarm in zip(self._changes, self._alarms, strict=True):
             if alarm is None:
                 # Nobody knows any more whose it was: who may not see all is not told.
-                gone += [change.alarm_id] if view.perimeter is None else []
+                gone += [change.alarm_id] if view.scope is None else []
             elif view.meets(alarm) and view.concerns(alarm):
                 changed.append(change.text)
             elif view.concerns(alarm):

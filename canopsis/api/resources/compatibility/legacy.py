@@ -155,7 +155,7 @@ class RecordType:
         """Return the things of which the fields are as ``given``. Raises InputError, StoreError."""
         fields = given if isinstance(given, dict) else {each.property: each.value for each in given}
         wanted = self.asked(fields) | {"limit": min(start + (limit or MAX_LIMIT), MAX_LIMIT)}
-        query = arguments.read_object(self.query, wanted, call.now, call.weigh, call.perimeter)
+        query = arguments.read_object(self.query, wanted, call.now, call.weigh, call.scope)
         found: Page = call.ask(self.listing, query)
         return page_of(replace(found, next=None), self.shown(call, found.data[start:]))
 
@@ -258,7 +258,7 @@ def record(call: Call) -> Response:
     kind, ids = legacy_formats.of_routing_key(call.path["record_id"])
     for entity_id in call.ask(entities.known, ids) if ids else ():
         wanted = {"entity_id": entity_id, "event_type": kind, "limit": 1}
-        query = arguments.read_object(EventQuery, wanted, call.now, call.weigh, call.perimeter)
+        query = arguments.read_object(EventQuery, wanted, call.now, call.weigh, call.scope)
         for found in call.ask(events.listing, query).data:
             return one(legacy_formats.event(found))
     return one(legacy_formats.event(EVENT.find(replace(call, path={EVENT.segment: call.path["record_id"]}))))
