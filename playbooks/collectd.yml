@@ -1,5 +1,5 @@
 ---
-# Purpose    The tier collectd alone, with its own preflight and environment.
+# Purpose    Deploys only the collectd tier, with its own preflight and environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/collectd.yml
 # Variables  those of the role collectd.
 # Never      touches brokers and databases, nor data.

@@ -1,5 +1,5 @@
 ---
-# Purpose    The tier engines alone, with its own preflight and environment.
+# Purpose    Deploys only the engines tier, with its own preflight and environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/engines.yml
 # Variables  those of the role engines.
 # Never      touches brokers and databases, nor data.

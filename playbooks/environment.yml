@@ -1,5 +1,5 @@
 ---
-# Purpose    Lays packages, secrets, shared configuration and supervisord.
+# Purpose    Installs packages, secrets, shared configuration and supervisord.
 # Usage      ansible-playbook -i INVENTORY playbooks/environment.yml
 # Variables  those of the roles environment and supervisor.
 # Never      starts or stops a service.

@@ -1,5 +1,5 @@
 ---
-# Purpose    Says whether the site is well: services of every host, members of the replica set, brokers, replicas of queues.
+# Purpose    Checks the health of the site: services of every host, members of the replica set, brokers, replicas of queues.
 # Usage      ansible-playbook -i INVENTORY playbooks/health.yml [-e health_report=FILE]
 # Variables  health_report  a file on the controller that gets what is wrong as JSON, [] when nothing is
 # Never      starts or changes anything. It ends with an error and a table when something is wrong.

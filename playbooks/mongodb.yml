@@ -1,5 +1,5 @@
 ---
-# Purpose    The tier mongodb alone, with its own preflight and environment.
+# Purpose    Deploys only the mongodb tier, with its own preflight and environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/mongodb.yml
 # Variables  those of the role mongodb.
 # Never      touches another tier; removes no member and no data.

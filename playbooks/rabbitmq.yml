@@ -1,5 +1,5 @@
 ---
-# Purpose    The tier rabbitmq alone, with its own preflight and environment.
+# Purpose    Deploys only the rabbitmq tier, with its own preflight and environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/rabbitmq.yml
 # Variables  those of the role rabbitmq.
 # Never      touches another tier; removes no member and no data.

@@ -1,5 +1,5 @@
 ---
-# Purpose    The whole site, on one host or many. Run it again to repair, update or grow: only what differs is changed,
+# Purpose    Deploys the site to all its hosts. Run it again to repair, update or grow: only what differs is changed,
 #            only what changed restarts, one host after the other where it runs already.
 # Usage      ansible-playbook -i INVENTORY site.yml [--limit HOST] [--check --diff]
 # Variables  those of the roles, see docs/multiple-hosts.md. A group mongodb or rabbitmq without hosts is passed over; then

@@ -1,5 +1,5 @@
 ---
-# Purpose    The tier webserver alone, with its own preflight and environment.
+# Purpose    Deploys only the webserver tier, with its own preflight and environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/webserver.yml
 # Variables  those of the role webserver.
 # Never      touches brokers and databases, nor data.

@@ -160,25 +160,23 @@ def _waiting(seen: Seen) -> Iterator[Sample]:
 
 FIGURES = (
     Figure("build_info", "gauge", "The version of Canopsis; always 1.", labels=("version",), read=_build),
-    Figure(
-        "server_up", "gauge", "Whether database and broker answer and take work.", labels=("server",), read=_servers
-    ),
-    Figure("problems", "gauge", "What is wrong, as status tells it.", labels=("severity",), read=_problems),
-    Figure("instance_up", "gauge", "Whether an engine process works.", labels=("process", "instance_id"), read=_alive),
+    Figure("server_up", "gauge", "Whether database and broker accept requests.", labels=("server",), read=_servers),
+    Figure("problems", "gauge", "Problems that status reports.", labels=("severity",), read=_problems),
+    Figure("instance_up", "gauge", "Whether an engine process runs.", labels=("process", "instance_id"), read=_alive),
     Figure(
         "partitions_unread", "gauge", "Partitions that no instance works on.", labels=("process",), read=_partitions
     ),
     Figure(
         "engine_events_in",
         "counter",
-        "Events that an engine took.",
+        "Events that an engine received.",
         labels=("instance_id", "engine"),
         read=_counted("in"),
     ),
     Figure(
         "engine_events",
         "counter",
-        "What became of the events that an engine took.",
+        "Processed events, by outcome.",
         labels=("instance_id", "engine", "outcome"),
         read=_counted("forwarded", "dropped", "dead"),
     ),
@@ -192,16 +190,16 @@ FIGURES = (
     Figure(
         "source_events",
         "counter",
-        "Events that something was wrong with, by source: warnings, refused, late, repeated.",
+        "Faulty events, by source: warnings, refused, late, repeated.",
         labels=("instance_id", "source", "kind"),
         read=_sources,
     ),
     Figure("queue_messages", "gauge", "Messages that wait in a queue.", labels=("queue",), read=_messages),
-    Figure("queue_consumers", "gauge", "Who reads a queue.", labels=("queue",), read=_consumers),
+    Figure("queue_consumers", "gauge", "Consumers of a queue.", labels=("queue",), read=_consumers),
     Figure(
         "alarms_open",
         "gauge",
-        "Open alarms, at most ten seconds ago.",
+        "Open alarms, counted every ten seconds.",
         labels=("state", "acknowledged", "snoozed"),
         read=_open,
     ),
@@ -213,8 +211,8 @@ FIGURES = (
         read=_oldest,
     ),
     Figure("dead_letters_recent", "gauge", "Dead letters of the last five minutes.", read=_letters),
-    Figure("web_answers", "counter", "Answers of this web server.", labels=("status",), read=_answers),
-    Figure("web_seconds", "counter", "Seconds that this web server took for its answers.", read=_answering),
+    Figure("web_answers", "counter", "Responses of this web server.", labels=("status",), read=_answers),
+    Figure("web_seconds", "counter", "Seconds that this web server spent on requests.", read=_answering),
     Figure("notifications_waiting", "gauge", "Notifications that are not sent yet.", read=_waiting),
 )
 """Every metric there is."""
