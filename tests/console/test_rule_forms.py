@@ -11,6 +11,7 @@ from canopsis.store import rules
 FILTERS, NOTIFICATIONS = "/api/v1/event-filters", "/api/v1/notification-rules"
 
 PATTERNS = [
+    {"component": {"$like": "par-*"}, "code": {"$word": "404"}},
     {"component": "web1", "state": {"$gte": 1, "$lt": 3}, "tags": {"$in": ["a", "b"]}, "resource": {"$exists": False}},
     {"output": {"$regex": "^DISK, "}, "n": 7, "text": "7", "is": True, "nothing": None, "event_type": {"$ne": "perf"}},
     {"$or": [{"component": "a"}, {"resource": {"$not": {"$regex": "b"}}}], "state": {"$in": [0, 2]}},

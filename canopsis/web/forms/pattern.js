@@ -11,13 +11,16 @@ const EXISTS = "$exists";
 const ABSENT = "absent";
 const ALL = "$and";
 const LISTS = ["$in", "$nin"];
+const TEXTS = ["$like", "$regex", "$word"];
 
 export const COMPARISONS = [
   { name: EQUALS, label: "is" },
   { name: "$ne", label: "is not" },
   { name: "$in", label: "is one of" },
   { name: "$nin", label: "is none of" },
+  { name: "$like", label: "matches (* is any text)" },
   { name: "$regex", label: "contains" },
+  { name: "$word", label: "contains, in any case" },
   { name: "$gte", label: "is at least" },
   { name: "$lte", label: "is at most" },
   { name: "$gt", label: "is greater than" },
@@ -57,7 +60,7 @@ function testOf({ field: name, comparison, value }, schema, field) {
   if (takesNothing(comparison)) return { [EXISTS]: comparison === EXISTS };
   if (!value.trim()) throw new Problem(0, { field, missing: true, detail: t("{field}: enter a value", { field: name }) });
   if (takesMany(comparison)) return { [comparison]: several(value).map((each) => read(each, schema)) };
-  const wanted = comparison === "$regex" ? read(value, { type: "string" }) : read(value, schema);
+  const wanted = TEXTS.includes(comparison) ? read(value, { type: "string" }) : read(value, schema);
   return comparison === EQUALS ? wanted : { [comparison]: wanted };
 }
 
@@ -82,7 +85,7 @@ function rowsOfField(field, test, known) {
   const tests = Object.entries(isObject(test) ? test : { [EQUALS]: test });
   return tests.filter(([name]) => COMPARISONS.some((each) => each.name === name)).map(([comparison, value]) => {
     if (comparison === EXISTS) return { field, comparison: value ? EXISTS : ABSENT, value: "" };
-    const text = takesMany(comparison) && Array.isArray(value) ? value.map((each) => write(each, schema)).join(", ") : write(value, comparison === "$regex" ? { type: "string" } : schema);
+    const text = takesMany(comparison) && Array.isArray(value) ? value.map((each) => write(each, schema)).join(", ") : write(value, TEXTS.includes(comparison) ? { type: "string" } : schema);
     return { field, comparison, value: text };
   });
 }
