@@ -175,4 +175,4 @@ def test_the_web_server_says_which_source_it_does_not_serve():
     code = "import canopsis.api.resources.sources"
     environment = os.environ | {"PYTHONPATH": os.pathsep.join(map(str, (ROOT, *sys.path)))}
     done = subprocess.run([sys.executable, "-c", code], env=environment, text=True, capture_output=True, check=True)
-    assert "the source lost is not served, for it cannot be loaded: own_source.lost:SOURCE" in done.stderr
+    assert "the source lost is disabled because it cannot be loaded: own_source.lost:SOURCE" in done.stderr
