@@ -30,7 +30,8 @@ VALUES = {"from": ["-1d"], "to": ["2100-01-01T00:00:00Z"], "interval": ["5m"], "
 LISTS = (
     *("alarms?show=all&connector=old", "alarms?connector=alertmanager", "events?connector=old"),
     *("entities?search=before", "metrics?search=before", "dead-letters?", "event-filters?", "tables?", "mappers?"),
-    *("notification-rules?", "notifications?", "roles?", "users?", "keys?", "sessions?", "views?", "audit?"),
+    *("notification-rules?", "notifications?rule=before"),
+    *("roles?", "users?", "keys?", "sessions?", "views?", "audit?"),
 )
 
 
@@ -162,13 +163,17 @@ class Program:
         self.first(f"metrics/resource:{name}%2Fdisk/%2F")
         return alarm
 
-    def _letters(self, name):
+    def dead_letter(self, name, *more):
+        """Send a faulty event, then the bodies ``more``; return the id of the event's dead letter."""
         with self.site.broker() as connection:
             publisher = ConfirmingPublisher(connection)
-            publisher.send(EVENTS, "old", json.dumps(check(name, "bad", name, connector_name=name)).encode())
-            publisher.send(EVENTS, "old", b"\xff\xfe no event")
+            for body in (json.dumps(check(name, "bad", name, connector_name=name)).encode(), *more):
+                publisher.send(EVENTS, "old", body)
             publisher.flush(15)
-        letter = f"dead-letters/{self.first(f'dead-letters?search={name}')['_id']}"
+        return self.first(f"dead-letters?search={name}")["_id"]
+
+    def _letters(self, name):
+        letter = "dead-letters/" + self.dead_letter(name, b"\xff\xfe no event")
         self.call("GET", letter)
         self.call("POST", f"{letter}/replay", None if self.is_first else {"body": json.dumps(check(name, "mended"))})
         if not self.is_first:
@@ -220,7 +225,8 @@ class Program:
         failed = f"notifications/{test['notification_id']}"
         eventually(lambda: self.ask("GET", failed)[1]["data"][0]["state"] == "failed", 60, "the receiver refuses")
         self.call("POST", f"{failed}/retry")
-        eventually(lambda: not self.ask("GET", "notifications?state=waiting")[1]["data"], 60, "it is tried again")
+        waiting = f"notifications?state=waiting&rule={name}"
+        eventually(lambda: not self.ask("GET", waiting)[1]["data"], 60, "it is tried again")
         self.call("GET", failed)
 
     def _accounts(self, name):

@@ -15,11 +15,12 @@ from http.client import HTTPException
 
 import pytest
 from local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
+from old_manual import Reader
 from old_program import PASSWORD, Program, check, lost
 
 from canopsis.ops.prefix import Prefix
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 FIRST, SECOND = "82a1854", "7970308"
 USER = "nobody"
@@ -69,6 +70,7 @@ class OldSite(LocalSite):
     """A site of the release ``release``; the checkouts lie beside it."""
 
     release = ""
+    as_user = AS_USER
 
     def line(self, checkout, *arguments):
         folder = self.prefix.path.parent
@@ -120,6 +122,8 @@ class OldSite(LocalSite):
                 db.filter_rules.insert_many([rule | {"enabled": True} for rule in FILTERS])
             self.good("canopsis", "user", "ensure", "ops/ann", "--password-file", "-", given=PASSWORD)
         self.answers = self.program.use("before")
+        if self.release == SECOND:
+            self.typed = Reader(self, SECOND, "web-old").read()
         python = self.prefix.path / "opt/canopsis/current/bin/python"
         subprocess.run([python, "-IBc", HOURS_LATER, self.prefix.path], check=True)
         self.program.alarm("before", "recent", perf_data="not_compacted=1")
@@ -241,10 +245,13 @@ def test_e1_an_update_refuses_no_sender_and_keeps_every_document(old):
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
 
 
-def test_e4_every_documented_call_answers_with_every_field(old):
+def test_e4_every_documented_call_and_command_line_answers_with_every_field(old):
     assert old.queries - old.program.queries() == set()
     now = old.program.use("after")
     assert {call: gone for call, had in old.answers.items() if (gone := had - now[call])} == {}
+    if old.release == SECOND:
+        now = Reader(old, "new", "web-new").read()
+        assert {line: gone for line, had in old.typed.items() if (gone := had - now[line])} == {}
 
 
 def test_what_only_this_release_had(old):
