@@ -11,6 +11,9 @@ from canopsis.api.server.posts import Post
 
 _BATCH_BYTES = 256 << 10
 
+GATHER = 0.003
+"""Seconds that a batch waits for the clients just answered. Otherwise busy clients take turns in two half batches."""
+
 
 class PostQueue:
     """The posts of one process; the application works on ``threads`` of them at once. For the loop's thread alone."""
@@ -20,7 +23,8 @@ class PostQueue:
         self._free = threads
         self._by_address: dict[str, deque[Post]] = {}
         self._admitted: deque[tuple[Post, Admission]] = deque()
-        self._publishing = False
+        self._publishing = 0
+        self._expected, self._until = 0, 0.0
 
     def __bool__(self) -> bool:
         return bool(self._by_address or self._admitted)
@@ -47,18 +51,27 @@ class PostQueue:
         """Note that the application has answered a post."""
         self._free += 1
 
-    def batch(self) -> list[tuple[Post, Admission]]:
+    def gathering(self, now: float) -> float | None:
+        """Return the seconds until the next batch is due; None while there is none to start."""
+        if self._publishing or not self._admitted:
+            return None
+        return max(0.0, self._until - now) if len(self._admitted) < self._expected else 0.0
+
+    def batch(self, now: float) -> list[tuple[Post, Admission]]:
         """Return what the fast path publishes now; nothing until ``batch_done``, so batches grow with the load."""
+        if self.gathering(now) != 0:
+            return []
         batch, size = [], 0
-        while self._admitted and not self._publishing and size < _BATCH_BYTES:
+        while self._admitted and size < _BATCH_BYTES:
             batch.append(self._admitted.popleft())
             size += len(batch[-1][0].body)
-        self._publishing |= bool(batch)
+        self._publishing = len(batch)
         return batch
 
-    def batch_done(self) -> None:
+    def batch_done(self, now: float) -> None:
         """Note that the broker has answered for a batch."""
-        self._publishing = False
+        self._expected, self._until = self._publishing + len(self._admitted), now + GATHER
+        self._publishing = 0
 
     def overdue(self, now: float) -> Iterator[Post]:
         """Yield, and forget, the posts that have waited longer than clients do."""

@@ -74,11 +74,12 @@ class PostWorker(Worker):
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
         """Wait for what comes; then start what the queue allows."""
-        super().wait_for_and_dispatch_events(timeout)
+        due = self._queue.gathering(time.monotonic())
+        super().wait_for_and_dispatch_events(timeout if due is None else min(timeout, due))
         for post in self._queue.for_threads():
             self._served[post.connection] = post
             self._in_thread(post.connection, partial(self._by_application, post))
-        if batch := self._queue.batch():
+        if batch := self._queue.batch(time.monotonic()):
             published = self._publisher.submit(self._fast_path.publish, batch)
             published.add_done_callback(partial(self.method_queue.defer, self._published, batch))
 
@@ -117,7 +118,7 @@ class PostWorker(Worker):
         return super()._serve(application, environ, noting)
 
     def _published(self, batch: Sequence[tuple[Post, Admission]], done: Future[dict[Post, Answer]]) -> None:
-        self._queue.batch_done()
+        self._queue.batch_done(time.monotonic())
         if bug := done.exception():
             self.log.error("internal error in the fast path", exc_info=bug)
         answers = {} if bug else done.result()

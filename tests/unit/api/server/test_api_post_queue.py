@@ -7,7 +7,7 @@ import pytest
 from canopsis.api.backend import backpressure
 from canopsis.api.http.body import SMALL_POST
 from canopsis.api.server.limits import PATIENCE
-from canopsis.api.server.post_queue import PostQueue
+from canopsis.api.server.post_queue import GATHER, PostQueue
 from canopsis.api.server.posts import Post
 from canopsis.errors import StoreError
 
@@ -30,11 +30,23 @@ def test_addresses_take_turns_for_the_threads():
 def test_a_lone_post_goes_at_once_and_those_that_come_meanwhile_together():
     queue = PostQueue(lambda _: "known", 2)
     queued(queue, "a")
-    assert len(queue.batch()) == 1
+    assert len(queue.batch(1.0)) == 1
     queued(queue, "abc")
-    assert queue.batch() == []
-    queue.batch_done()
-    assert len(queue.batch()) == 3
+    assert queue.batch(1.0) == []
+    queue.batch_done(0.0)
+    assert len(queue.batch(1.0)) == 3
+
+
+@pytest.mark.parametrize(("before", "now", "wait"), [("a", "a", 0), ("ab", "ab", 0), ("ab", "a", GATHER)])
+def test_a_batch_waits_a_moment_for_the_clients_of_the_last_one(before, now, wait):
+    queue = PostQueue(lambda _: "known", 2)
+    queued(queue, before)
+    queue.batch(0.0)
+    queue.batch_done(0.0)
+    assert queue.gathering(0.0) is None
+    queued(queue, now)
+    assert queue.gathering(0.0) == wait
+    assert len(queue.batch(wait)) == len(now)
 
 
 def test_the_first_post_of_a_burst_opens_the_fast_path_for_the_others():
@@ -44,7 +56,7 @@ def test_the_first_post_of_a_burst_opens_the_fast_path_for_the_others():
     assert len(list(queue.for_threads())) == 1
     known["a"] = "known"
     queue.thread_done()
-    assert (list(queue.for_threads()), len(queue.batch())) == ([], 2)
+    assert (list(queue.for_threads()), len(queue.batch(1.0))) == ([], 2)
 
 
 @pytest.mark.parametrize("admission", [None, "known"])
