@@ -62,7 +62,7 @@ bring_packages() {
     ! wants console || need chromium chromium
     # Of Playwright's own node, which its package does not name.
     ! wants console || ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
-    ! wants site || need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic
+    ! wants site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
     if wants molecule && ((EUID == 0)) && [[ ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
         need ssh openssh-client
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
