@@ -323,7 +323,7 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
         gives(collectd_types_db=[{"name": "ups", "content": "ups value:GAUGE:0:U\nups_power in:GUAGE:0:U\n"}]),
         ("ups line 2: ups_power in:GUAGE:0:U", "my_type value:GAUGE:0:U", "collectd_types_db"),
     ),
-    "instances differ": ("large", chain("alarm", instances=4), ("worker: 1 and 4", "as many", "engines_chain")),
+    "instances differ": ("large", chain("alarm", instances=4), ("worker: 1 and 4", "same number", "engines_chain")),
 }
 
 
