@@ -49,10 +49,11 @@ class TrialRoute(Generic[R, A]):
 
     def attempt(self, call: Call) -> Response:
         """Run the rules that would be in force if those of the request were saved."""
-        given = {self.kind.name: _checked(self.kind, call.body.rules, "rules")}
+        sent = call.body
+        given = {self.kind.name: _checked(self.kind, sent.rules, "rules")}
         if "tables" in self.body.__struct_fields__:
-            given[table.KIND.name] = _checked(table.KIND, call.body.tables, "tables")
-        for name, stored in ({} if call.body.alone else stored_rules(call, *given)).items():
+            given[table.KIND.name] = _checked(table.KIND, sent.tables, "tables")
+        for name, stored in ({} if sent.alone else stored_rules(call, *given)).items():
             replaced = {each["id"] for each in given[name]}
             given[name] = [*(each for each in stored if each["id"] not in replaced), *given[name]]
         rules = make(self.kind, given[self.kind.name], table.tables_of(given.get(table.KIND.name, ())))
