@@ -27,7 +27,7 @@ class Consumer:
 
     Each queue has a channel of its own, because one acknowledge covers all lower tags of a
     channel. ``prefetch`` is the most messages of a queue under way: what a crash gives back.
-    ``stamped`` says that the broker writes its own time on messages (``stamps.stamps``).
+    ``stamped`` says that the broker writes its own time on messages (``timestamps.stamps``).
     """
 
     def __init__(self, connection: Connection, prefetch: int = 200, *, stamped: bool = False) -> None:

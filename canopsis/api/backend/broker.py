@@ -121,7 +121,7 @@ def _blocked(connection: Connection) -> str:
 
 
 class AmqpBroker:
-    """``ports.Broker`` over RabbitMQ. Shared by all threads of a process, made after its fork.
+    """``interfaces.Broker`` over RabbitMQ. Shared by all threads of a process, made after its fork.
 
     One connection for what is published, one for questions.
     """

@@ -23,7 +23,7 @@ _TIMEOUT, _SELECTION_TIMEOUT, _CONNECT_TIMEOUT = 5.0, 2.0, 2.0
 
 
 class MongoDatabase:
-    """``ports.Database`` over MongoDB. Shared by all threads, connects when first used."""
+    """``interfaces.Database`` over MongoDB. Shared by all threads, connects when first used."""
 
     def __init__(self, settings: StoreSettings) -> None:
         self._settings = replace(
