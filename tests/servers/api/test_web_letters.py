@@ -51,9 +51,8 @@ def rightful(tmp_path_factory, rabbitmq, mongodb, site_db):
     rabbitmq.ctl("add_user", USER, USER)
     rabbitmq.ctl("set_permissions", "-p", "canopsis", USER, *rights_of("webserver").values())
     server = Web(tmp_path_factory.mktemp("web"), user=USER)
-    server.start(rabbitmq, mongodb)
-    yield server
-    server.stop()
+    with server.running(rabbitmq, mongodb):
+        yield server
     rabbitmq.ctl("delete_user", USER)
 
 

@@ -97,9 +97,8 @@ def server(tmp_path_factory, rabbitmq, mongodb, site_db):
     found = Web(
         tmp_path_factory.mktemp("stream"), serves="stream", options=("--workers", "1", "--threads", str(THREADS))
     )
-    found.start(rabbitmq, mongodb)
-    yield found
-    found.stop()
+    with found.running(rabbitmq, mongodb):
+        yield found
 
 
 def add(db: Store, alarm_id: str, **fields: Any):
