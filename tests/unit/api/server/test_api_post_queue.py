@@ -46,6 +46,8 @@ def test_a_batch_waits_a_moment_for_the_clients_of_the_last_one(before, now, wai
     assert queue.gathering(0.0) is None
     queued(queue, now)
     assert queue.gathering(0.0) == wait
+    if wait:
+        assert queue.batch(wait / 2) == []
     assert len(queue.batch(wait)) == len(now)
 
 
