@@ -144,6 +144,8 @@ class Server:
     folder: Path
     port: int = field(default_factory=free_port)
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
+    signals: int = field(default=0, init=False)
+    """Grows whenever a test stops, kills or freezes it."""
 
     def command(self) -> list[str]:
         """Return the command that runs the server in the foreground."""
@@ -215,6 +217,7 @@ class Server:
         return [] if self.process is None else session_pids(self.process.pid)
 
     def _signal_all(self, number: signal.Signals):
+        self.signals += 1
         for pid in self.pids():
             with suppress(ProcessLookupError):
                 os.kill(pid, number)

@@ -45,9 +45,10 @@ def own_web(tmp_path_factory, rabbitmq, mongodb, site_db):
 
 
 @pytest.fixture(scope="module")
-def web(shared_web, site_db):
+def web(shared_web, site_db, rabbitmq, mongodb):
     """The web server, over the database of the module."""
     assert site_db.name == DATABASE
+    shared_web.forget_outages(rabbitmq, mongodb)
     return shared_web
 
 

@@ -236,6 +236,4 @@ def test_another_content_type_is_a_415(web, kind):
 
 
 def test_after_all_that_no_worker_was_lost(web):
-    log = (web.prefix / "web.log").read_text()
-    assert log.count("Booting worker") == 2
-    assert "Traceback" not in log
+    web.assert_no_worker_was_lost()

@@ -40,12 +40,6 @@ def assert_away(answer: Answer, server: str):
     assert answer.json["server"] == server
 
 
-@pytest.fixture(scope="module", autouse=True)
-def said_before(web):
-    """How long the log of the web server is before the first test here: other tests end workers of it."""
-    return len((web.prefix / "web.log").read_text())
-
-
 @pytest.fixture
 def broker_away(web, rabbitmq, tap):
     """The broker, which comes back at the end of the test whatever happens."""
@@ -61,8 +55,9 @@ def broker_away(web, rabbitmq, tap):
 
 
 @pytest.fixture
-def database_away(mongodb):
+def database_away(web, rabbitmq, mongodb):
     """The database, which comes back at the end of the test whatever happens."""
+    web.forget_outages(rabbitmq, mongodb)
     yield mongodb
     if not mongodb.pids():
         mongodb.start()
@@ -195,7 +190,7 @@ def test_a_known_sender_is_not_held_up_by_the_database(web, tap, database_away):
 
 
 def test_the_database_says_nothing(web, database_away):
-    eventually(lambda: web.get("/api/v1/alarms").status == 200)
+    assert web.get("/api/v1/alarms").status == 200
     with database_away.frozen():
         for answer in busy(lambda _: web.get("/api/v1/alarms"), 10):
             assert_away(answer, "mongodb")
@@ -217,7 +212,5 @@ def test_the_web_server_starts_while_a_server_is_away(web, broker_away, database
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
 
 
-def test_after_all_that_no_worker_was_lost(web, said_before):
-    log = (web.prefix / "web.log").read_text()[said_before:]
-    assert log.count("Booting worker") == 2 * log.count("Starting gunicorn")
-    assert "Traceback" not in log
+def test_after_all_that_no_worker_was_lost(web):
+    web.assert_no_worker_was_lost()

@@ -162,6 +162,4 @@ def test_no_key_is_in_any_log(web):
 
 
 def test_after_all_that_there_is_no_traceback(web):
-    log = (web.prefix / "web.log").read_text()
-    assert log.count("Booting worker") == 2
-    assert "Traceback" not in log
+    web.assert_no_worker_was_lost()

@@ -104,9 +104,12 @@ class Web:
     """Those of gunicorn."""
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     files: Mapping[str, str] = field(default_factory=lambda: FILES, repr=False)
+    signals: int = field(default=0, init=False)
+    """Those of its broker and database when it started."""
 
     def start(self, broker: RabbitMQ, database: MongoDB):
         """Write the files, start gunicorn, wait until it answers."""
+        self.signals = broker.signals + database.signals
         write_files(self.prefix, broker, database, self.files, self.user)
         command = [sys.executable, "-m", "gunicorn", "-c", "python:canopsis.api.gunicorn_conf", *self.options]
         command += ["-b", f"{HOST}:{self.port}", "--access-logfile", str(self.prefix / "access.log")]
@@ -133,6 +136,17 @@ class Web:
         assert self.process is not None
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(30) == 0
+
+    def forget_outages(self, broker: RabbitMQ, database: MongoDB):
+        """Restart after an outage: each worker recovers by itself, so one good answer says nothing of the other."""
+        if self.signals != broker.signals + database.signals:
+            self.stop()
+            self.start(broker, database)
+
+    def assert_no_worker_was_lost(self):
+        log = (self.prefix / "web.log").read_text()
+        assert 0 < log.count("Booting worker") <= WORKERS * log.count("Starting gunicorn")
+        assert "Traceback" not in log
 
     def is_alive(self) -> bool:
         """Tell whether it answers."""
