@@ -36,6 +36,7 @@ _MOVES = (
     ("core", "core.matching", "pattern regex search"),
     ("core", "core.rules", "jsonpath template"),
     ("core.rules", "core.matching", "gates:preconditions index"),
+    ("core.rules", "core.rules", "kernel:rule_set"),
     ("engines", "engines", "alarm_past:alarm_history"),
     ("ops", "ops", "brokerctl:rabbitmqctl pluginrun:plugin_runner"),
     ("ops", "ops.client", "apiclient sending walk:pagination"),
@@ -61,7 +62,11 @@ MOVED = {
     f"canopsis.{old}.{name.partition(':')[0]}": f"canopsis.{new}.{name.rpartition(':')[2]}"
     for old, new, names in _MOVES
     for name in names.split()
-} | {"canopsis.notifiers.deadline": "canopsis.deadline"}
+} | {
+    "canopsis.heap": "canopsis.malloc_tuning",
+    "canopsis.lines": "canopsis.log_format",
+    "canopsis.notifiers.deadline": "canopsis.deadline",
+}
 
 
 class OldNames:

@@ -8,8 +8,8 @@ from typing import Any
 from canopsis.core.alarms.alarm import TEST
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
-from canopsis.core.rules.kernel import Ready, RuleSet
 from canopsis.core.rules.notification import KIND, RESOLVED, NotificationRule, Telling, happened
+from canopsis.core.rules.rule_set import Ready, RuleSet
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store import notifications

@@ -11,7 +11,7 @@ import sys
 import threading
 from collections.abc import Mapping
 
-from canopsis import heap, lines
+from canopsis import log_format, malloc_tuning
 from canopsis.errors import StoreError, bounded
 from canopsis.runtime.beat import Beating, Beats, Publishing
 from canopsis.runtime.contract import Engine
@@ -49,8 +49,8 @@ def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str
     chain cannot work.
     """
     settings.chain.check(registry, broken)
-    heap.give_back()
-    lines.write_to(sys.stdout, logging.INFO)
+    malloc_tuning.give_back()
+    log_format.write_to(sys.stdout, logging.INFO)
     stop = threading.Event()
     # Blocked here and in every thread to come, taken by one that does nothing else: a handler would
     # run in the middle of whatever holds the lock of ``stop``.

@@ -9,7 +9,7 @@ from typing import Any
 
 from canopsis import extensions
 from canopsis.core.events.json_body import loads
-from canopsis.core.rules.kernel import Kind, RuleSet
+from canopsis.core.rules.rule_set import Kind, RuleSet
 from canopsis.errors import InputError, InvalidEvent
 
 GROUP = "canopsis.sources"

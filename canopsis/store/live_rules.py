@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar
 
 from canopsis.core.rules import table
-from canopsis.core.rules.kernel import Kind, RuleSet, make
 from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind, RuleSet, make
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 

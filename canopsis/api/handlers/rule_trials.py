@@ -15,8 +15,8 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.core.rules import table
-from canopsis.core.rules.kernel import A, Kind, R, RuleSet, make
 from canopsis.core.rules.rule import DeclaredKind, parse
+from canopsis.core.rules.rule_set import A, Kind, R, RuleSet, make
 from canopsis.store.mongo.operations import Document
 
 MOST_TRIED = 200

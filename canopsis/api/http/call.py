@@ -26,9 +26,9 @@ from canopsis.api.settings import WebSettings
 from canopsis.api.stream.streams import SPARE, Streams
 from canopsis.core.entities.scope import Scope
 from canopsis.core.parameters import Parameter
-from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.core.rules.role import Shipped, Verb
 from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind, RuleSet
 from canopsis.store.live_rules import LiveKinds
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Weigh, free

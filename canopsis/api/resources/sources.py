@@ -19,7 +19,7 @@ from canopsis.api.http.responses import many
 from canopsis.api.resources.events import ANSWERS, Result, answer_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.parameters import text
-from canopsis.core.rules.kernel import RuleSet
+from canopsis.core.rules.rule_set import RuleSet
 from canopsis.errors import InvalidEvent, RequestError, bounded
 from canopsis.sources.webhook import Arrival, ByRule, Source, sources
 from canopsis.store.rules import Counts, RuleCount

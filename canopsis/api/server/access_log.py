@@ -15,7 +15,7 @@ from gunicorn.glogging import Logger
 
 from canopsis.api.http.masking import HIDDEN, hide_keys
 from canopsis.api.server.traffic import SHARED
-from canopsis.lines import Bounded
+from canopsis.log_format import Bounded
 
 _HEADER = re.compile(r"((?:x[-_]canopsis[-_]authkey|authorization|cookie)[\"']*\s*[:=,]?\s*)[^\r\n\"']+", re.IGNORECASE)
 

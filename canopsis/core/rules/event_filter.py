@@ -13,8 +13,8 @@ from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.events.event import Event, event_type, to_document
 from canopsis.core.rules.actions import Action
 from canopsis.core.rules.draft import EventDraft, Target
-from canopsis.core.rules.kernel import Kind, Ready, RuleSet
 from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind, Ready, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, RuleFailure, bounded

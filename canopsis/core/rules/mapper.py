@@ -13,9 +13,9 @@ from canopsis.core.events.json_body import loads
 from canopsis.core.events.normalise import normalise
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.rules.jsonpath import ABSENT, Path
-from canopsis.core.rules.kernel import Kind, RuleSet
 from canopsis.core.rules.mapping import Subject, Write, writes_of
 from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.errors import InputError, InvalidEvent, RuleFailure, bounded, shorten
 

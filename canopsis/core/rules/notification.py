@@ -13,8 +13,8 @@ from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.subject import ALL as SUBJECT_FIELDS
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
-from canopsis.core.rules.kernel import Kind
 from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError

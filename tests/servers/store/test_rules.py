@@ -9,8 +9,8 @@ import pytest
 
 from canopsis.core.rules import table
 from canopsis.core.rules.event_filter import KIND, FilterRule
-from canopsis.core.rules.kernel import make
 from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule_set import make
 from canopsis.store import rules
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store

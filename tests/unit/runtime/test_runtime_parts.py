@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from runtime_fakes import NOW, FakePublisher, as_stored, check, delivery, message, registry_of
 
-from canopsis import lines
+from canopsis import log_format
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.envelope import Decision, Envelope, decode_batch
 from canopsis.core.events.normalise import decode, normalise
@@ -370,8 +370,8 @@ class TestSelfMetrics:
 
 def test_d8_a_line_of_the_log_has_an_end():
     record = logging.makeLogRecord({"msg": "begin" + "x" * 1_000_000 + "the reason"})
-    line = lines.Bounded("%(message)s").format(record)
-    assert len(line) == lines.LONGEST
+    line = log_format.Bounded("%(message)s").format(record)
+    assert len(line) == log_format.LONGEST
     assert line.startswith("begin")
     assert line.endswith("the reason")
     assert "(1000015 characters)" in line

@@ -16,8 +16,8 @@ import yaml
 
 from canopsis.core.events.normalise import normalise
 from canopsis.core.events.timestamps import moment_of
-from canopsis.core.rules.kernel import make
 from canopsis.core.rules.mapper import KIND
+from canopsis.core.rules.rule_set import make
 from canopsis.errors import InputError, InvalidEvent
 from canopsis.sources.webhook import Arrival, ByRule, sources
 

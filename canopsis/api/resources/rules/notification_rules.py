@@ -18,9 +18,9 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import facts_of
-from canopsis.core.rules.kernel import RuleSet
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule_set import RuleSet
 from canopsis.errors import InputError, InvalidRule, RuleFailure
 from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
 from canopsis.store import alarms, notifications, rules

@@ -1,4 +1,4 @@
-"""The kernel: what a rule is, what is refused and in which words, what is in force when; templates and expressions."""
+"""Rule sets: what a rule is, what is refused and in which words, what is in force when; templates and expressions."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ import pytest
 
 from canopsis.core.matching import regex
 from canopsis.core.rules.event_filter import KIND, FilterRule
-from canopsis.core.rules.kernel import Kind, make
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import MAX_DEPTH, demand_storable, document_of, parse
+from canopsis.core.rules.rule_set import Kind, make
 from canopsis.core.rules.table import Table, tables_of
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, InvalidPattern, InvalidRule, RuleFailure

@@ -19,7 +19,7 @@ from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.draft import EventDraft
 from canopsis.core.rules.event_filter import KIND, Filters, Verdict, explain, judge
-from canopsis.core.rules.kernel import make
+from canopsis.core.rules.rule_set import make
 
 NOW = 1_700_000_000.0
 TABLES = {"hosts": {"web": {"team": "ops", "floor": 3}, "db": {"team": "dba"}}}

@@ -12,9 +12,9 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.rules.kernel import RuleSet, make
 from canopsis.core.rules.mapper import KIND, MOST_NAMED, Mapper, Mappers, explain, mapped
 from canopsis.core.rules.rule import document_of, parse
+from canopsis.core.rules.rule_set import RuleSet, make
 from canopsis.errors import InvalidEvent, InvalidRule
 
 NOW = 1_800_000_000.0

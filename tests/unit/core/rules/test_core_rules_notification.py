@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from canopsis.core.rules.kernel import ready
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule_set import ready
 from canopsis.errors import InvalidRule, RuleFailure
 
 ALERT: dict[str, Any] = {

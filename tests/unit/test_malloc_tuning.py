@@ -10,9 +10,9 @@ MIB = 1 << 20
 # The pins stand behind the large blocks: as long as they are there, a heap cannot shrink.
 _SCRIPT = """
 import sys
-from canopsis import heap
+from canopsis import malloc_tuning
 if "told" in sys.argv:
-    assert heap.give_back()
+    assert malloc_tuning.give_back()
 first = b"x" * (31 << 20)
 del first
 blocks, pins = [], []
