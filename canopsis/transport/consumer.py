@@ -1,4 +1,9 @@
-"""Consumes raw messages in batches and acknowledges each batch once."""
+"""Consumes raw messages in batches and acknowledges each batch once.
+
+Queues are durable and messages persistent, so the broker keeps a message on disk until it is acknowledged here.
+If the broker is killed, reading raises TransportError; ``runtime/runner.py`` reconnects and makes a new consumer,
+and the broker redelivers every unacknowledged message. Engines recognise repeated events by their ids.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Permissions: the rights and the scope that a user's roles give."""
+"""Permissions: the rights and the scope that a user's roles give.
+
+Each endpoint needs a right, ``RESOURCE:VERB``, and names the lowest built-in role that has it (reader, operator,
+admin). Acknowledging, like every action on an alarm, needs ``alarms:act``: operators and admins have it, and a
+custom role can give it for the entities in its scope. ``GET /api/v1/rights`` lists all rights.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Errors as RFC 9457 problem documents. No answer ever carries a traceback."""
+"""Errors as RFC 9457 problem documents. No answer ever carries a traceback.
+
+Every status has the same body. For a conflict, a handler raises ``RequestError(409, detail)`` and the client gets::
+
+    {"type": "about:blank", "title": "Conflict", "status": 409, "detail": "…", "success": false}
+
+An error about one value adds ``field``, ``value`` and ``allowed``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Timers of an alarm, such as the end of a snooze; ``wake_at`` is the time of the next one."""
+"""Timers of an alarm, such as the end of a snooze; ``wake_at`` is the time of the next one.
+
+The alarm engine's beat finds alarms whose ``wake_at`` has passed and publishes the events of ``woken``. Each event
+type declares when it is ``due``. A snooze ends this way: ``unsnooze`` is due at ``alarm.snooze.until``, and that
+event clears the snooze (``core/event_types/snooze.py``). An operator can send it earlier.
+"""
 
 from __future__ import annotations
 
