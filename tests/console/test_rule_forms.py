@@ -1,5 +1,7 @@
 """Rules in the console: forms that ask for what a rule of a kind has, and lose nothing of it."""
 
+import re
+
 import pytest
 from browser import PHONE, visiting
 from console_site import check
@@ -73,6 +75,16 @@ def test_nothing_of_a_rule_is_lost_in_its_form(admin, site):
         site.web.call("DELETE", path)
 
 
+def test_wildcards_and_words_are_rows_of_the_form(admin, site):
+    assert site.web.call("PUT", f"{FILTERS}/wild", body={"type": "drop", "pattern": PATTERNS[0]}).status == 201
+    admin.open("screen=event-filters")
+    admin.page.get_by_role("button", name="wild").click()
+    admin.page.get_by_role("button", name="Edit").click()
+    expect(admin.page.locator(".condition option:checked")).to_have_text([re.compile("^matches"), re.compile("case$")])
+    admin.open("screen=event-filters")
+    site.web.call("DELETE", f"{FILTERS}/wild")
+
+
 def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     site.send(check("lab1", 2, output="too hot"))
     eventually(lambda: site.web.get("/api/v1/events?component=lab1").json["total"])
@@ -138,7 +150,7 @@ def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session,
         dialog.locator("[name=sender]").fill("ops@example.org")
         dialog.locator("[name=to]").fill("nobody")
         expect(dialog.locator(".field", has=page.locator("[name=to]")).last.get_by_role("alert")).to_contain_text(
-            "nobody"
+            re.compile({"en": "^settings", "fr": r"^Corrigez cette valeur\. \(settings"}[language] + ".*nobody")
         )
         visitor.take_picture(f"notification-rule-{language}")
         dialog.locator("[name=to]").fill("dba@example.org")

@@ -5,6 +5,7 @@ import { encoded, get, Problem } from "../base/api.js";
 import { operation } from "../base/document.js";
 import { me } from "../base/me.js";
 import { Store } from "../base/store.js";
+import { t } from "../base/text.js";
 import { subscribe } from "../stream/tab.js";
 import { alertOf, announce } from "./notice.js";
 
@@ -213,7 +214,7 @@ export class Live {
     if (this.heard) {
       const silent = Date.now() - this.heard;
       if (silent > SILENCE) return tell("cut", "the site sends nothing");
-      if (this.behind) return tell("delayed", "the database does not answer");
+      if (this.behind) return tell("delayed", t("the database does not answer"));
     }
     if (document.hidden || this.looks || (link.value.state === "live" && Date.now() - this.looked < LOOK)) return undefined;
     this.looks = true;

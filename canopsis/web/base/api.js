@@ -19,6 +19,12 @@ const LONGEST = 60_000;
 /** Told when the session is over. */
 export const session = { lost: () => {} };
 
+/** Words a failed call for the reader. The page replaces it: a shared worker has no translations. */
+export const errors = { explain: (/** @type {number} */ _status, /** @type {string} */ detail) => detail };
+
+/** @param {number} status @param {Record<string, any>} facts */
+const failed = (status, facts) => new Problem(status, { ...facts, detail: errors.explain(status, facts.detail ?? `${status}`) });
+
 /** Where this site begins: a proxy may serve it below a path. */
 const BASE = /^(.*)\/console\/[^/]+\/base\/api\.js$/.exec(new URL(import.meta.url).pathname)?.[1] ?? "";
 
@@ -52,7 +58,7 @@ export async function fetched(url, { signal, ...options } = {}) {
     return { response, text: await response.text() };
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new Problem(0, { detail: "the web server does not answer" });
+    throw failed(0, { detail: "the web server does not answer" });
   } finally {
     clearTimeout(late);
     signal?.removeEventListener("abort", end);
@@ -83,7 +89,7 @@ export async function call(method, path, { query, body, headers = {}, signal } =
   const found = parsed(text);
   if (response.ok) return { ...found, data: found.data ?? found, etag: response.headers.get("ETag") ?? "" };
   if (response.status === 401 && !path.endsWith("/login")) session.lost();
-  throw new Problem(response.status, found);
+  throw failed(response.status, found);
 }
 
 /**

@@ -3,7 +3,7 @@
  *
  * The text in the code is English and the key of the others: `languages/fr.json` has the French one.
  */
-import { fetched } from "./api.js";
+import { errors, fetched } from "./api.js";
 import { prefs } from "./prefs.js";
 
 const page = document.documentElement;
@@ -22,7 +22,28 @@ export async function loadLanguage() {
   page.lang = language();
   if (page.lang !== languages[0]) {
     catalogue = await fetched(`${page.dataset.files}/languages/${page.lang}.json`).then(({ text }) => JSON.parse(text)).catch(() => ({}));
+    errors.explain = explain;
   }
+}
+
+const ERRORS = [
+  { statuses: [0, 502, 503, 504], title: "The site is unavailable. Try again." },
+  { statuses: [400, 422], title: "Correct this value." },
+  { statuses: [401], title: "Log in again." },
+  { statuses: [403], title: "You are not allowed to do this." },
+  { statuses: [404], title: "This item does not exist." },
+  { statuses: [409, 412], title: "This conflicts with the current data. Check it and try again." },
+  { statuses: [413], title: "This is too large." },
+  { statuses: [429], title: "Too many attempts. Wait and try again." },
+];
+
+/**
+ * The API answers in English: say first, in the reader's language, what happened.
+ * @param {number} status @param {string} detail
+ */
+function explain(status, detail) {
+  const known = ERRORS.find((each) => each.statuses.includes(status));
+  return `${t(known?.title ?? "The request failed.")} (${detail})`;
 }
 
 /**

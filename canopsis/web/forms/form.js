@@ -11,7 +11,7 @@ import { yamlIsThere } from "./source.js";
 
 const PAUSE = 400;
 /** What the API says before what is wrong, where the field shows it anyway. */
-const OWNER = /^rule [^:]*: /;
+const OWNER = /(^|\()rule [^:]*: /;
 
 /**
  * @param {{schema: Schema, act: (given: Values) => Promise<unknown>, done: () => void, value?: Values, button?: string,
@@ -72,7 +72,7 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
     setBusy(false);
     if (good) done();
   };
-  const wrong = problem && { field: problem.field, message: problem.message.replace(OWNER, "") };
+  const wrong = problem && { field: problem.field, message: problem.message.replace(OWNER, "$1") };
   return html`<form onSubmit=${submit} novalidate>
     <${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} />
     ${seen && html`<div ref=${result}>${seen}</div>`}
