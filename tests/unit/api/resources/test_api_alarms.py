@@ -39,6 +39,7 @@ def test_by_default_the_open_ones_latest_first(api):
         ("tag=db&tag=a,b", {"tag": ["db", "a,b"]}),
         ("search=disk+full", {"search": "disk full"}),
         ("q=state:critical+acked:no+disk&component=web1", {"state": [2], "acked": False, "search": "disk"} | WEB1),
+        ("search=host:a+-b", {"search": "host:a -b"}),  # Saved views store this: new search terms must not change it.
         ("q=q:x+sort:state+limit:5", {"search": "q:x sort:state limit:5"}),
         ("from=100&to=200", {"since": 100.0, "until": 200.0}),
         ("from=-1h", {"since": NOW - 3600}),
