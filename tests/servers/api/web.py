@@ -109,7 +109,6 @@ class Web:
 
     def start(self, broker: RabbitMQ, database: MongoDB):
         """Write the files, start gunicorn, wait until it answers."""
-        self.signals = broker.signals + database.signals
         write_files(self.prefix, broker, database, self.files, self.user)
         command = [sys.executable, "-m", "gunicorn", "-c", "python:canopsis.api.gunicorn_conf", *self.options]
         command += ["-b", f"{HOST}:{self.port}", "--access-logfile", str(self.prefix / "access.log")]
@@ -127,6 +126,7 @@ class Web:
 
     @contextmanager
     def running(self, broker: RabbitMQ, database: MongoDB):
+        self.signals = broker.signals + database.signals
         self.start(broker, database)
         yield self
         self.stop()
@@ -140,6 +140,7 @@ class Web:
     def forget_outages(self, broker: RabbitMQ, database: MongoDB):
         """Restart after an outage: each worker recovers by itself, so one good answer says nothing of the other."""
         if self.signals != broker.signals + database.signals:
+            self.signals = broker.signals + database.signals
             self.stop()
             self.start(broker, database)
 
