@@ -1,5 +1,5 @@
 /** The search field. */
-import { html, useEffect, useId, useRef, useState } from "../base/html.js";
+import { html, useId, useLayoutEffect, useRef, useState } from "../base/html.js";
 import { t } from "../base/text.js";
 import { read, suggestions, write } from "./query.js";
 
@@ -16,7 +16,8 @@ export function Search({ parameters, filter, change, seen = () => [] }) {
   const [open, setOpen] = useState(false);
   const field = useRef(/** @type {any} */ (null));
   const id = useId();
-  useEffect(() => setText(asked), [asked]);
+  // An effect that waits for the paint would wipe what is typed meanwhile.
+  useLayoutEffect(() => setText(asked), [asked]);
 
   const found = open ? suggestions(text, parameters, seen) : [];
   const go = (/** @type {string} */ wanted) => {
