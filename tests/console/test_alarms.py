@@ -27,6 +27,7 @@ def group(site):
     yield name
     found = site.web.get(f"/api/v1/alarms?limit=1000&search={name}").json["data"]
     site.send(*(check(each["component"], 0, each["resource"]) for each in found))
+    eventually(lambda: site.alarms(f"&search={name}&state=1,2,3") == 0)
 
 
 def open_alarms(site: ConsoleSite, group: str, count: int):
@@ -172,6 +173,7 @@ def test_a_search_is_suggested_narrows_with_the_counts_and_is_in_the_address(adm
 def test_a_search_leaves_out_and_takes_wildcards(admin, site, group):
     open_alarms(site, group, 4)
     site.send(check(f"{group}-00", 1))
+    eventually(lambda: site.alarms(f"&search={group}&state=1") == 1)
     admin.open()
     search = admin.page.get_by_role("combobox", name="Search")
     search.fill(f"host:{group}-* -state:warning not {group}-01 since:1h")
@@ -216,6 +218,7 @@ def test_a_comment_and_a_ticket_are_seen_in_the_row(admin, site, group):
     admin.page.get_by_label("Message").fill("the disk is ordered")
     admin.page.get_by_role("dialog").get_by_role("button", name="Comment").click()
     expect(admin.row("the disk is ordered")).to_be_visible()
+    expect(admin.page.get_by_role("dialog")).to_have_count(0)
     admin.press("t")
     admin.page.get_by_label("Ticket *").fill("OPS-12")
     admin.page.get_by_role("dialog").get_by_role("button", name="Ticket").click()

@@ -1,5 +1,6 @@
 """The servers of a test run: started once, when first asked for."""
 
+import resource
 import signal
 
 import pytest
@@ -7,6 +8,8 @@ from servers import MongoDB, RabbitMQ, emptied
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
+# Some tests open more than the usual 1,024 sockets.
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
 
 @pytest.fixture(scope="session")

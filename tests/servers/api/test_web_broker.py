@@ -104,7 +104,9 @@ def test_what_no_queue_takes_is_an_error(broker, tap):
     assert len(tap.messages()) == 1
 
 
-def test_what_is_wrong_with_one_message_is_not_the_error_of_others_sent_at_once(broker, tap):
+def test_what_is_wrong_with_one_message_is_not_the_error_of_others_sent_at_once(broker, tap, monkeypatch):
+    monkeypatch.setattr("canopsis.api.backend.broker._SECOND_TRY_WITHIN", 60.0)
+
     def publish(number: int) -> str:
         exchange = {0: "nothing", 1: "amq.direct"}.get(number % 8, EVENTS)
         key = "k" * (300 if number % 8 == 2 else 3)

@@ -2,7 +2,6 @@
 
 import http.client
 import json
-import resource
 import socket
 import ssl
 from collections import Counter
@@ -67,7 +66,6 @@ def sock(web):
     ids=["more than the server has connections", "in chunks", "Centreon", "a source"],
 )
 def test_senders_of_one_second_are_all_accepted(web, tap, senders, request_of, status):
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with ExitStack() as stack:
         socks = []
         for number in range(senders):

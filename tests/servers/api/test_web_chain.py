@@ -135,10 +135,11 @@ def test_an_alarm_that_is_snoozed_comes_back(web, component):
     eventually(lambda: alarm_of(web, component))
     path = f"/api/v1/alarms/{alarm_of(web, component)['_id']}"
     assert web.post(f"{path}/snooze", {"message": "lunch", "duration": 1}).status == 202
+    eventually(lambda: [step["type"] for step in alarm_of(web, component)["steps"]][-2:] == ["snooze", "unsnooze"])
+    assert not alarm_of(web, component)["snooze"]
+    assert web.post(f"{path}/snooze", {"duration": 3600}).status == 202
     eventually(lambda: alarm_of(web, component).get("snooze"))
     assert web.get(f"/api/v1/alarms?component={component}&snoozed=false").json["data"] == []
-    eventually(lambda: not alarm_of(web, component)["snooze"])
-    assert [step["type"] for step in alarm_of(web, component)["steps"]][-2:] == ["snooze", "unsnooze"]
 
 
 def task_of(web: Web, task_id: str) -> dict[str, Any]:

@@ -87,6 +87,8 @@ def test_b3_b4_a_request_sent_again_moves_nothing_and_another_check_counts(site,
     site.start()
     request = [check("web", 2, event_id="a", timestamp=NOW), check("web", 0, event_id="b", timestamp=NOW)]
     feed.events([check("web", 2, event_id="x", timestamp=NOW)])
+    # A kill repeats the alerts of the last batch: the opening must be in an earlier one.
+    eventually(lambda: alerts.kinds("web"))
     feed.events(request, size=2)
     comment = {"event_type": "comment", "output": "hm", "author": "ann", "event_id": "c"}
     feed.events([check("web", 0) | comment])
