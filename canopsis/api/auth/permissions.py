@@ -115,6 +115,6 @@ def _of_role(role: Role) -> Scope | None:
 
 
 def _together(found: Sequence[Scope | None]) -> Scope | None:
-    """Return what is in one of some scopes, each of one side."""
+    """Return the union of the scopes of some roles; None if one of them is unlimited."""
     sides = [each.sides[0] for each in found if each is not None]
     return Scope((frozenset().union(*sides),)) if len(sides) == len(found) else None

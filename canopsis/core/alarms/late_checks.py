@@ -1,6 +1,6 @@
 """Late checks: a check that is older than the newest check of its entity does not change the alarm.
 
-The alarm engine still forwards it with ``late`` set, so the event log keeps it.
+``lifecycle.py`` returns no change for it. ``engines/alarm.py`` forwards it with ``late`` set, for the event log.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ def next_wake(alarm: Alarm, rules: LifecycleRules) -> float | None:
 
 
 def due_events(alarm: Alarm, rules: LifecycleRules, now: float) -> Iterator[Event]:
-    """Yield an event for each thing whose time has come; by the one of a later beat it has no effect."""
+    """Yield an event for each timer that is due. If a later beat repeats the event, it has no effect."""
     for struct, due in _TIMED:
         at = due(alarm, rules)
         if at is not None and at <= now:

@@ -32,7 +32,7 @@ def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSO
 def event_of(alert: Mapping[str, Any], whole: Mapping[str, Any], arrival: Arrival) -> Raw:
     """Return the event of an alert; ``whole`` is the notification that it came in, empty where it came alone.
 
-    Its time is that of its arrival: an alert that burns again after a false end still says when it first began.
+    Its time is that of its arrival: an alert that fires again after a false end still says when it first began.
     """
     labels, annotations = _texts(alert.get("labels")), _texts(alert.get("annotations"))
     event: Raw = {
