@@ -161,7 +161,13 @@ def test_a_search_is_suggested_narrows_with_the_counts_and_is_in_the_address(adm
     admin.press("ArrowDown", "Enter", "Enter")
     expect(page).to_have_url(re.compile("state=2"))
     expect(page.locator(".row")).to_have_count(site.alarms("&state=2"))
-    page.locator(".facets").get_by_role("button", name="host01").click()
+    hosts = page.locator(".facets section", has=page.get_by_role("heading", name="Component"))
+    host = hosts.get_by_role("button", name="host01")
+    # The panel shows six hosts, and alarms of other tests may come first.
+    expect(host.or_(hosts.locator(".more")).first).to_be_visible()
+    if not host.is_visible():
+        hosts.locator(".more").click()
+    host.click()
     expect(page.locator(".row")).to_have_count(1)
     expect(page.get_by_role("combobox", name="Search")).to_have_value("state:critical component:host01")
     page.reload()
