@@ -246,9 +246,27 @@ build_site_as_root() {
     copy_checkout
     local source=$PREFIX/var/lib/source from=()
     if [[ $FROM_OPTION ]]; then from=(--from "$(readable_bundle)"); fi
-    as_user env CANOPSIS_PREFIX="$PREFIX" CANOPSIS_PORT_BASE="$PORT_BASE" CANOPSIS_BY_ROOT=yes \
-        "$source/build-install.sh" --prefix "$PREFIX" "${from[@]}" -- "${EXTRA_ARGS[@]}"
+    (
+        trap 'as_user rm -rf -- "$(given_files)"' EXIT
+        hand_over_files
+        as_user env CANOPSIS_PREFIX="$PREFIX" CANOPSIS_PORT_BASE="$PORT_BASE" CANOPSIS_BY_ROOT=yes \
+            "$source/build-install.sh" --prefix "$PREFIX" "${from[@]}" -- "${EXTRA_ARGS[@]}"
+    )
     start_at_boot
+}
+
+given_files() { printf '%s/var/lib/given.%s' "$PREFIX" "$$"; }
+
+# The site's user cannot read root's `-e @FILE`, which may hold passwords: it gets a private copy for this run.
+hand_over_files() {
+    local place copy
+    for place in "${!EXTRA_ARGS[@]}"; do
+        [[ ${EXTRA_ARGS[place]} =~ ^(-e|--extra-vars=)?@(.+)$ && -f ${BASH_REMATCH[2]} ]] || continue
+        copy=$(given_files)/$place-${BASH_REMATCH[2]##*/}
+        as_user mkdir -p -m 700 -- "$(given_files)"
+        as_user tee -- "$copy" <"${BASH_REMATCH[2]}" >/dev/null
+        EXTRA_ARGS[place]=${BASH_REMATCH[1]}@$copy
+    done
 }
 
 # One Debian package root may bring itself; it says so.

@@ -9,6 +9,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -87,9 +88,12 @@ class LocalSite:
     def build(self, *arguments: str) -> Done:
         """Run ``build-install.sh`` for this site, with a site's tests' variables; must end well."""
         command = [str(CHECKOUT / "build-install.sh"), *arguments]
-        if not arguments:
-            command += ["--", "--extra-vars", json.dumps(quick())]
-        done = run(command, self.environment(), BUILD_SECONDS)
+        # A private file, as the manual advises: the user of root's site cannot read it.
+        with tempfile.NamedTemporaryFile(suffix=".json") as variables:
+            Path(variables.name).write_text(json.dumps(quick()))
+            if not arguments:
+                command += ["--", "--extra-vars", f"@{variables.name}"]
+            done = run(command, self.environment(), BUILD_SECONDS)
         assert done.code == 0, f"{command} ended with {done.code}:\n{done.text[-6000:]}"
         return done
 
