@@ -24,7 +24,8 @@ def test_a_dead_letter_is_mended_and_replayed(admin, site):
 
 def test_a_host_shows_what_there_is_about_it(admin, site):
     site.send(check("host-of-its-own", 2, output="it smokes"))
-    lists = ("alarms", "events", "entities")
+    eventually(lambda: site.alarms("&component=host-of-its-own") == 1)
+    lists = ("events", "entities")
     eventually(lambda: all(site.web.get(f"/api/v1/{each}?search=host-of-its-own").json["data"] for each in lists))
     admin.open("screen=entities&item=component%3Ahost-of-its-own&search=host-of-its-own")
     drawer = admin.page.get_by_role("complementary", name="Details")

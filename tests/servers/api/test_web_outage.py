@@ -187,6 +187,8 @@ def test_a_known_sender_is_not_held_up_by_the_database(web, tap, database_away):
     assert any(answer.status == 202 for answer in answers)
     accepted = {answer.json["data"][0]["event_id"] for answer in answers if answer.status == 202}
     assert accepted <= {each["event_id"] for each in tap.events()}
+    database_away.start()
+    eventually(lambda: web.get("/api/v1/alarms").status == 200)
 
 
 def test_the_database_says_nothing(web, database_away):

@@ -143,11 +143,16 @@ class Web:
             self.signals = broker.signals + database.signals
             self.stop()
             self.start(broker, database)
+            # The first worker may answer before the second has booted.
+            eventually(self._booted_each_worker_once)
 
     def assert_no_worker_was_lost(self):
+        assert self._booted_each_worker_once()
+        assert "Traceback" not in (self.prefix / "web.log").read_text()
+
+    def _booted_each_worker_once(self) -> bool:
         log = (self.prefix / "web.log").read_text()
-        assert 0 < log.count("Booting worker") <= WORKERS * log.count("Starting gunicorn")
-        assert "Traceback" not in log
+        return log.count("Booting worker") == WORKERS * log.count("Starting gunicorn") > 0
 
     def is_alive(self) -> bool:
         """Tell whether it answers."""
