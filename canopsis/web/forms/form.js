@@ -10,8 +10,8 @@ import { yamlIsThere } from "./source.js";
 /** @typedef {Record<string, any>} Values */
 
 const PAUSE = 400;
-/** What the API says before what is wrong, where the field shows it anyway. */
-const OWNER = /(^|\()rule [^:]*: /;
+/** What the API says before what is wrong, where the field shows it anyway; a translated sentence may come first. */
+const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
  * @param {{schema: Schema, act: (given: Values) => Promise<unknown>, done: () => void, value?: Values, button?: string,
