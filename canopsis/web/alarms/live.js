@@ -104,7 +104,7 @@ export class Live {
         if (word.type !== "end") return this.hear(word);
         this.leave = null;
         this.heard = 0;
-        if (opened && !this.over) tell(this.rests ? "begins" : "cut", "the live stream ended");
+        if (opened && !this.over) tell(this.rests ? "begins" : "cut", t("the live stream ended"));
         return done(opened);
       });
     });
@@ -213,12 +213,12 @@ export class Live {
   async look() {
     if (this.heard) {
       const silent = Date.now() - this.heard;
-      if (silent > SILENCE) return tell("cut", "the site sends nothing");
+      if (silent > SILENCE) return tell("cut", t("the site sends nothing"));
       if (this.behind) return tell("delayed", t("the database does not answer"));
     }
     if (document.hidden || this.looks || (link.value.state === "live" && Date.now() - this.looked < LOOK)) return undefined;
     this.looks = true;
-    const late = setTimeout(() => tell("delayed", "the web server is slow to answer"), LATE);
+    const late = setTimeout(() => tell("delayed", t("the web server is slow to answer")), LATE);
     try {
       await get("/api/v1/readyz", {}, this.ending.signal);
       if (this.heard && this.list.whole && !this.reading) tell("live");
