@@ -11,6 +11,7 @@ from typing import Annotated, Any, Generic, TypeVar
 import msgspec
 
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.schedules.schedule import Schedule, with_zone
 from canopsis.core.structs import prepare, refusal
 from canopsis.errors import InputError, InvalidRule
 
@@ -48,7 +49,8 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
 class Rule(Declared, kw_only=True):
     """A rule: on what ``pattern`` matches, in order of ``priority``, then of ``id``; the lower comes first.
 
-    It is in force while it is ``enabled``, from ``start`` and until ``stop``, where they are given.
+    It is in force while it is ``enabled``, from ``start`` and until ``stop``, where they are given. With an ``rrule``
+    that period recurs.
     """
 
     pattern: Annotated[
@@ -63,17 +65,37 @@ class Rule(Declared, kw_only=True):
         None
     )
     stop: Annotated[Time | None, msgspec.Meta(description="The rule applies until this time; empty: for ever.")] = None
+    timezone: Annotated[
+        str, msgspec.Meta(description="The zone of times without an offset, and of repeats, such as Europe/Paris.")
+    ] = "UTC"
+    rrule: Annotated[
+        str,
+        msgspec.Meta(title="Repeat", description="Repeats start to stop, as in FREQ=WEEKLY;BYDAY=SU.", max_length=1000),
+    ] = ""
+    exceptions: Annotated[
+        list[str],
+        msgspec.Meta(description="Days to skip, such as 2026-12-25 or 2026-12-24/2027-01-02.", max_length=1000),
+    ] = msgspec.field(default_factory=list)
+
+    def selector(self) -> dict[str, Any]:
+        """Return the pattern of all that the rule applies to; a kind may add to ``pattern``."""
+        return self.pattern
+
+    def schedule(self) -> Schedule:
+        """Return when the rule applies. Raises InputError."""
+        return Schedule(self.start, self.stop, self.rrule, self.timezone, self.exceptions)
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell."""
         super().check()
-        if not self.pattern:
+        if not self.selector():
             raise InputError(
                 "pattern", self.pattern, 'at least one condition; {"connector": {"$exists": true}} matches everything'
             )
         if self.start is not None and self.stop is not None and self.stop <= self.start:
             raise InputError("stop", self.stop.isoformat(), f"{_PERIOD}, after start")
         patterns.compile(self.pattern)
+        self.schedule()
 
 
 D = TypeVar("D", bound=Declared)
@@ -84,7 +106,8 @@ class DeclaredKind(Generic[D]):
     """What is stored in documents of one form. ``name`` stands in files, and what ``struct`` is called in texts.
 
     ``columns`` are the fields that a list of them shows beside those that all have; ``tried_on`` is what they can be
-    tried on before they are saved, such as ``event``.
+    tried on before they are saved, such as ``event``. The site fills in the ``filled`` fields where they are left out.
+    Those of a kind that ``expires`` pile up: engines do not load them after their last period.
     """
 
     name: str
@@ -92,6 +115,8 @@ class DeclaredKind(Generic[D]):
     noun: str = field(default="", kw_only=True)
     columns: tuple[str, ...] = field(default=(), kw_only=True)
     tried_on: str = field(default="", kw_only=True)
+    filled: tuple[str, ...] = field(default=(), kw_only=True)
+    expires: bool = field(default=False, kw_only=True)
 
     def __post_init__(self) -> None:
         prepare(self.struct)
@@ -109,7 +134,7 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
     """Return the rule that ``document`` is, checked. Raises InvalidRule; ``where`` names one that has no id."""
     name = _name_of(document, where)
     try:
-        rule = msgspec.convert(document, struct)
+        rule = msgspec.convert(_in_zone(document), struct)
         rule.check()
     except msgspec.ValidationError as error:
         field, value, allowed = refusal(error, document, struct)
@@ -117,6 +142,14 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
     except InputError as error:
         raise InvalidRule.of(name, error) from None
     return rule
+
+
+def _in_zone(document: object) -> object:
+    """Return a rule that names its zone with that zone's offset in local times. Raises InputError."""
+    if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone"), str):
+        return document
+    given, recurs = document.keys() & {"start", "stop"}, bool(document.get("rrule"))
+    return {**document, **{name: with_zone(document[name], name, zone, recurs=recurs) for name in given}}
 
 
 def document_of(rule: Declared) -> dict[str, Any]:

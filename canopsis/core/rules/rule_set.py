@@ -14,6 +14,7 @@ from canopsis.core.matching.index import Index
 from canopsis.core.matching.pattern import Matcher
 from canopsis.core.rules.rule import DeclaredKind, Rule, parse
 from canopsis.core.rules.table import Tables
+from canopsis.core.schedules.schedule import Schedule
 from canopsis.errors import InputError, InvalidRule
 
 R = TypeVar("R", bound=Rule)
@@ -43,18 +44,17 @@ class Kind(DeclaredKind[R], Generic[R, A]):
 
 @dataclass(frozen=True, slots=True)
 class Ready(Generic[R, A]):
-    """A rule made ready: ``act`` is what its kind does on a match; ``starts`` and ``stops`` are in seconds."""
+    """A rule made ready: ``act`` is what its kind does on a match."""
 
     rule: R
     act: A
     matches: Matcher
     place: int
-    starts: float
-    stops: float
+    schedule: Schedule
 
     def is_active(self, now: float) -> bool:
-        """Tell whether the rule is in force at ``now``. Recurrence belongs here."""
-        return self.starts <= now < self.stops
+        """Tell whether the rule is in force at ``now``."""
+        return self.schedule.at(now) is not None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +86,7 @@ def make(kind: Kind[R, A], documents: Sequence[object], tables: Tables) -> RuleS
             refused.append(error)
     good.sort(key=lambda pair: (pair[0].priority, pair[0].id))
     rules = tuple(_made(rule, act, place) for place, (rule, act) in enumerate(good))
-    return RuleSet(rules, tuple(refused), Index([rule.pattern for rule, _ in good]))
+    return RuleSet(rules, tuple(refused), Index([rule.selector() for rule, _ in good]))
 
 
 def ready(kind: Kind[R, A], rule: R, tables: Tables) -> A:
@@ -98,6 +98,4 @@ def ready(kind: Kind[R, A], rule: R, tables: Tables) -> A:
 
 
 def _made(rule: R, act: A, place: int) -> Ready[R, A]:
-    starts = rule.start.timestamp() if rule.start else float("-inf")
-    stops = rule.stop.timestamp() if rule.stop else float("inf")
-    return Ready(rule, act, patterns.compile(rule.pattern), place, starts, stops)
+    return Ready(rule, act, patterns.compile(rule.selector()), place, rule.schedule())

@@ -111,7 +111,7 @@ def test_a_rule_is_in_force_from_start_until_stop():
         return any(made.matching({"component": "web"}, NOW + seconds))
 
     text = make(KIND, [rule(start=DAY.isoformat())], {})
-    assert text.rules[0].starts == NOW
+    assert text.rules[0].schedule.next(0).start == NOW
     assert [in_force(at) for at in (-1, 0, 3599, 3600)] == [False, True, True, False]
 
 

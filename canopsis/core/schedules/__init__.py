@@ -1,0 +1,1 @@
+"""When something applies: durations, time zones and recurrences."""

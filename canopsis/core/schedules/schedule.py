@@ -1,0 +1,133 @@
+"""The periods in which a rule or a maintenance window applies: once, or again and again in a named zone.
+
+A recurring period follows the clocks on the wall: 22:00 to 06:00 lasts seven hours in spring and nine in autumn.
+Where a local time occurs twice, the period takes the longer reading. One that the clocks skip entirely begins when
+they jump, and keeps its length.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import date, datetime, time, timedelta
+from math import inf
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+from canopsis.core.schedules.recurrence import Recurrence
+from canopsis.core.schedules.zones import earliest, is_skipped, latest, local, zone_of
+from canopsis.errors import InputError
+
+_YEARS = range(1970, 2200)
+_HORIZON = 32_503_680_000.0
+"""The year 3000: nothing recurs after it."""
+
+_MARGIN = timedelta(hours=3)
+"""More than clocks change by."""
+
+_EXCEPTIONS = "a day (2026-12-25), days (2026-12-24/2027-01-02) or the local start of a period (2026-12-25T22:00)"
+
+
+class Period(NamedTuple):
+    """From ``start`` until just before ``stop``, in seconds since the epoch; either may be infinite."""
+
+    start: float
+    stop: float
+
+
+class Schedule:
+    """``start`` and ``stop`` bound the first period. Raises InputError naming the field. Any thread may ask."""
+
+    def __init__(
+        self,
+        start: datetime | None,
+        stop: datetime | None,
+        rrule: str = "",
+        timezone: str = "UTC",
+        exceptions: Sequence[str] = (),
+    ) -> None:
+        self._zone = zone = zone_of(timezone)
+        self._once = Period(start.timestamp() if start else -inf, stop.timestamp() if stop else inf)
+        self._known: tuple[float, Period | None] = (inf, None)
+        self._recurrence: Recurrence | None = None
+        if exceptions and not rrule:
+            raise InputError("exceptions", exceptions, "none without an rrule")
+        if not rrule:
+            return
+        for name, given in (("start", start), ("stop", stop)):
+            if given is None or given.year not in _YEARS:
+                allowed = f"the {name} of the first period, from {_YEARS[0]} to {_YEARS[-1]}, as there is an rrule"
+                raise InputError(name, given and given.isoformat(), allowed)
+        first, last = (local(each, zone) for each in self._once)
+        self._length = last - first if last > first else timedelta(seconds=self._once.stop - self._once.start)
+        self._recurrence = Recurrence(rrule, first, zone)
+        self._skipped = [_skipped(each, f"exceptions[{place}]", zone) for place, each in enumerate(exceptions)]
+
+    def at(self, now: float) -> Period | None:
+        """Return the period that ``now`` is in."""
+        found = self.next(now)
+        return found if found is not None and found.start <= now else None
+
+    def next(self, now: float) -> Period | None:
+        """Return the period that ``now`` is in, or else the one that follows."""
+        if self._recurrence is None:
+            return self._once if now < self._once.stop else None
+        asked, found = self._known
+        if now < asked or (found is not None and found.stop <= now):
+            found = next(self.periods(now), None)
+            self._known = now, found
+        return found
+
+    def periods(self, since: float) -> Iterator[Period]:
+        """Yield the periods that end after ``since``, in order; there may be no end to them."""
+        if self._recurrence is None:
+            yield from [self._once] if since < self._once.stop else ()
+        elif since < _HORIZON:
+            begin = local(max(since, self._once.start), self._zone) - self._length - _MARGIN
+            walls = (wall for wall in self._recurrence.since(begin) if not self._is_exception(wall))
+            yield from (period for period in map(self._period, walls) if period.stop > since)
+
+    def end(self) -> float:
+        """Return a time from which no period applies any more; infinite if there is none."""
+        if self._recurrence is None:
+            return self._once.stop
+        last = self._recurrence.last()
+        return inf if last is None or last.year >= 3000 else self._period(last).stop
+
+    def _is_exception(self, wall: datetime) -> bool:
+        return any(first <= wall <= last for first, last in self._skipped)
+
+    def _period(self, wall: datetime) -> Period:
+        start = earliest(wall, self._zone)
+        stop = latest(wall + self._length, self._zone)
+        is_swallowed = is_skipped(wall, self._zone) and earliest(wall + self._length, self._zone) <= start
+        return Period(start, start + self._length.total_seconds() if is_swallowed else stop)
+
+
+def _skipped(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, datetime]:
+    """Return the first and the last local start that an exception leaves out."""
+    try:
+        if ":" in text:
+            given = datetime.fromisoformat(text)
+            wall = given if given.tzinfo is None else local(given.timestamp(), zone)
+            return wall, wall
+        first, _, last = (each.strip() for each in text.partition("/"))
+        days = date.fromisoformat(first), date.fromisoformat(last or first)
+    except (ValueError, OverflowError):
+        raise InputError(field, text, _EXCEPTIONS) from None
+    if days[1] < days[0]:
+        raise InputError(field, text, "the earlier day first")
+    return datetime.combine(days[0], time.min), datetime.combine(days[1], time.max)
+
+
+def with_zone(text: object, field: str, timezone: str, *, recurs: bool) -> object:
+    """Return the ``start`` or ``stop`` of a rule, where it is a local time, as one of RFC 3339. Raises InputError."""
+    zone = zone_of(timezone)
+    try:
+        wall = datetime.fromisoformat(text) if isinstance(text, str) else None
+    except ValueError:
+        return text
+    if wall is None or wall.tzinfo is not None or wall.year not in _YEARS:
+        return text
+    if recurs and is_skipped(wall, zone):
+        raise InputError(field, text, f"a time that exists in {timezone}: let the first period be on another day")
+    return datetime.fromtimestamp((earliest if field == "start" else latest)(wall, zone), zone).isoformat()
