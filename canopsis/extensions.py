@@ -36,9 +36,9 @@ class Found(Generic[T]):
 
 
 def in_package(package: str, attribute: str, kind: type[T]) -> Iterator[T]:
-    """Yield the ``attribute`` of each module of ``package`` that has one of this ``kind``, in order of the modules."""
-    for found in pkgutil.iter_modules(importlib.import_module(package).__path__):
-        thing = getattr(importlib.import_module(f"{package}.{found.name}"), attribute, None)
+    """Yield the ``attribute`` of each module in and below ``package`` that has one of this ``kind``, in order."""
+    for found in pkgutil.walk_packages(importlib.import_module(package).__path__, f"{package}."):
+        thing = getattr(importlib.import_module(found.name), attribute, None)
         if isinstance(thing, kind):
             yield thing
 

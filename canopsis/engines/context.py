@@ -9,7 +9,7 @@ import msgspec
 from msgspec import structs
 
 from canopsis.core.entities.entity import EntityFacts, entities_of, partition_of
-from canopsis.core.events.envelope import KnownEntity
+from canopsis.core.entities.facts import KnownEntity
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.events.envelope import Decision, Envelope, KnownEntity
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import Decision, Envelope
 from canopsis.core.events.event import Event
 from canopsis.core.rules.draft import INFOS
 from canopsis.core.rules.event_filter import KIND, Verdict, judge

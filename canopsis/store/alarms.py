@@ -46,6 +46,7 @@ INDEXES = (
     _listed("by_created", "created"),
     _listed("by_component", "component", "resource"),
     _listed("by_state_and_created", "state", "created", partialFilterExpression={"open": True}),
+    IndexModel([("maintenance.window", ASCENDING)], name="by_window", sparse=True),
     # ``open`` stands in a partial index too: the planner takes one only where its first field is bounded.
     _listed("by_resolved", "resolved", partialFilterExpression={"open": False}),
 )

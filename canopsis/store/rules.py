@@ -1,6 +1,7 @@
 """Stores rules of all kinds, their lookup tables and their counters.
 
 ``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates;
+``ends`` is when a maintenance window is over for good, in seconds since the epoch; one without it never is.
 ``unusable`` says why this release cannot use a rule that an earlier one stored.
 ``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change: a worker asks for it once
 a second, and reads the rules when it is another. ``rule_counts``: what rules did, under the same ids as ``rules``.
@@ -13,6 +14,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from hashlib import blake2b
+from math import inf
 from typing import Annotated, Generic, TypeVar
 
 from pymongo import ASCENDING, IndexModel, ReplaceOne, UpdateOne
@@ -33,6 +35,7 @@ COUNTS = "rule_counts"
 
 INDEXES = (
     IndexModel([("kind", ASCENDING), ("rule.priority", ASCENDING), ("id", ASCENDING)], name="by_kind"),
+    IndexModel([("kind", ASCENDING), ("ends", ASCENDING)], name="by_end"),
     IndexModel([("unusable", ASCENDING)], name="unusable", sparse=True),
 )
 
@@ -98,10 +101,14 @@ class RuleUpdate:
     document: Document
     author: str = ""
     at: datetime = field(default_factory=lambda: datetime.now(UTC))
+    ends: float = inf
 
 
-def changed(db: Store, kinds: Collection[str], known: Mapping[str, int]) -> Rules | None:
-    """Return the rules of ``kinds``, or None where their versions are still those ``known``. Raises StoreError."""
+def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: float = 0.0) -> Rules | None:
+    """Return the rules of ``kinds``, or None where their versions are still those ``known``. Raises StoreError.
+
+    Those that expired before ``since``, in seconds since the epoch, are left out.
+    """
     with store_errors("reading rules"):
         found = dict.fromkeys(kinds, 0)
         found |= {each["_id"]: each["version"] for each in db[VERSIONS].find({"_id": {"$in": list(kinds)}})}
@@ -109,7 +116,8 @@ def changed(db: Store, kinds: Collection[str], known: Mapping[str, int]) -> Rule
             return None
         # Read after the version: a change in between is read twice, and none is missed.
         of_kind: dict[str, list[Document]] = {name: [] for name in kinds}
-        for each in db[COLLECTION].find({"kind": {"$in": list(kinds)}}, {"kind": True, "rule": True}):
+        wanted = {"kind": {"$in": list(kinds)}, "ends": {"$not": {"$lt": since}}}
+        for each in db[COLLECTION].find(wanted, {"kind": True, "rule": True}):
             of_kind[each["kind"]].append(each["rule"])
     return Rules(found, of_kind)
 
@@ -187,9 +195,14 @@ def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[Replace
 
 def _after(change: RuleUpdate, old: Document | None) -> Document:
     """Return what is stored once ``change`` is done to ``old``, None for no rule."""
-    facts = {"_id": _key(change.kind, change.document["id"]), "kind": change.kind, "id": change.document["id"]}
+    facts: Document = {
+        "_id": _key(change.kind, change.document["id"]),
+        "kind": change.kind,
+        "id": change.document["id"],
+    }
     dates = {"created": old["created"] if old else change.at, "updated": change.at}
     rev = old["rev"] + 1 if old else 1
+    facts |= {"ends": change.ends} if change.ends < inf else {}
     return facts | {"rule": change.document, "rev": rev, "author": change.author} | dates
 
 
@@ -251,10 +264,13 @@ class Stored(Generic[D]):
 
     def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:
         document = document_of(self.whole(db, rule))
+        ends = inf
         if isinstance(rule, Rule):
             # The list is sorted and searched by these: what is left out as usual would have no place in it.
             document |= {"priority": rule.priority, "enabled": rule.enabled}
-        return RuleUpdate(self.kind, document, author)
+            kind = known_kinds().get(self.kind)
+            ends = rule.schedule().end() if kind is not None and kind.expires else inf
+        return RuleUpdate(self.kind, document, author, ends=ends)
 
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:
         """See ``delete``."""

@@ -66,6 +66,47 @@ class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
     ends: float | None = None
 
 
+class Maintenance(msgspec.Struct, frozen=True):
+    """The maintenance window that covers an alarm, and the person to ask about it. ``until`` is null for no end."""
+
+    window: str
+    type: str
+    reason: str
+    author: str
+    until: float | None
+
+
+class Silence(msgspec.Struct, frozen=True):
+    """The entity has sent nothing ``since``. ``state`` and ``output`` are those that the alarm had before."""
+
+    since: float
+    rule: str
+    state: int
+    output: str
+
+
+class Unstable(msgspec.Struct, frozen=True):
+    """The alarm has the ``status`` flapping or stealthy, by ``rule``, ``until`` this time unless it changes again."""
+
+    status: int
+    rule: str
+    until: float
+
+
+class Swings(msgspec.Struct, frozen=True):
+    """When the state lately turned worse or better, whether it is ``rising`` now, and when the problem ``began``."""
+
+    turns: tuple[float, ...]
+    rising: bool
+    began: float | None
+
+
+class Muted(msgspec.Struct, frozen=True):
+    """The alarm notifies nobody. ``state`` is the last one that people could be told of, null if there was none."""
+
+    state: int | None
+
+
 class Alarm(msgspec.Struct, kw_only=True, gc=False):
     """One problem of one entity, from its first non-OK check until it is resolved.
 
@@ -79,6 +120,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     ``wake_at`` is when the next thing happens to it by itself: who looks for what is due finds it by that.
     ``events_count`` is how many checks were counted when it last changed: not one of those that were lost or repeated
     in a crash.
+    ``infos``, ``team``, ``owner``, ``parents`` and the ``entity_tags`` among its ``tags`` follow its entity while it is
+    open. Its problem does not count before ``pending_until``. ``resolve_delay`` is that of a delay rule, in seconds.
     """
 
     id: str = msgspec.field(name="_id")
@@ -111,6 +154,18 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     tickets: list[Ticket] = msgspec.field(default_factory=list)
     alerts: list[Alert] = msgspec.field(default_factory=list)
     tags: list[str] = msgspec.field(default_factory=list)
+    entity_tags: list[str] = msgspec.field(default_factory=list)
+    infos: dict[str, Any] = msgspec.field(default_factory=dict)
+    team: str | None = None
+    owner: str | None = None
+    parents: list[str] = msgspec.field(default_factory=list)
+    maintenance: Maintenance | None = None
+    silence: Silence | None = None
+    unstable: Unstable | None = None
+    pending_until: float | None = None
+    muted: Muted | None = None
+    resolve_delay: float | None = None
+    swings: Swings | None = None
     steps: list[Step] = msgspec.field(default_factory=list)
     older: str = ""
     written_by: list[str] = msgspec.field(default_factory=list)

@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from canopsis.core.entities.facts import UNKNOWN, KnownEntity
 from canopsis.core.event_types import AnyEvent
 from canopsis.core.events.duplicates import Content
 from canopsis.core.events.event import Event
@@ -19,15 +20,6 @@ from canopsis.core.events.normalise import decode_typed
 
 MOST_DECISIONS = 100
 """Decisions in the trail of one event; later ones are left out."""
-
-
-class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An entity as it is known now. ``infos`` are what rules and people noted of it; ``impact`` is 1 to 10."""
-
-    infos: dict[str, Any] = msgspec.field(default_factory=dict)
-    enabled: bool = True
-    category: str = ""
-    impact: int = 1
 
 
 class Suppression(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -67,7 +59,7 @@ class Envelope:
 
     def entity(self, entity_id: str) -> KnownEntity:
         """Return what is known of an entity; one of which nothing special is known is as its defaults."""
-        return self.entities.get(entity_id, _ANY)
+        return self.entities.get(entity_id, UNKNOWN)
 
     def note(self, event: Event, decision: Decision) -> None:
         """Add ``decision`` to the trail of ``event``."""
@@ -115,7 +107,6 @@ class Sealed(msgspec.Struct, frozen=True, omit_defaults=True, tag_field="event_t
     alert: dict[str, Any] | None = None
 
 
-_ANY = KnownEntity()
 _ENCODER = msgspec.json.Encoder()
 _DECODER: msgspec.json.Decoder[list[Event | Sealed]] = msgspec.json.Decoder(list[AnyEvent | Sealed])
 

@@ -1,0 +1,67 @@
+"""When an entity counts as silent, and how the usual pause of a source is learnt."""
+
+from __future__ import annotations
+
+import msgspec
+
+SHORTEST_PAUSE = 60.0
+FACTOR = 3
+"""A source is silent after so many of its usual pauses."""
+
+EVIDENCE = 10
+"""A source is watched once it has made so many pauses, and has been known for as many usual ones."""
+
+_FORGIVEN = 2
+"""The longest pauses that count as outages, not as a habit."""
+
+_REMEMBERED = 7 * 86_400.0
+_MOST_SLACK = 60.0
+
+
+class Watch(msgspec.Struct, frozen=True):
+    """An entity may be silent for ``after`` seconds; then its alarm has ``state``. No ``rule``: it was learnt."""
+
+    after: float
+    state: int = 2
+    rule: str = ""
+
+    @property
+    def slack(self) -> float:
+        """Seconds for which events are not written down after one that was: an alarm may come so much later."""
+        return min(self.after / 10, _MOST_SLACK)
+
+    def deadline(self, heard: float) -> float:
+        """Return when an entity is silent whose last event was written down at ``heard``."""
+        return heard + self.after + self.slack
+
+
+QUICKEST = Watch(FACTOR * SHORTEST_PAUSE)
+"""The watch of a source that sends all the time."""
+
+
+class Habit(msgspec.Struct, frozen=True):
+    """A source has sent from ``since`` to ``last``; ``pauses`` are its longest recent ones, as (seconds, end)."""
+
+    since: float
+    last: float
+    pauses: tuple[tuple[float, float], ...] = ()
+
+    def after(self, heard: float, awake_since: float) -> Habit:
+        """Return the habit with an event at ``heard``. A pause in which the site itself was down teaches nothing."""
+        if heard <= self.last or self.last < awake_since:
+            return Habit(self.since, max(heard, self.last), self.pauses)
+        pauses = [*self.pauses, (heard - self.last, heard)]
+        if len(pauses) > EVIDENCE:
+            # One at a time: if all expired at once, the next ordinary pause would look long.
+            old = [each for each in pauses if heard - each[1] > max(_REMEMBERED, EVIDENCE * self._usual())]
+            pauses.remove(old[0] if old else min(pauses))
+        return Habit(self.since, heard, tuple(pauses))
+
+    def watch(self) -> Watch | None:
+        """Return what is expected of the source; None while too little is known."""
+        if len(self.pauses) < EVIDENCE or self.last - self.since < EVIDENCE * self._usual():
+            return None
+        return Watch(float(round(FACTOR * self._usual())))
+
+    def _usual(self) -> float:
+        return max(SHORTEST_PAUSE, sorted(self.pauses, reverse=True)[_FORGIVEN][0])

@@ -1,0 +1,1 @@
+"""Rules about time: maintenance windows, silence, heartbeats, flapping and delays."""

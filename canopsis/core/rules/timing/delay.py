@@ -1,0 +1,44 @@
+"""Delay rules: how long a problem must last before it counts, and how long OK before the alarm is resolved."""
+
+from __future__ import annotations
+
+from typing import Annotated, NamedTuple
+
+from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind, RuleSet
+from canopsis.core.rules.table import Tables
+from canopsis.core.schedules.durations import Duration, duration, seconds_of
+from canopsis.errors import InputError
+
+
+class DelayRule(Rule, kw_only=True):
+    """Sets delays for the alarms that match. For each delay, the first matching rule that has it applies."""
+
+    problem_delay: Annotated[Duration | None, duration("A problem counts and notifies only after this time.")] = None
+    resolve_delay: Annotated[Duration | None, duration("An alarm is resolved after it has been OK this long.")] = None
+
+
+class Delays(NamedTuple):
+    """In seconds; None where no rule says."""
+
+    problem: float | None = None
+    resolve: float | None = None
+
+
+def _ready(rule: DelayRule, _tables: Tables) -> Delays:
+    given = {"problem_delay": rule.problem_delay, "resolve_delay": rule.resolve_delay}
+    found = Delays(*(None if value is None else seconds_of(value, name) for name, value in given.items()))
+    if found == Delays():
+        raise InputError("problem_delay", None, "a time such as 5m here, in resolve_delay, or in both")
+    return found
+
+
+KIND: Kind[DelayRule, Delays] = Kind(
+    "delay-rule", DelayRule, _ready, noun="delay rule", columns=("problem_delay", "resolve_delay")
+)
+
+
+def delays_of(rules: RuleSet[DelayRule, Delays], alarm: object, now: float) -> Delays:
+    """Return the delays of an alarm."""
+    found = [each.act for each in rules.matching(alarm, now)]
+    return Delays(*(next((each for each in column if each is not None), None) for column in zip(*found, strict=True)))

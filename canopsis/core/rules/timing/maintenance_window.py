@@ -1,0 +1,106 @@
+"""Maintenance windows: planned work, during which the alarms of some entities notify nobody."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from math import isfinite
+from typing import Annotated, Any, Literal, get_args
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.alarms.alarm import Maintenance, Mark
+from canopsis.core.rules.rule import Rule, Time
+from canopsis.core.rules.rule_set import Kind, Ready, RuleSet
+from canopsis.core.schedules.schedule import Period
+from canopsis.core.text import MAX_NAME, NAMES, is_name
+from canopsis.errors import InputError
+
+WindowType = Literal["inactive", "maintenance", "pause"]
+"""Where windows overlap, the later of these wins."""
+
+MOST_LISTED = 100_000
+MOST_COMMENTS = 200
+
+_RANKS = {name: rank for rank, name in enumerate(get_args(WindowType))}
+_TYPES = "maintenance is planned work, pause may have no end, inactive is outside service hours."
+
+
+class MaintenanceWindow(Rule, kw_only=True):
+    """Mutes the alarms of ``hosts``, of ``entities`` and of whatever ``pattern`` matches, for a time."""
+
+    hosts: Annotated[
+        list[str], Meta(description="Covers these hosts and their services, one name per line.", max_length=MOST_LISTED)
+    ] = msgspec.field(default_factory=list)
+    entities: Annotated[
+        list[str], Meta(description="Covers exactly these entities, one id per line.", max_length=MOST_LISTED)
+    ] = msgspec.field(default_factory=list)
+    pattern: Annotated[
+        dict[str, Any], Meta(title="Conditions", description="Also covers whatever meets all these conditions.")
+    ] = msgspec.field(default_factory=dict)
+    start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
+    stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None
+    type: Annotated[WindowType, Meta(description=_TYPES)] = "maintenance"
+    reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=1000)] = ""
+    requested_by: Annotated[str, Meta(description="The person to ask about it; empty: you.", max_length=MAX_NAME)] = ""
+    comments: Annotated[list[Mark], Meta(description="Notes about the work.", max_length=MOST_COMMENTS)] = (
+        msgspec.field(default_factory=list)
+    )
+
+    def selector(self) -> dict[str, Any]:
+        """Return the pattern of all that the window covers."""
+        lists = [
+            {name: {"$in": each}} for name, each in (("component", self.hosts), ("entity_id", self.entities)) if each
+        ]
+        parts = [*lists, self.pattern] if self.pattern else lists
+        return {"$or": parts} if len(parts) > 1 else next(iter(parts), {})
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        if not self.selector():
+            raise InputError("hosts", [], "at least one host, entity or condition: the window would cover nothing")
+        super().check()
+        if self.stop is None and self.type != "pause":
+            raise InputError("stop", None, "the end of the window; only the type pause may have none")
+        for place, name in enumerate(self.hosts):
+            if not is_name(name):
+                raise InputError(f"hosts[{place}]", name, NAMES)
+            if "*" in name:
+                raise InputError(f"hosts[{place}]", name, "a whole name; for *, use a condition with $like")
+        for place, name in enumerate(self.entities):
+            if not name.startswith(("component:", "resource:")):
+                raise InputError(
+                    f"entities[{place}]", name, "an entity id, such as component:web1 or resource:web1/disk"
+                )
+
+
+KIND: Kind[MaintenanceWindow, None] = Kind(
+    "maintenance-window",
+    MaintenanceWindow,
+    lambda _window, _tables: None,
+    noun="maintenance window",
+    columns=("type", "reason"),
+    filled=("start", "requested_by", "comments"),
+    expires=True,
+)
+
+Window = Ready[MaintenanceWindow, None]
+Windows = RuleSet[MaintenanceWindow, None]
+
+
+def covering(windows: Windows, subject: object, now: float) -> Maintenance | None:
+    """Return the mark of the window that covers an alarm or an entity at ``now``.
+
+    Of several, the highest type wins, then the one that lasts longest, then the first in order.
+    """
+    found = max(_periods(windows, subject, now), key=lambda each: (_RANKS[each[0].type], each[1].stop), default=None)
+    if found is None:
+        return None
+    window, period = found
+    until = period.stop if isfinite(period.stop) else None
+    return Maintenance(window.id, window.type, window.reason or window.description, window.requested_by, until)
+
+
+def _periods(windows: Windows, subject: object, now: float) -> Iterator[tuple[MaintenanceWindow, Period]]:
+    for each in windows.matching(subject, now):
+        yield from ((each.rule, period) for period in [each.schedule.at(now)] if period is not None)

@@ -1,0 +1,43 @@
+"""Silence rules: how long a source, a host or a service may send nothing."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+
+from msgspec import Meta
+
+from canopsis.core.entities.silence import Watch
+from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule_set import Kind
+from canopsis.core.rules.table import Tables
+from canopsis.core.schedules.durations import Duration, duration, seconds_of
+
+NEVER = "never"
+
+AlarmState = Annotated[
+    Literal[1, 2, 3], Meta(description="The state of the alarm: 1 warning, 2 critical or 3 unknown.")
+]
+
+_TYPES = {"source": "connector", "host": "component", "service": "resource"}
+_WATCHED = "What the rule watches. An event of a service also counts for its host."
+
+
+class SilenceRule(Rule, kw_only=True):
+    """Opens an alarm when an entity that matches sends nothing for too long. The first match applies."""
+
+    watch: Annotated[Literal["host", "service", "source"], Meta(description=_WATCHED)] = "host"
+    after: Annotated[Duration, duration(f"The longest silence that is normal, or {NEVER} for no alarm.")]
+    state: AlarmState = 2
+
+    def selector(self) -> dict[str, Any]:
+        """Return the pattern, for entities of the watched type."""
+        return self.pattern and {"$and": [{"source_type": _TYPES[self.watch]}, self.pattern]}
+
+
+def _ready(rule: SilenceRule, _tables: Tables) -> Watch | None:
+    return None if rule.after == NEVER else Watch(seconds_of(rule.after, "after", 1), rule.state, rule.id)
+
+
+KIND: Kind[SilenceRule, Watch | None] = Kind(
+    "silence-rule", SilenceRule, _ready, noun="silence rule", columns=("watch", "after")
+)
