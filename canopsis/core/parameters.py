@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import zip_longest
@@ -19,6 +19,10 @@ Reader = Callable[[str, float], Any]
 """From the text of a parameter and the time now to its value; raises ValueError."""
 
 MAX_TEXT = 1024
+
+ANY_KEY = ".NAME"
+"""Ends the name of a parameter that stands for many: ``infos.NAME`` takes ``infos.site``. Its values are pairs of the
+key (``site``) and what was read."""
 
 UNSEEN = r"\u0000-\u001f\u007f-\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff\ufffd"
 """What cannot be seen but a blank, for a class of characters."""
@@ -58,6 +62,13 @@ class Parameter:
     default: Any = None
 
 
+def declared_name(given: str, names: Collection[str]) -> str | None:
+    """Return which of the parameters ``names`` a request means by ``given``; None if it is none of them."""
+    family, dot, _ = given.partition(".")
+    name = family + ANY_KEY if dot else given
+    return name if name in names else None
+
+
 def _text(least: int, most: int, pattern: str) -> dict[str, object]:
     return {"type": "string", "minLength": least, "maxLength": most, "pattern": pattern}
 
@@ -81,7 +92,15 @@ def words(description: str) -> Parameter:
 
 def terms(description: str) -> Parameter:
     """Return the kind of searches that may be given several times."""
-    one = words(description)
+    return _again(words(description))
+
+
+def texts(description: str) -> Parameter:
+    """Return the kind of free texts that may be given several times; a comma is a part of one."""
+    return _again(text(description))
+
+
+def _again(one: Parameter) -> Parameter:
     schema = {"type": "array", "items": one.schema}
     return replace(one, read=lambda value, now: [one.read(value, now)], schema=schema, many=True)
 

@@ -23,7 +23,7 @@ from canopsis.core.matching.search import like
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, words
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
-from canopsis.store.filters import SubjectQuery
+from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuery, Teams, of_facts
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
@@ -80,6 +80,11 @@ MOST_SHOWN = 1000
 
 SEARCHED = (*subject.ALL, "output")
 
+HANDLED_BY = ("ack", "snooze", "cancel", "maintenance", "pending_until")
+"""An alarm that is not OK needs somebody unless it has one of these."""
+
+_UNHANDLED: Condition = {"state": {"$gt": 0}} | dict.fromkeys(HANDLED_BY)
+
 Show = Literal["open", "resolved", "all"]
 
 
@@ -95,6 +100,14 @@ class AlarmQuery(SubjectQuery, frozen=True):
     acked: Annotated[bool | None, flag("Only alarms that are, or are not, acknowledged.")] = None
     snoozed: Annotated[bool | None, flag("Only alarms that are, or are not, snoozed.")] = None
     acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
+    unhandled: Annotated[bool | None, flag("Only alarms that need somebody, or only the others.")] = None
+    maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
+    window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
+    pending: Annotated[bool | None, flag("Only alarms that a delay rule holds back, or only the others.")] = None
+    team: Teams = ()
+    owner: Owners = ()
+    parent: Parents = ()
+    infos: Infos = msgspec.field(name=ANY_INFO, default=())
     search: Annotated[str, words("Words to find in the names, the output or the tags.")] = ""
     excluded: Annotated[
         Sequence[AlarmQuery],
@@ -299,12 +312,18 @@ def _pattern(query: AlarmQuery) -> Condition:
 
 def _wanted(query: AlarmQuery) -> Condition:
     found = query.pattern(query.search, SEARCHED) | given(status=query.status, created=window(query.since, query.until))
-    for name, wanted in (("ack", query.acked), ("snooze", query.snoozed)):
+    marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
+    for name, wanted in (marks | {"pending_until": query.pending}).items():
         if wanted is not None:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
         found["ack.author"] = like(acked_by=query.acked_by)["acked_by"]
-    return found
+    if query.window is not None:
+        found["maintenance.window"] = like(window=query.window)["window"]
+    every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+    if query.unhandled is not None:
+        every.append(_UNHANDLED if query.unhandled else {"$nor": [_UNHANDLED]})
+    return found | ({"$and": every} if every else {})
 
 
 def meets(query: AlarmQuery) -> Matcher:

@@ -1,4 +1,4 @@
-"""The filters that the lists of alarms and events share, and the pattern that they stand for."""
+"""The filters that lists share, and the patterns that they stand for."""
 
 from __future__ import annotations
 
@@ -6,11 +6,28 @@ from collections.abc import Sequence
 from typing import Annotated
 
 from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.subject import names_of
-from canopsis.core.matching.search import all_words, like
-from canopsis.core.parameters import repeated, several, text
+from canopsis.core.matching.search import all_words, any_of, like, of_infos
+from canopsis.core.parameters import ANY_KEY, repeated, several, text, texts
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Query, given
+
+Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
+Owners = Annotated[Sequence[str], texts("Only what this person owns; repeat it for any of several.")]
+Parents = Annotated[Sequence[str], texts("Only what is behind this host; repeat it for any of several.")]
+Infos = Annotated[
+    Sequence[tuple[str, str]], texts("Only this value of an info, as in `infos.site`; repeat it for any of several.")
+]
+"""Names and values. Declare it as ``infos: Infos = msgspec.field(name=ANY_INFO, default=())``."""
+
+ANY_INFO = INFOS + ANY_KEY
+
+
+def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[Condition]:
+    """Return the patterns that facts must all match, where they stand as in an alarm. Raises InputError."""
+    named = {"team": team, "owner": owner, "parents": parent}
+    return [any_of(field, names) for field, names in named.items() if names] + of_infos(infos)
 
 
 class SubjectQuery(Query, frozen=True):

@@ -238,6 +238,7 @@ def test_the_search_reads_what_it_writes(admin):
         {"state": "1,2", "acked": "false", "search": "disk full"},
         {"component": "a name with blanks", "tag": "x:y"},
         {"status": "5", "from": "-1d"},
+        {"infos.site": "paris\tno", "infos.rack: row": "a b", "team": "yes", "not": 'infos."a b":c'},
         {"tag": "team:ops\tgold"},
         {"search": "https://example.org 10:30 nothing:here"},
         {"component": "par-*", "not": 'state:warning\tslow\tcomponent:"a b"'},
@@ -266,6 +267,7 @@ def test_the_console_reads_a_search_as_the_api_does(admin):
         '"a b"',
         "host:par-* owner:alice since:1h --config disk",
         "not slow",
+        'infos.country:no infos."rack: row":"a b" infos.k8s.io/app:x:y -infos.a:b example.org:80',
         '-state:warning "not this" -',
         *(f"{name}:1" for name in parameters_of(AlarmQuery)),
     ]

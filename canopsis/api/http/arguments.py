@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence, Set
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from typing import Any
@@ -11,9 +11,10 @@ from urllib.parse import unquote_to_bytes
 import msgspec
 from werkzeug.datastructures import MultiDict
 
+from canopsis.core.entities.facts import INFO_NAMES, is_info_name
 from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import search
-from canopsis.core.parameters import Parameter, choice, integer, text, words
+from canopsis.core.parameters import ANY_KEY, Parameter, choice, declared_name, integer, text, words
 from canopsis.errors import InputError
 from canopsis.store.mongo.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
 
@@ -47,9 +48,10 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     return found
 
 
-def named_in_text(kind: type[msgspec.Struct]) -> Set[str]:
-    """Return the names of the parameters that the text ``q`` may name: those that filter, as in the console."""
-    return {each.encode_name for each in msgspec.structs.fields(kind)} - {_PAGING, search.REST}
+def named_in_text(kind: type[msgspec.Struct]) -> Mapping[str, Parameter]:
+    """Return the parameters that the text ``q`` may name, by name: those that filter, as in the console."""
+    own = parameters_of(kind).items()
+    return {each.name: each for field, each in own if field in kind.__struct_fields__ and each.name != search.REST}
 
 
 def _parameter(field: msgspec.structs.FieldInfo) -> Parameter:
@@ -84,9 +86,9 @@ def read(
         given = _spread(given, named_in_text(kind), now)
     is_foreign = kind is not None and issubclass(kind, Foreign)
     for name in given:
-        if name not in known and name not in EVERYWHERE and not is_foreign:
+        if not declared_name(name, known) and name not in EVERYWHERE and not is_foreign:
             raise InputError(name, given[name], "the parameters " + (", ".join(sorted(known)) or "(none)"))
-    values = {known[name]: _value(parameters[known[name]], given.getlist(name), now) for name in given if name in known}
+    values = _values(parameters, known, given, now)
     if kind is None:
         return None
     if search.NOT in given and search.NOT in known:
@@ -99,15 +101,37 @@ def read(
     return kind(**values)
 
 
+def _values(
+    parameters: Mapping[str, Parameter], known: Mapping[str, str], given: MultiDict[str, str], now: float
+) -> dict[str, Any]:
+    """Return what is ``given``, by field; ``known`` has the field of each parameter's name. Raises InputError."""
+    values: dict[str, Any] = {}
+    for name, texts in given.lists():
+        declared = declared_name(name, known)
+        if declared is not None and declared.endswith(ANY_KEY):
+            values.setdefault(known[declared], []).extend(_pairs(parameters[known[declared]], name, texts, now))
+        elif declared is not None:
+            values[known[declared]] = _value(parameters[known[declared]], texts, now)
+    return values
+
+
+def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) -> list[tuple[str, Any]]:
+    key = name.partition(".")[2]
+    if not is_info_name(key):
+        raise InputError(parameter.name, name, f"in place of NAME, {INFO_NAMES}")
+    return [(key, each) for each in _value(replace(parameter, name=name), texts, now)]
+
+
 def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
     """Yield the query of what ``text`` finds. Raises InputError."""
     # ``show`` says which list it is, not what is in it.
-    found = list(search.read(text, named_in_text(kind) - {search.NOT, "show"}))
+    names = {name: each for name, each in named_in_text(kind).items() if name not in (search.NOT, "show")}
+    found = list(search.read(text, names))
     if found:
         yield read(kind, MultiDict(found), now)
 
 
-def _spread(given: MultiDict[str, str], names: Set[str], now: float) -> MultiDict[str, str]:
+def _spread(given: MultiDict[str, str], names: Mapping[str, Parameter], now: float) -> MultiDict[str, str]:
     """Return the parameters of a request, with those that its text stands for in place of it. Raises InputError."""
     text = _value(_TEXT, given.getlist(_TEXT.name), now)
     others = [(name, each) for name, each in given.items(multi=True) if name != _TEXT.name]

@@ -6,12 +6,14 @@ The field of the console reads the same (``web/ui/query.js``).
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from canopsis.core.alarms.status import NAMES, STATES
 from canopsis.core.entities import subject
+from canopsis.core.entities.facts import INFOS
 from canopsis.core.matching import wildcards
+from canopsis.core.parameters import Parameter, declared_name
 
 REST = "search"
 """The parameter for words that have no name."""
@@ -21,42 +23,48 @@ NOT = "not"
 
 OTHER_NAMES: Mapping[str, str] = subject.ALIASES | {
     "severity": "state",
-    "owner": "acked_by",
     "since": "from",
     "until": "to",
 }
 """What other tools call a parameter."""
 
+_NAME = r'\w+(?:\.(?:"[^"]*"|[^\s:"]+))?'
 # Two of them are no exclusion: ``--config`` is a word.
-_TOKEN = re.compile(r'((?:-(?!-)|(?:not|NOT)\s+)?)((?:(\w+):)?(?:"([^"]*)"?|(\S+)))')
+_TOKEN = re.compile(rf'((?:-(?!-)|(?:not|NOT)\s+)?)((?:({_NAME}):)?(?:"([^"]*)"?|(\S+)))')
+_ARGUMENT = re.compile(r"(-?)(?:(\w+\.)([^:]+):|(\w+:))?(.*)", re.DOTALL)
+_WHOLE = re.compile("0|-?[1-9][0-9]{0,17}")
 _AGO = re.compile("[0-9]+[smhd]")
 _NUMBERS: Mapping[str, Mapping[str, str]] = {
     "state": {word: str(number) for number, word in enumerate(STATES)},
     "status": {word: str(number) for number, word in NAMES.items()},
 }
 _FLAGS = {"yes": "true", "no": "false"}
+_TRUTHS = {"yes": True, "true": True, "no": False, "false": False}
 
 
-def read(text: str, names: Collection[str]) -> Iterator[tuple[str, str]]:
+def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]:
     """Yield the parameters that ``text`` stands for; ``names`` are those that it may name."""
     rest = []
     for found in _TOKEN.finditer(text):
         excludes, term, given, quoted, plain = found.groups()
-        name = given if given in names else OTHER_NAMES.get(given, "")
+        name = given if given in names else OTHER_NAMES.get(given, (given or "").replace('"', ""))
+        declared = declared_name(name, names)
         if excludes and NOT in names:
             yield NOT, term
-        elif name in names and not excludes:
-            yield name, ",".join(_value(name, each) for each in (plain if quoted is None else quoted).split(","))
+        elif declared and not excludes:
+            words = (plain if quoted is None else quoted).split(",")
+            yield name, ",".join(_value(name, names[declared], each) for each in words)
         else:
             rest.append(found[0].replace('"', ""))
     if any(rest):
         yield REST, " ".join(filter(None, rest))
 
 
-def _value(name: str, word: str) -> str:
+def _value(name: str, parameter: Parameter, word: str) -> str:
     if name in ("from", "to") and _AGO.fullmatch(word):
         return f"-{word}"
-    return _NUMBERS.get(name, _FLAGS).get(word, word)
+    meant = _FLAGS if parameter.schema.get("type") == "boolean" else _NUMBERS.get(name, {})
+    return meant.get(word, word)
 
 
 def like(**names: str | None) -> dict[str, Any]:
@@ -71,6 +79,35 @@ def _like(field: str, name: str) -> object:
     return {"$like": name}
 
 
+def any_of(field: str, names: Iterable[str]) -> dict[str, Any]:
+    """Return the pattern that finds one of ``names`` in ``field``; ``*`` is any text. Raises InputError."""
+    return _either([{field: _like(field, each)} for each in names])
+
+
+def of_infos(asked: Iterable[tuple[str, str]], stored: Callable[[str], str] = str) -> list[dict[str, Any]]:
+    """Return a pattern for each info that is ``asked`` for by name and value: it has one of the values.
+
+    ``stored`` returns the key under which documents have an info. Raises InputError.
+    """
+    choices: dict[str, list[dict[str, Any]]] = {}
+    for name, value in asked:
+        choices.setdefault(name, []).append({f"{INFOS}.{stored(name)}": _info(f"{INFOS}.{name}", value)})
+    return [_either(each) for each in choices.values()]
+
+
+def _info(field: str, value: str) -> object:
+    """Return what finds an info: a search is text, so ``3`` also means the number, and ``yes`` also true."""
+    if value == "*":
+        return {"$exists": True}
+    if value in _TRUTHS:
+        return {"$in": [value, _TRUTHS[value]]}
+    return {"$in": [value, int(value)]} if _WHOLE.fullmatch(value) else _like(field, value)
+
+
+def _either(patterns: list[dict[str, Any]]) -> dict[str, Any]:
+    return patterns[0] if len(patterns) == 1 else {"$or": patterns}
+
+
 def all_words(text: str, fields: Collection[str]) -> dict[str, Any]:
     """Return the pattern that finds each word of ``text`` in one of ``fields``."""
     every = [{"$or": [{field: {"$word": word}} for field in fields]} for word in text.split() if word.strip("*")]
@@ -79,4 +116,13 @@ def all_words(text: str, fields: Collection[str]) -> dict[str, Any]:
 
 def write(words: Collection[str]) -> str:
     """Return words of a command line as one text: a word with a blank is what had quotes there."""
-    return " ".join(re.sub(r"^(-?(?:\w+:)?)(.*\s.*)$", r'\1"\2"', each) for each in words)
+    return " ".join(each if '"' in each else _ARGUMENT.sub(_with_quotes, each, count=1) for each in words)
+
+
+def _with_quotes(found: re.Match[str]) -> str:
+    sign, family, key, name, value = found.groups("")
+    return sign + (f"{family}{_quoted(key)}:" if family else name) + _quoted(value)
+
+
+def _quoted(text: str) -> str:
+    return f'"{text}"' if re.search(r"\s", text) else text

@@ -13,6 +13,7 @@ import pymongo
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
+from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import wildcards
 from canopsis.core.matching.search import all_words
@@ -240,7 +241,34 @@ def window(since: object | None, until: object | None) -> Condition | None:
 
 def condition_of(pattern: Condition) -> Condition:
     """Return the MongoDB condition of a search's pattern: ``$like`` and ``$word`` become ``$regex``."""
-    return {field: _translated(field, wanted) for field, wanted in pattern.items()}
+    found = {field: _translated(field, wanted) for field, wanted in pattern.items()}
+    dotted = [_of_dotted(field, found.pop(field)) for field in pattern if is_dotted_info(field)]
+    return found | ({"$expr": {"$and": dotted}} if dotted else {})
+
+
+def is_dotted_info(field: str) -> bool:
+    """Tell whether ``field`` is an info with a dot in its name: MongoDB would read that as a path."""
+    return field.startswith(f"{INFOS}.") and field.count(".") > 1
+
+
+def values_of(field: str) -> Document:
+    """Return the expression for the values of a field, as a list: empty where a document lacks it."""
+    name = {"$literal": field.partition(".")[2]}
+    value = {"$getField": {"field": name, "input": f"${INFOS}"}} if is_dotted_info(field) else f"${field}"
+    known = {"$ifNull": [value, []]}
+    return {"$cond": [{"$isArray": [known]}, known, [value]]}
+
+
+def _of_dotted(field: str, wanted: object) -> Document:
+    """Return the expression for what ``search.of_infos`` wants of an info that no path leads to."""
+    test: Document = wanted if isinstance(wanted, dict) else {"$in": [wanted]}
+    holds: object = True
+    if "$in" in test:
+        holds = {"$in": ["$$this", {"$literal": test["$in"]}]}
+    elif "$regex" in test:
+        matches = {"$regexMatch": {"input": "$$this", "regex": test["$regex"]}}
+        holds = {"$cond": [{"$eq": [{"$type": "$$this"}, "string"]}, matches, False]}
+    return {"$anyElementTrue": [{"$map": {"input": values_of(field), "in": holds}}]}
 
 
 def _translated(field: str, wanted: object) -> object:

@@ -14,8 +14,12 @@ const PAGING = ["limit", "start", "after", "sort", "search", "q"];
 /** The parameter for what is left out. */
 const NOT = "not";
 /** @type {Record<string, string>} what other tools call a parameter */
-const OTHER_NAMES = { host: "component", service: "resource", severity: "state", owner: "acked_by", since: "from", until: "to" };
-const TOKEN = /((?:-(?!-)|(?:not|NOT)\s+)?)((?:(\w+):)?(?:"([^"]*)"?|(\S+)))/g;
+const OTHER_NAMES = { host: "component", service: "resource", severity: "state", since: "from", until: "to" };
+/** Ends the name of a parameter that stands for many: `infos.NAME` takes `infos.site`. */
+const ANY_KEY = ".NAME";
+const NAME = String.raw`\w+(?:\.(?:"[^"]*"|[^\s:"]+))?`;
+const TOKEN = new RegExp(String.raw`((?:-(?!-)|(?:not|NOT)\s+)?)((?:(${NAME}):)?(?:"([^"]*)"?|(\S+)))`, "g");
+const LAST = new RegExp(String.raw`(?:^|\s)-?((${NAME}):)?("[^"]*|\S*)$`);
 /** @type {Record<string, string[]>} */
 const NUMBERED = { state: STATES, status: STATUSES };
 
@@ -24,6 +28,23 @@ const NUMBERED = { state: STATES, status: STATUSES };
  * @param {Parameter[]} parameters
  */
 const named = (parameters) => parameters.filter((each) => each.in === "query" && !PAGING.includes(each.name));
+
+/**
+ * Returns the parameter that a name means; of one that stands for many, under that name.
+ * @param {string} name @param {Parameter[]} parameters @returns {Parameter | undefined}
+ */
+export function parameterOf(name, parameters) {
+  const find = (/** @type {string | undefined} */ wanted) => named(parameters).find((each) => each.name === wanted);
+  if (!name.includes(".")) return find(name) ?? find(OTHER_NAMES[name]);
+  const family = find(name.split(".")[0] + ANY_KEY);
+  return family && { ...family, name };
+}
+
+/** @param {string} text */
+const quotes = (text) => (/\s/.test(text) ? `"${text}"` : text);
+
+/** @param {string} name @returns {string} as it is written in a search */
+const spelt = (name) => name.replace(/^(\w+\.)(.*[\s:].*)$/, '$1"$2"');
 
 /**
  * Returns the words for the values that a parameter takes; none where it takes any.
@@ -38,11 +59,12 @@ export function valuesOf({ name, schema }) {
 /** @param {string} name @param {string} value */
 const wordOf = (name, value) => ({ true: "yes", false: "no" })[value] ?? NUMBERED[name]?.[Number(value)] ?? value;
 
-/** @param {string} name @param {string} word */
-function valueOf(name, word) {
+/** @param {Parameter} parameter @param {string} word */
+function valueOf({ name, schema }, word) {
   if (/^(from|to)$/.test(name) && /^[0-9]+[smhd]$/.test(word)) return `-${word}`;
+  if (schema.type === "boolean") return word === "yes" ? "true" : word === "no" ? "false" : word;
   const place = NUMBERED[name]?.indexOf(word) ?? -1;
-  return place >= 0 ? String(place) : ({ yes: "true", no: "false" })[word] ?? word;
+  return place >= 0 ? String(place) : word;
 }
 
 /**
@@ -50,7 +72,6 @@ function valueOf(name, word) {
  * @param {string} text @param {Parameter[]} parameters @returns {Filter}
  */
 export function read(text, parameters) {
-  const known = new Map(named(parameters).map((each) => [each.name, each]));
   /** @type {string[]} */
   const words = [];
   /** @type {Filter} */
@@ -59,10 +80,10 @@ export function read(text, parameters) {
     filter[name] = filter[name] ? [filter[name], value].join(between) : value;
   };
   for (const [whole, excludes, term = "", name = "", quoted, plain] of text.matchAll(TOKEN)) {
-    const parameter = known.get(name) ?? known.get(OTHER_NAMES[name] ?? "");
-    if (excludes && known.has(NOT)) add(NOT, term);
+    const parameter = parameterOf(name.replaceAll('"', ""), parameters);
+    if (excludes && parameterOf(NOT, parameters)) add(NOT, term);
     else if (parameter && !excludes) {
-      const values = (quoted ?? plain ?? "").split(",").map((each) => valueOf(parameter.name, each));
+      const values = (quoted ?? plain ?? "").split(",").map((each) => valueOf(parameter, each));
       add(parameter.name, values.join(","), valuesOf(parameter).length ? "," : "\t");
     } else words.push(whole.replaceAll('"', ""));
   }
@@ -75,37 +96,44 @@ export function read(text, parameters) {
  * @param {Filter} filter @param {Parameter[]} parameters
  */
 export function write(filter, parameters) {
-  const found = named(parameters).filter((each) => filter[each.name]).flatMap((each) => (filter[each.name] ?? "").split("\t").map((value) => token(each, value)));
+  const given = named(parameters).flatMap((each) => Object.keys(filter)
+    .filter((name) => filter[name] && name.replace(/\..*/, ANY_KEY) === each.name).map((name) => ({ ...each, name })));
+  const found = given.flatMap((each) => (filter[each.name] ?? "").split("\t").map((value) => token(each, value)));
   return [...found, filter.search ?? ""].filter(Boolean).join(" ");
 }
 
-/** @param {Parameter} parameter @param {string} value */
-function token(parameter, value) {
+/**
+ * Returns the term of a search that asks for a value.
+ * @param {Parameter} parameter @param {string} value
+ */
+export function token(parameter, value) {
   if (parameter.name === NOT) return `-${/\s/.test(value) && !value.includes('"') ? `"${value}"` : value}`;
   const words = valuesOf(parameter).length ? value.split(",").map((each) => wordOf(parameter.name, each)).join(",") : value;
-  return `${parameter.name}:${/\s/.test(words) ? `"${words}"` : words}`;
+  return `${spelt(parameter.name)}:${quotes(words)}`;
 }
 
 /**
  * Returns what the last word of a text may become: a name, or a value of a name.
  * @param {string} text @param {Parameter[]} parameters
- * @param {(name: string) => string[]} seen values of a name that there are
+ * @param {(name: string) => string[]} seen values of a name that there are; of `infos.NAME`, the names (`infos.site`)
  * @returns {{text: string, label: string, about: string}[]}
  */
 export function suggestions(text, parameters, seen) {
-  const last = /(?:^|\s)-?((\w+):)?("[^"]*|\S*)$/.exec(text);
+  const last = LAST.exec(text);
   const typed = (last?.[3] ?? "").replace(/^"/, "").toLowerCase();
   const before = text.slice(0, text.length - (last?.[3] ?? "").length);
   const known = named(parameters).filter((each) => each.name !== NOT);
-  const name = last?.[2] ?? "";
-  const parameter = known.find((each) => each.name === name) ?? known.find((each) => each.name === OTHER_NAMES[name]);
+  const parameter = parameterOf((last?.[2] ?? "").replaceAll('"', ""), known);
   if (!parameter) {
     const meant = Object.entries(OTHER_NAMES).flatMap(([other, its]) => (typed && other.startsWith(typed) ? its : []));
-    const found = known.filter((each) => each.name.startsWith(typed) || meant.includes(each.name));
+    const keys = (/** @type {Parameter} */ each) => (typed && each.name.endsWith(ANY_KEY) ? seen(each.name) : []);
+    const all = known.flatMap((each) => [each, ...keys(each).map((name) => ({ ...each, name }))]);
+    const found = all.filter((each) => each.name.toLowerCase().startsWith(typed) || meant.includes(each.name));
+    const begun = (/** @type {string} */ name) => (name.endsWith(ANY_KEY) ? name.replace(ANY_KEY, ".") : `${spelt(name)}:`);
     const about = (/** @type {Parameter} */ { description }) => description.split(" Allowed:")[0] ?? "";
-    return found.map((each) => ({ text: `${before}${each.name}:`, label: `${each.name}:`, about: t(about(each)) }));
+    return found.map((each) => ({ text: `${before}${begun(each.name)}`, label: `${each.name}:`, about: t(about(each)) }));
   }
   const values = valuesOf(parameter).length ? valuesOf(parameter) : seen(parameter.name);
   const found = values.filter((each) => each.toLowerCase().includes(typed)).slice(0, 12);
-  return found.map((each) => ({ text: `${before}${/\s/.test(each) ? `"${each}"` : each} `, label: each, about: "" }));
+  return found.map((each) => ({ text: `${before}${quotes(each)} `, label: each, about: "" }));
 }

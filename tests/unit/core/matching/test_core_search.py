@@ -2,10 +2,12 @@
 
 import pytest
 
+from canopsis.core import parameters
 from canopsis.core.matching import pattern, search
 from canopsis.errors import InputError
 
-NAMES = ("state", "status", "component", "resource", "acked", "acked_by", "from", "not")
+TEXTS = ("state", "status", "component", "resource", "owner", "from", "not", "infos.NAME")
+NAMES = dict.fromkeys(TEXTS, parameters.text("")) | {"acked": parameters.flag("")}
 
 
 @pytest.mark.parametrize(
@@ -22,7 +24,10 @@ NAMES = ("state", "status", "component", "resource", "acked", "acked_by", "from"
             '-component:"a b" "not slow" --config - not',
             [("not", 'component:"a b"'), ("search", "not slow --config - not")],
         ),
-        ("host:par-* service:disk owner:alice", [("component", "par-*"), ("resource", "disk"), ("acked_by", "alice")]),
+        ("host:par-* service:disk owner:alice", [("component", "par-*"), ("resource", "disk"), ("owner", "alice")]),
+        ("infos.country:no component:yes", [("infos.country", "no"), ("component", "yes")]),
+        ('infos."rack: row":"a b" infos.k8s.io/app:x:y', [("infos.rack: row", "a b"), ("infos.k8s.io/app", "x:y")]),
+        ('-infos."a b":c example.org:80 infos:x', [("not", 'infos."a b":c'), ("search", "example.org:80 infos:x")]),
         ("since:1h from:-2d", [("from", "-1h"), ("from", "-2d")]),
     ],
 )
@@ -32,10 +37,32 @@ def test_a_text_stands_for_parameters(text, found):
 
 def test_words_of_a_command_line_keep_their_blanks():
     assert search.write(["component:a b", "-state:ok", "c d"]) == 'component:"a b" -state:ok "c d"'
+    assert search.write(["-infos.a b:c d", 'infos."a:b":"c d"']) == '-infos."a b":"c d" infos."a:b":"c d"'
 
 
 def test_a_list_that_leaves_nothing_out_looks_for_the_words():
-    assert list(search.read("-slow", ("state",))) == [("search", "-slow")]
+    assert list(search.read("-slow", {"state": NAMES["state"]})) == [("search", "-slow")]
+
+
+@pytest.mark.parametrize(
+    ("asked", "found"),
+    [
+        (["3"], [3, "3", ["3", "x"]]),
+        (["03"], ["03"]),
+        (["yes"], [True, "yes"]),
+        (["1"], [1]),
+        (["x", "y*"], ["yes", ["3", "x"]]),
+        (["*"], [3, "3", "03", 1, True, "yes", ["3", "x"]]),
+    ],
+)
+def test_an_info_is_found_whatever_its_type(asked, found):
+    [wanted] = search.of_infos(("a", each) for each in asked)
+    values = [3, "3", "03", 1, True, "yes", ["3", "x"], None]
+    assert [each for each in values if pattern.compile(wanted)({"infos": {"a": each}})] == found
+
+
+def test_several_names_mean_any_of_them():
+    assert search.any_of("team", ["a", "b*"]) == {"$or": [{"team": "a"}, {"team": {"$like": "b*"}}]}
 
 
 def test_too_many_wildcards_are_refused():

@@ -1,0 +1,71 @@
+"""Alarms are found by the facts of their entities and by their marks: in the database as in a stream."""
+
+import pytest
+
+from canopsis.api.http.arguments import read_object
+from canopsis.errors import InputError
+from canopsis.store import alarms
+
+MARK = {"author": "ann", "message": "", "t": 1.0}
+WINDOW = {"window": "sunday", "type": "maintenance", "reason": "", "author": "ann", "until": None}
+STORED = {
+    "a": {"team": "network", "infos": {"site": "paris", "floor": 3, "k8s.io/app": "shop", "rack row": "b 2"}},
+    "b": {"team": "db", "owner": "ann", "infos": {"site": "lyon", "floor": "3", "k8s.io/app": 7}, "ack": MARK},
+    "c": {"parents": ["sw1", "sw2"], "infos": {"site": ["paris", "parma"], "k8s.io/app": ["$x", "shop"]}, "state": 1},
+    "d": {"team": "network", "maintenance": WINDOW, "infos": {"backup": True}, "status": 3},
+    "e": {"pending_until": 9.0, "status": 5, "infos": {}, "team": None},
+    "f": {"state": 0, "status": 2},
+}
+
+
+@pytest.fixture
+def stored(store):
+    usual = {"open": True, "state": 2, "status": 1, "created": 1.0}
+    found = [usual | {"_id": name, "entity_id": f"component:{name}"} | own for name, own in STORED.items()]
+    store.alarms.insert_many(found)
+    return found
+
+
+FOUND = {
+    "infos.site:paris": "ac",
+    "infos.site:paris team:network": "a",
+    "infos.site:lyon infos.site:parm*": "bc",
+    "-infos.site:paris": "bdef",
+    "-infos.site:*": "def",
+    "infos.floor:3": "ab",
+    "infos.backup:yes": "d",
+    'infos."rack row":"b 2"': "a",
+    "infos.k8s.io/app:shop": "ac",
+    "infos.k8s.io/app:7 infos.k8s.io/app:$x": "bc",
+    "infos.k8s.io/app:s*": "ac",
+    "-infos.k8s.io/app:*": "def",
+    "team:network team:db": "abd",
+    "-team:*": "cef",
+    "owner:ann": "b",
+    "parent:sw2": "c",
+    "maintenance:yes": "d",
+    "window:sunday": "d",
+    "pending:yes": "e",
+    "unhandled:yes": "ac",
+    "unhandled:no": "bdef",
+    "unhandled:yes state:critical": "a",
+    'status:"flapping,no events"': "de",
+    "status:stealthy": "f",
+}
+
+
+def test_a_search_finds_the_same_in_the_database_and_in_a_stream(store, stored):
+    for text, ids in FOUND.items():
+        query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
+        assert "".join(sorted(each["_id"] for each in alarms.listing(store, query).data)) == ids, text
+        assert "".join(each["_id"] for each in stored if alarms.meets(query)(each)) == ids, text
+
+
+@pytest.mark.parametrize(
+    ("given", "field"),
+    [({"infos.": "a"}, "infos.NAME"), ({"infos.$ne": "a"}, "infos.NAME"), ({"infos.a": ""}, "infos.a")],
+)
+def test_a_wrong_info_is_named(given, field):
+    with pytest.raises(InputError) as refused:
+        read_object(alarms.AlarmQuery, given, 0.0)
+    assert refused.value.field == field
