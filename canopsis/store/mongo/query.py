@@ -255,7 +255,7 @@ def values_of(field: str) -> Document:
     """Return the expression for the values of a field, as a list: empty where a document lacks it."""
     name = {"$literal": field.partition(".")[2]}
     value = {"$getField": {"field": name, "input": f"${INFOS}"}} if is_dotted_info(field) else f"${field}"
-    known = {"$ifNull": [value, []]}
+    known: Document = {"$ifNull": [value, []]}
     return {"$cond": [{"$isArray": [known]}, known, [value]]}
 
 
