@@ -12,9 +12,9 @@ from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parse
 from canopsis.cli.send_options import add_options, sender_of
 from canopsis.core.event_types import FIELDS, SENT_BY_SOURCES
 from canopsis.errors import InputError
+from canopsis.formats.encodings import lines_of
 from canopsis.ops.client.sending import Result, Sender, chunks
 from canopsis.ops.client.spool import Spool
-from canopsis.ops.formats.encodings import lines_of
 from canopsis.ops.formats.event_files import Event, Found, Unreadable, read_csv, read_json
 
 EXAMPLES = """

@@ -17,11 +17,12 @@ from canopsis.cli.daily.alarms import cut
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ADDED, DeclaredKind, Rule
 from canopsis.errors import InputError, SiteError, bounded
+from canopsis.formats import spreadsheets
+from canopsis.formats.encodings import lines_of
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import pages
 from canopsis.ops.configuration.files import client
-from canopsis.ops.formats import spreadsheets, yaml12
-from canopsis.ops.formats.encodings import lines_of
+from canopsis.ops.formats import yaml12
 from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """

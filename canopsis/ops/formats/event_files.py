@@ -12,7 +12,7 @@ from canopsis.core.event_types import FIELDS
 from canopsis.core.events.event import Event as Declared
 from canopsis.core.events.nsca import check_of, is_check
 from canopsis.errors import InputError
-from canopsis.ops.formats import spreadsheets
+from canopsis.formats import spreadsheets
 
 Event = dict[str, Any]
 

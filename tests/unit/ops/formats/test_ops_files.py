@@ -4,8 +4,9 @@ import pytest
 import yaml
 
 from canopsis.errors import InputError
-from canopsis.ops.formats import spreadsheets, yaml12
-from canopsis.ops.formats.encodings import lines_of
+from canopsis.formats import spreadsheets
+from canopsis.formats.encodings import lines_of
+from canopsis.ops.formats import yaml12
 from canopsis.ops.formats.event_files import Unreadable, read_csv
 
 

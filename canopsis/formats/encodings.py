@@ -22,10 +22,14 @@ def _of_windows(error: UnicodeError) -> tuple[str, int]:
 codecs.register_error(_FOREIGN, _of_windows)
 
 
+def text_of(file: io.BufferedReader) -> io.TextIOWrapper:
+    """Return the text of ``file``, its line ends as they are."""
+    encoding = "utf-16" if file.peek(2)[:2] in _MARKS else "utf-8-sig"
+    return io.TextIOWrapper(file, encoding, _FOREIGN, newline="")
+
+
 def lines_of(name: str) -> Iterator[str]:
     """Yield the lines of a file, or of the standard input (``-``), as they come. Raises OSError."""
     # Not the text of sys.stdin: its encoding follows the locale.
     with sys.stdin.buffer if name == "-" else Path(name).open("rb") as file:
-        buffered = file if isinstance(file, io.BufferedReader) else io.BufferedReader(file)  # type: ignore[type-var]
-        encoding = "utf-16" if buffered.peek(2)[:2] in _MARKS else "utf-8-sig"
-        yield from io.TextIOWrapper(buffered, encoding, _FOREIGN, newline="")
+        yield from text_of(file if isinstance(file, io.BufferedReader) else io.BufferedReader(file))  # type: ignore[type-var]

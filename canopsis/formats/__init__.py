@@ -1,0 +1,1 @@
+"""The files that users supply, as both the API and the commands read them."""
