@@ -5,11 +5,12 @@
  * of the API. Whoever may not read it is not offered it.
  */
 import { Alarms } from "./alarms/screen.js";
+import { HeartbeatCall } from "./lists/heartbeat.js";
 import { Roles } from "./lists/roles.js";
 import { Status } from "./lists/status.js";
 
-/** @typedef {{name: string, title: string, group?: string, path: string, columns?: string, view?: any, filter?: Record<string, string>}} Screen
- *   `filter` is what its list begins with
+/** @typedef {{name: string, title: string, group?: string, path: string, columns?: string, view?: any, about?: any, filter?: Record<string, string>}} Screen
+ *   `filter` is what its list begins with; `about` shows more in the details of an item
  */
 
 /** @type {Screen[]} */
@@ -19,6 +20,10 @@ export const SCREENS = [
   { name: "entities", title: "Entities", path: "/api/v1/entities", columns: "name type component connectors created" },
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
   { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },
+  { name: "silence-rules", title: "Silence", group: "Rules", path: "/api/v1/silence-rules", columns: "id enabled priority watch after state description updated" },
+  { name: "heartbeats", title: "Heartbeats", group: "Rules", path: "/api/v1/heartbeats", columns: "id enabled every grace component state description updated", about: HeartbeatCall },
+  { name: "flapping-rules", title: "Flapping", group: "Rules", path: "/api/v1/flapping-rules", columns: "id enabled priority changes within shorter_than description updated" },
+  { name: "delay-rules", title: "Delays", group: "Rules", path: "/api/v1/delay-rules", columns: "id enabled priority problem_delay resolve_delay description updated" },
   { name: "mail-servers", title: "Mail servers", group: "Rules", path: "/api/v1/mail-servers", columns: "id host port security sender description updated" },
   { name: "mappers", title: "Mappers", group: "Rules", path: "/api/v1/mappers", columns: "id enabled priority sources description counts.matched counts.failed updated" },
   { name: "tables", title: "Tables", group: "Rules", path: "/api/v1/tables", columns: "id description author updated" },

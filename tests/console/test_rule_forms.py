@@ -46,6 +46,13 @@ RULES = [
         "start": "2026-05-01T22:00:00Z",
         "stop": "2026-05-02T00:00:00.123456Z",
     },
+    *(
+        {"id": f"again{place}", "type": "drop", "pattern": {"a": 1}, "rrule": "FREQ=MONTHLY;BYDAY=-1SU"}
+        # Clocks in Paris show this start for the second time.
+        | {"start": "2026-10-25T01:30:00Z", "stop": "2026-10-25T05:00:00Z"}
+        | {"exceptions": ["2026-12-24/2027-01-02", "2027-01-31T02:30"], **zone}
+        for place, zone in enumerate([{}, {"timezone": "Europe/Paris"}, {"timezone": "Factory"}])
+    ),
 ]
 
 UNTOUCHED = """async ([path, id]) => {
@@ -72,6 +79,7 @@ def test_nothing_of_a_rule_is_lost_in_its_form(admin, site):
         after = answer.json["data"][0]
         own = before.keys() - {"rev", "updated"}
         assert {name: after.get(name) for name in own} == {name: before[name] for name in own}
+        assert "rrule" not in rule or after.get("timezone", "UTC") == rule.get("timezone", "UTC")
         site.web.call("DELETE", path)
 
 
@@ -125,6 +133,54 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     page.get_by_role("button", name="Delete").click()
     dialog.get_by_role("button", name="Confirm").click()
     expect(page.get_by_role("button", name="lab")).to_have_count(0)
+
+
+def test_a_delay_rule_applies_at_night_in_another_zone(admin, site):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=delay-rules")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_label("Id *").fill("nights")
+    expect(dialog.locator("datalist [value=team]")).to_have_count(1)
+    dialog.get_by_label("Field").fill("infos.site")
+    dialog.get_by_label("Value").fill("boston")
+    dialog.get_by_label("Problem delay").fill("soon")
+    expect(dialog.get_by_label("Start")).to_be_hidden()
+    dialog.get_by_text("Apply only at certain times").click()
+    dialog.get_by_label("Start").fill("2030-01-04T22:00")
+    dialog.get_by_label("Stop").fill("2030-01-05T06:00")
+    expect(dialog.get_by_label("Time zone")).to_have_value("Europe/Paris")
+    dialog.get_by_label("Time zone").select_option("America/New_York")
+    dialog.get_by_label("Repeat").select_option("Every week")
+    dialog.get_by_label("Sat", exact=True).check(force=True)
+    dialog.get_by_label("Last day").fill("2030-06-30")
+    dialog.get_by_role("button", name="Skip days").click()
+    dialog.get_by_label("Skipped day").fill("2030-02-01")
+    admin.take_picture("schedule")
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("soon")
+    assert admin.barriers() == []
+    dialog.get_by_label("Problem delay").fill("10m")
+    dialog.get_by_role("button", name="Save").click()
+    page.get_by_role("button", name="nights").click()
+    page.get_by_role("button", name="Edit").click()
+    expect(dialog.get_by_label("Start")).to_have_value("2030-01-04T22:00")
+    rule = site.web.get("/api/v1/delay-rules/nights").json["data"][0]
+    site.web.call("DELETE", "/api/v1/delay-rules/nights")
+    assert (rule["problem_delay"], rule["exceptions"]) == ("10m", ["2030-02-01"])
+    assert (rule["start"], rule["rrule"]) == ("2030-01-05T03:00:00Z", "FREQ=WEEKLY;BYDAY=FR,SA;UNTIL=20300630")
+
+
+def test_a_heartbeat_shows_the_command_that_calls_it(admin, site):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=heartbeats")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_label("Id *").fill("nightly-dump")
+    dialog.get_by_label("Every *").fill("1d")
+    admin.press("Enter")
+    page.get_by_role("button", name="nightly-dump").click()
+    expect(page.locator(".code")).to_contain_text(f":{site.web.port}/api/v1/heartbeats/nightly-dump")
+    assert admin.barriers() == []
+    site.web.call("DELETE", "/api/v1/heartbeats/nightly-dump")
 
 
 @pytest.mark.parametrize("language", ["en", "fr"])

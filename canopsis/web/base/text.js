@@ -65,6 +65,7 @@ const TITLES = [
   { name: "happened", title: "Trigger" },
   { name: "perimeter", title: "Scope" },
   { name: "ticket_url", title: "Ticket URL" },
+  { name: "timezone", title: "Time zone" },
   { name: "url", title: "URL" },
 ];
 

@@ -28,7 +28,7 @@ export function Conditions({ schema, draft, change, first, id, wrong }) {
     const isBegun = rows.some((each) => each.field);
     change({ kind: "source", given: isBegun ? write(patternOf(rows.filter((each) => each.value.trim() || takesNothing(each.comparison)), known, "")) : "" });
   };
-  return html`<datalist id="${id}-fields">${Object.keys(known).map((name) => html`<option value=${name}>${title(name)}</option>`)}</datalist>
+  return html`<datalist id="${id}-fields">${Object.keys(known).map((name) => html`<option value=${name}>${known[name].label ? t(known[name].label) : title(name)}</option>`)}</datalist>
     ${rows.map((row, place) => html`<${Condition} id="${id}-${place}" fields="${id}-fields" row=${row} schema=${known[row.field] ?? {}} first=${first && place === 0}
       change=${(/** @type {Row} */ each) => set(rows.map((other, at) => (at === place ? each : other)))}
       remove=${rows.length > 1 ? () => set(rows.filter((_, at) => at !== place)) : null} />`)}

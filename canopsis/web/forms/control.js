@@ -57,7 +57,9 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
     return html`<${Choices} id=${id} name=${name} type="checkbox" choices=${resolved(schema.items).enum} chosen=${given} first=${first} choose=${tick} />`;
   }
   if (kind === "choice") {
-    const choices = schema.nullable || schema.default === undefined ? ["", ...schema.enum] : schema.enum;
+    const listed = schema.nullable || schema.default === undefined ? ["", ...schema.enum] : schema.enum;
+    // A zone has several names, and a browser lists only one.
+    const choices = listed.map(String).includes(given) ? listed : [given, ...listed];
     return html`<select ...${props}>${choices.map((/** @type {any} */ each) => html`<option value=${String(each)}>${worded(name, each)}</option>`)}</select>`;
   }
   if (kind === "lines" || kind === "source" || LONG.includes(name)) {
@@ -65,7 +67,7 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
     return html`<textarea ...${props} rows=${rows} class=${kind === "lines" ? kind : "source"} spellcheck="false" onFocus=${kind === "source" ? expectYaml : undefined}></textarea>`;
   }
   if (kind === "number") return html`<input inputmode="decimal" ...${props} />`;
-  if (kind === "moment") return html`<input type="datetime-local" step="1" ...${props} />`;
+  if (kind === "moment") return html`<input type="datetime-local" step=${schema["x-zoned"] ? 60 : 1} ...${props} />`;
   if (schema.writeOnly) return html`<input type="password" autocomplete=${name === "old" ? "current-password" : "new-password"} ...${props} />`;
   return html`<input ...${props} />`;
 }

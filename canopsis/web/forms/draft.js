@@ -2,21 +2,26 @@
 import { Problem } from "../base/api.js";
 import { applies, resolved } from "../base/document.js";
 import { t } from "../base/text.js";
+import { localTime } from "../base/zones.js";
 import * as pattern from "./pattern.js";
+import { zoneOf } from "./schedule.js";
 import * as source from "./source.js";
 import * as value from "./value.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
-/** @typedef {{kind: string, given: any}} Draft */
+/** @typedef {{kind: string, given: any, stored?: {value: string, zone: string}}} Draft `stored` is a time that nobody has changed */
 /** @typedef {Record<string, Draft>} Drafts */
 
 /** Choices that are shown side by side; of more there is a list to open. */
 const FEW = 5;
 const WHOLE = "source";
+/** @type {Record<string, string>} */
+const FORMATS = { "x-duration": "any", "x-rrule": "repeat", "x-days": "days" };
 
 /** @param {Schema} schema */
 function kindOf(schema) {
   if (schema["x-fields"]) return "conditions";
+  if (schema.format in FORMATS) return FORMATS[schema.format];
   if (schema.properties) return "part";
   if (schema.enum) return schema.enum.length > FEW ? "choice" : "chips";
   if (schema.type === "boolean") return "flag";
@@ -38,7 +43,7 @@ export const fieldsOf = (schema) => Object.entries(schema.properties ?? {}).map(
  * @param {Schema} schema @param {Drafts} drafts
  */
 export const askedOf = (schema, drafts) =>
-  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && (!each["x-with"] || drafts[each["x-with"]]?.given));
+  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && (!each["x-with"] || [each["x-with"]].flat().some((other) => drafts[other]?.given)));
 
 /**
  * Returns the schema of an item of a type, without the type itself.
@@ -54,8 +59,22 @@ export function variantOf(schema, type) {
 export const draftsOf = (schema, values = {}) =>
   Object.fromEntries(fieldsOf(schema).map(([name, each]) => {
     const own = each["x-name"] ?? name;
+    if (each.format === "x-zone") return [name, { kind: "choice", given: zoneOf(values) }];
+    if (each["x-zoned"] && values[own]) return [name, zonedDraft(values[own], zoneOf(values))];
     return [name, draftOf(each, own in values && applies(each, (other) => values[other]) ? values[own] : each.default)];
   }));
+
+/**
+ * Returns a time as the clocks of a zone show it. They show some twice a year, so the draft remembers which it was.
+ * @param {string} value @param {string} zone @returns {Draft}
+ */
+function zonedDraft(value, zone) {
+  try {
+    return { kind: "moment", given: localTime(value, zone), stored: { value, zone } };
+  } catch {
+    return { kind: "text", given: value };
+  }
+}
 
 /** @param {Schema} schema @param {any} found @returns {Draft} */
 export function draftOf(schema, found) {
@@ -82,13 +101,13 @@ function written(schema, found) {
   const kind = kindOf(schema);
   if (kind === "flag") return found === true;
   if (kind === "part") return draftsOf(schema, found);
-  if (kind === "ticks") return found ?? [];
+  if (kind === "ticks" || kind === "days") return found ?? [];
   if (kind === "conditions") return found ? pattern.rowsOf(found, schema["x-fields"]) : [{ field: "", comparison: "$eq", value: "" }];
   if (kind === "list") return (found ?? []).map((/** @type {any} */ each) => ({ type: each.type, fields: draftsOf(variantOf(schema, each.type), each) }));
   if (kind === "any" && found === null && schema.default === undefined) return "null";
   if (found === undefined || found === null) return "";
   if (kind === "lines") return found.join("\n");
-  if (kind === "moment") return new Date(Date.parse(found) - new Date(found).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
+  if (kind === "moment") return localTime(found);
   if (kind === "any") return value.write(found);
   if (kind === WHOLE) return value.same(found, schema.default) ? "" : source.write(found);
   return found === "" && schema.default !== "" ? value.EMPTY : String(found);
@@ -101,7 +120,8 @@ function written(schema, found) {
 export function valuesOf(schema, drafts, path = "") {
   const found = askedOf(schema, drafts).map(([name, each]) => {
     const field = `${path}${each["x-name"] ?? name}`;
-    const given = valueOf(each, /** @type {Draft} */ (drafts[name]), field);
+    const draft = /** @type {Draft} */ (drafts[name]);
+    const given = draft.stored && draft.stored.zone === drafts.timezone?.given ? draft.stored.value : valueOf(each, draft, field);
     if (given === undefined && schema.required?.includes(name)) throw new Problem(0, { field, missing: true, detail: t("This field is required.") });
     return [each["x-name"] ?? name, given];
   });
@@ -113,6 +133,7 @@ function valueOf(schema, { kind, given }, field) {
   if (kind === "flag") return given;
   if (kind === "part") return valuesOf(schema, given, `${field}.`);
   if (kind === "ticks") return given.length ? given : undefined;
+  if (kind === "days") return given.some(Boolean) ? given.filter(Boolean) : undefined;
   if (kind === "conditions") return given.some((/** @type {pattern.Row} */ each) => each.field) ? pattern.patternOf(given, schema["x-fields"], field) : undefined;
   if (kind === "list") {
     const items = given.map((/** @type {any} */ each, /** @type {number} */ place) => ({ type: each.type, ...valuesOf(variantOf(schema, each.type), each.fields, `${field}[${place}].`) }));
@@ -120,7 +141,7 @@ function valueOf(schema, { kind, given }, field) {
   }
   if (given === "" || (kind !== "text" && !given.trim())) return undefined;
   if (kind === "lines") return given.split("\n").filter((/** @type {string} */ each) => each.trim());
-  if (kind === "moment") return new Date(given).toISOString();
+  if (kind === "moment") return schema["x-zoned"] ? given : new Date(given).toISOString();
   if (kind === "any") return value.read(given);
   if (kind === WHOLE) return source.parse(given, field);
   if (kind === "number") return numberOf(given, field);

@@ -1,10 +1,11 @@
 /** Form fields with their help texts and errors. */
-import { html, useId } from "../base/html.js";
+import { html, useId, useLayoutEffect, useRef } from "../base/html.js";
 import { t, title } from "../base/text.js";
 import { Conditions } from "./conditions.js";
 import { Control } from "./control.js";
 import { askedOf } from "./draft.js";
 import { Items } from "./items.js";
+import { Days, Repeat } from "./schedule.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
 /** @typedef {import("./draft.js").Draft} Draft */
@@ -12,7 +13,7 @@ import { Items } from "./items.js";
 /** @typedef {{field: string, message: string}} Wrong `field` is a path within what it is given to */
 
 /** Kinds of fields that are several controls. */
-const GROUPS = ["chips", "ticks", "conditions", "list", "part"];
+const GROUPS = ["chips", "ticks", "conditions", "list", "part", "days"];
 
 /**
  * @param {{schema: Schema, drafts: Drafts, change: (drafts: Drafts) => void, wrong: Wrong | null, first?: boolean}} props
@@ -21,13 +22,29 @@ const GROUPS = ["chips", "ticks", "conditions", "list", "part"];
 export function Fields({ schema, drafts, change, wrong, first = false }) {
   const asked = askedOf(schema, drafts);
   const owner = wrong && ownerOf(schema, drafts, wrong.field);
-  return html`${asked.map(([name, each], place) => {
+  const field = (/** @type {[string, Schema]} */ [name, each], place = -1) => {
     const shown = each["x-name"] ?? name;
-    return html`<${Field} key=${name} name=${shown} schema=${each} draft=${drafts[name]} first=${first && place === 0}
+    return html`<${Field} key=${name} name=${shown} schema=${each} draft=${drafts[name]} beside=${drafts} first=${first && place === 0}
       required=${schema.required?.includes(name) ?? false} wrong=${wrong && owner && owner.name === shown ? { ...wrong, field: owner.rest } : null}
       change=${(/** @type {Draft} */ draft) => change({ ...drafts, [name]: draft })} />`;
-  })}
-  ${wrong && !owner && html`<p class="error" role="alert">${wrong.message}</p>`}`;
+  };
+  const folded = asked.filter(([, each]) => each["x-folded"]);
+  return html`${asked.filter(([, each]) => !each["x-folded"]).map(field)}
+    ${folded.length > 0 && html`<${Folded} ...${schema["x-fold"]} isUsed=${schema["x-fold"].shownWith.some((/** @type {string} */ name) => drafts[name]?.given)}
+      isWrong=${folded.some(([name]) => name === owner?.name)}>${folded.map((each) => field(each))}<//>`}
+    ${wrong && !owner && html`<p class="error" role="alert">${wrong.message}</p>`}`;
+}
+
+/**
+ * Fields that few people need. They unfold when they are in use or wrong, and never fold by themselves.
+ * @param {{title: string, isUsed: boolean, isWrong: boolean, children: any}} props
+ */
+function Folded({ title: name, isUsed, isWrong, children }) {
+  const box = useRef(/** @type {any} */ (null));
+  useLayoutEffect(() => {
+    if (isUsed || isWrong) box.current.open = true;
+  }, [isUsed, isWrong]);
+  return html`<details class="folded" ref=${box}><summary>${t(name)}</summary>${children}</details>`;
 }
 
 /**
@@ -41,8 +58,8 @@ export function ownerOf(schema, drafts, path) {
   return first && { name: first.name, rest: path.slice((first.match?.index ?? 0) + (first.match?.[0].length ?? 0)) };
 }
 
-/** @param {{name: string, schema: Schema, draft: Draft, first: boolean, required: boolean, wrong: Wrong | null, change: (draft: Draft) => void}} props */
-function Field({ name, schema, draft, first, required, wrong, change }) {
+/** @param {{name: string, schema: Schema, draft: Draft, beside: Drafts, first: boolean, required: boolean, wrong: Wrong | null, change: (draft: Draft) => void}} props */
+function Field({ name, schema, draft, beside, first, required, wrong, change }) {
   const id = useId();
   const { kind, given } = draft;
   const isGroup = GROUPS.includes(kind);
@@ -54,6 +71,8 @@ function Field({ name, schema, draft, first, required, wrong, change }) {
     <small id="${id}-help">${wrong && !isInside && html`<span class="error" role="alert">${wrong.message}</span>`} ${schema.description ? t(schema.description) : ""} ${kind === "source" ? t("YAML or JSON.") : ""}</small>
     ${kind === "part" ? html`<${Fields} schema=${schema} drafts=${given} change=${set} wrong=${wrong} />`
       : kind === "list" ? html`<${Items} schema=${schema} items=${given} change=${set} wrong=${wrong} />`
+        : kind === "repeat" ? html`<${Repeat} id=${id} given=${given} start=${beside.start?.given ?? ""} change=${set} />`
+        : kind === "days" ? html`<${Days} given=${given} change=${set} />`
         : schema["x-fields"] ? html`<${Conditions} schema=${schema} draft=${draft} change=${change} first=${first} id=${id} wrong=${Boolean(wrong)} />`
           : html`<${Control} id=${id} name=${name} kind=${kind} schema=${schema} given=${given} change=${set} first=${first} wrong=${Boolean(wrong)} />`}
   </div>`;

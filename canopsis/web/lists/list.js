@@ -55,7 +55,7 @@ export function List({ screen }) {
       ${page && !page.data.length && html`<p class="empty">${t("Nothing to show.")}</p>`}
       ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
     </section>
-    ${state.item && html`<${Thing} key=${state.item} path=${path} id=${state.item} row=${item} done=${again} />`}
+    ${state.item && html`<${Thing} key=${state.item} path=${path} id=${state.item} row=${item} about=${screen.about} done=${again} />`}
   </main>`;
 }
 

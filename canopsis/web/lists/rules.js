@@ -1,17 +1,34 @@
 /** Extra schemas for rule forms: condition fields and notifier settings. */
 import { get } from "../base/api.js";
 import { component, operation, resolved } from "../base/document.js";
+import { scheduleOf } from "../forms/schedule.js";
 import { STATES, STATUSES } from "../ui/format.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
 
 const NOTIFIERS = "/api/v1/notifiers";
+const TEXT = { type: "string" };
+const FACTS = { team: TEXT, owner: TEXT, parents: { type: "array" }, "infos.": { label: "An info: add its name, as in infos.site" } };
+/** What the engine keeps on an alarm for itself. */
+const INTERNAL = ["rev", "wake_at", "entity_tags", "resolve_delay", "older", "written_by"];
+
+const ofAlarm = () => operation("GET", "/api/v1/alarms")?.answer?.properties;
+const ofEntity = () => ({ component: TEXT, resource: TEXT, tags: { type: "array" }, connector: TEXT, connector_name: TEXT, entity_id: TEXT });
 /** Whose fields the conditions of rules name, by the path of the rules. Others match what nobody here knows. */
-const SUBJECTS = { "/api/v1/event-filters": () => component("Event"), "/api/v1/notification-rules": () => operation("GET", "/api/v1/alarms")?.answer };
+const SUBJECTS = {
+  "/api/v1/event-filters": () => component("Event").properties,
+  "/api/v1/notification-rules": ofAlarm,
+  "/api/v1/flapping-rules": ofAlarm,
+  "/api/v1/delay-rules": ofAlarm,
+  "/api/v1/maintenance-windows": ofAlarm,
+  "/api/v1/silence-rules": ofEntity,
+};
 /** What people look for first. */
-const USUAL = ["component", "resource", "state", "output", "event_type", "tags", "connector", "connector_name"];
-/** When a rule applies is asked after what it does. */
-const LAST = ["priority", "enabled", "start", "stop"];
+const USUAL = ["component", "resource", "state", "output", "event_type", "tags", ...Object.keys(FACTS), "connector", "connector_name"];
+/** What a rule is about is asked first, then what it does, then when it applies. */
+const FIRST = ["id", "description", "watch"];
+const LAST = ["priority", "enabled", "start", "stop", "timezone", "rrule", "exceptions"];
+const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop"] };
 
 /**
  * Returns the schema of a form for what a list has.
@@ -22,20 +39,22 @@ export async function formOf(path, schema) {
   if (!known.pattern) return schema;
   /** @type {Record<string, Record<string, Schema>>} fields that are asked for in the place of others */
   const instead = { pattern: { pattern: { ...known.pattern, "x-fields": fieldsOf(path) } }, ...(known.notifier && (await receivers(known))) };
-  const properties = Object.entries(known).flatMap(([name, each]) => Object.entries(instead[name] ?? { [name]: each }));
-  const place = (/** @type {[string, Schema]} */ [name]) => LAST.indexOf(name);
-  return { ...schema, properties: Object.fromEntries(properties.sort((one, other) => place(one) - place(other))) };
+  const schedule = Object.entries(scheduleOf(known)).map(([name, each]) => [name, { ...each, "x-folded": true }]);
+  const properties = Object.entries({ ...known, ...Object.fromEntries(schedule) }).flatMap(([name, each]) => Object.entries(instead[name] ?? { [name]: each }));
+  const place = (/** @type {[string, Schema]} */ [name]) => (FIRST.includes(name) ? FIRST.indexOf(name) - FIRST.length : LAST.indexOf(name) + 1);
+  return { ...schema, "x-fold": FOLD, properties: Object.fromEntries(properties.sort((one, other) => place(one) - place(other))) };
 }
 
 /** @param {string} path @returns {Record<string, Schema>} */
 function fieldsOf(path) {
-  const found = SUBJECTS[/** @type {keyof typeof SUBJECTS} */ (path)]?.()?.properties ?? {};
+  const found = SUBJECTS[/** @type {keyof typeof SUBJECTS} */ (path)]?.() ?? {};
   /** @type {[string, Schema][]} */
   const all = Object.entries(found).map(([name, each]) => [name, resolved(/** @type {Schema} */ (each))]);
-  const plain = all.filter(([, each]) => each.type !== "object" && !resolved(each.items ?? {}).properties);
-  const known = Object.fromEntries(plain);
+  const plain = all.filter(([name, each]) => each.type !== "object" && !resolved(each.items ?? {}).properties && !INTERNAL.includes(name));
+  /** @type {Record<string, Schema>} */
+  const known = { ...Object.fromEntries(plain), ...FACTS };
   const usual = USUAL.filter((name) => name in known).map((name) => [name, known[name]]);
-  const listed = { state: { enum: [...STATES.keys()] }, ...(known.status && { status: { enum: [...STATUSES.keys()] } }) };
+  const listed = { ...(known.state && { state: { enum: [...STATES.keys()] } }), ...(known.status && { status: { enum: [...STATUSES.keys()] } }) };
   return plain.length ? { ...Object.fromEntries(usual), ...known, ...listed } : {};
 }
 

@@ -17,8 +17,8 @@ const ENTITIES = "/api/v1/entities";
 /** @typedef {Record<string, any>} Item */
 /** @typedef {import("../base/document.js").Operation} Operation */
 
-/** @param {{path: string, id: string, row: Item | undefined, done: () => void}} props `row` is how the list has it */
-export function Thing({ path, id, row, done }) {
+/** @param {{path: string, id: string, row: Item | undefined, about?: any, done: () => void}} props `row` is how the list has it */
+export function Thing({ path, id, row, about, done }) {
   const one = pathOfOne(path);
   const isRead = may(operation("GET", one));
   const [found, setFound] = useState(/** @type {{item: Item, etag: string} | null} */ (null));
@@ -34,6 +34,7 @@ export function Thing({ path, id, row, done }) {
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     <header><h2>${id}</h2></header>
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
+    ${item && about && html`<${about} item=${item} />`}
     ${item && path === ENTITIES && html`<${Related} entity=${item} />`}
     ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} />
       <dl>${Object.entries(whole(operation("GET", one)?.answer, item)).filter(([, value]) => !isNothing(value)).map(([name, value]) => html`<dt>${title(name)}</dt><dd><${Value} name=${name} value=${value} /></dd>`)}</dl>`}
