@@ -24,6 +24,7 @@ COMMANDS = {
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),
+    "heartbeat": SubCommand("daily.heartbeat", "report that a cron job or a backup has run"),
     "api": SubCommand("daily.api", "call the API: METHOD PATH [--data JSON]"),
     "config": SubCommand("admin.config", "show, check, explain or sample the configuration"),
     "rules": SubCommand("daily.rules", "list, show, apply, delete or try rules"),

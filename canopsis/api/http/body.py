@@ -46,6 +46,8 @@ _BROKEN = (OSError, ParseException, ClientDisconnected)
 JSON = "application/json"
 FORM = "application/x-www-form-urlencoded"
 TEXT = "text/plain"
+ANY = "*/*"
+"""A body that is taken as it comes, and never parsed."""
 
 MAX_TEXT = 4096
 
@@ -139,6 +141,8 @@ def read(request: Request, body: Body, lease: Lease) -> Content:
     encoding = request.headers.get("Content-Encoding", "identity")
     if encoding != "identity":
         raise _unsupported("Content-Encoding", encoding, ("identity",))
+    if ANY in body.types:
+        return Content(request.mimetype, data)
     if request.mimetype not in body.types:
         raise _unsupported("Content-Type", request.mimetype, body.types)
     charset = request.mimetype_params.get("charset", "utf-8")

@@ -15,6 +15,7 @@ from canopsis.api.auth.permissions import Roles
 from canopsis.api.auth.server_health import LoginServers
 from canopsis.api.backend.backpressure import Backpressure
 from canopsis.api.backend.interfaces import Backend
+from canopsis.api.backend.known_heartbeats import KnownHeartbeats
 from canopsis.api.backend.readiness import Readiness
 from canopsis.api.backend.rule_counts import RuleCounting
 from canopsis.api.http.arguments import parameters_of
@@ -64,6 +65,7 @@ class Site:
     slots: Pool = field(default_factory=limits.slots)
     memory: Pool = field(default_factory=limits.memory)
     rules: LiveKinds = field(default_factory=LiveKinds)
+    heartbeats: KnownHeartbeats = field(default_factory=KnownHeartbeats)
     counting: RuleCounting = field(default_factory=RuleCounting)
     files: dict[str, File] = field(default_factory=dict)
     """What is made once."""

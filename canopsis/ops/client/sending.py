@@ -92,19 +92,25 @@ class Sender:
             self._send(dict(half), results)
 
     def _post(self, events: Sequence[Event]) -> Answer:
-        body = _encoded(events)
+        answer = self.post(f"{PREFIX}/events", _encoded(events))
+        if answer.status in _LATER:
+            raise SiteAwayError(_unconfirmed(events, answer))
+        return answer
+
+    def post(
+        self, path: str, body: bytes, query: Mapping[str, object] | None = None, content_type: str = "application/json"
+    ) -> Answer:
+        """Make a call that is safe to repeat; return the last answer. Raises SiteAwayError, SiteError."""
         deadline = time.monotonic() + (PATIENCE if self._patience is None else self._patience)
         while True:
             try:
-                answer = self._api.call("POST", f"{PREFIX}/events", body)
+                answer = self._api.call("POST", path, body, query=query, content_type=content_type)
             except SiteAwayError:
                 if self._waited(0.0, deadline):
                     continue
                 raise
-            if answer.status not in _LATER:
+            if answer.status not in _LATER or not self._waited(answer.retry_after, deadline):
                 return answer
-            if not self._waited(answer.retry_after, deadline):
-                raise SiteAwayError(_unconfirmed(events, answer))
 
     def _waited(self, asked: float, deadline: float) -> bool:
         """Wait for the next attempt, at least as long as the site ``asked``; False when there is none."""

@@ -20,9 +20,11 @@ class Asked:
     path: str
     body: bytes | None
     query: Mapping[str, object]
+    content_type: str = "application/json"
 
     @property
     def json(self) -> Any:
+        assert self.content_type == "application/json"
         return json.loads(self.body or b"null")
 
 

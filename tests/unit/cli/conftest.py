@@ -46,8 +46,8 @@ def api(prefix, monkeypatch):
         query: Mapping[str, object] | None = None,
         content_type: str = "application/json",
     ) -> Answer:
-        assert content_type == "application/json"
-        asked = Asked(method, path, body, {name: value for name, value in (query or {}).items() if value is not None})
+        given = {name: value for name, value in (query or {}).items() if value is not None}
+        asked = Asked(method, path, body, given, content_type)
         fake.asked.append(asked)
         assert fake.respond is not None
         return fake.respond(asked)

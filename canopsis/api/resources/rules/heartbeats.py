@@ -1,12 +1,119 @@
-"""Routes for heartbeats."""
+"""Routes for heartbeats, and the address that their jobs call."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.rules import crud_of
-from canopsis.api.http.endpoints import Resource
-from canopsis.core.rules.timing.heartbeat import KIND
+from canopsis.api.http.body import ANY, MAX_BODY, Body
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import PREFIX, Resource
+from canopsis.api.resources.events import ANSWERS, Result, answer_of
+from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.entity import id_of
+from canopsis.core.events.fields import MAX_LONG_OUTPUT
+from canopsis.core.parameters import choice, integer
+from canopsis.core.rules.timing.heartbeat import CONNECTOR, CONNECTOR_NAME, HOST, KIND, Heartbeat
+from canopsis.errors import RequestError
+from canopsis.store import entities, rules
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page
+from canopsis.store.rules import RuleQuery
 
 resource = Resource("heartbeats", service="heartbeats")
 
-RULES = crud_of(KIND)
+_STATES = {str(name): number for number, word in enumerate(STATES) for name in (number, word)}
+_TIMES = {"last_call": "heard", "overdue_since": "silent_since"}
+"""The fields that a heartbeat shows, and those of its entity that they come from."""
+
+
+def listing(db: Store, query: RuleQuery) -> Page:
+    """Return a page of heartbeats, each with its last call. Raises InputError, StoreError."""
+    page = rules.listing(db, KIND.name, query)
+    return replace(page, data=_with_calls(db, page.data))
+
+
+def get(db: Store, name: str) -> Document | None:
+    """Return a heartbeat with its last call. Raises StoreError."""
+    found = rules.get(db, KIND.name, name)
+    return found and _with_calls(db, [found])[0]
+
+
+def _with_calls(db: Store, heartbeats: Sequence[Document]) -> list[Document]:
+    ids = [id_of(each.get("component", HOST), each["id"]) for each in heartbeats]
+    known = entities.known(db, ids)
+    return [each | _times(known.get(entity_id, {})) for each, entity_id in zip(heartbeats, ids, strict=True)]
+
+
+def _times(entity: Document) -> Document:
+    return {name: datetime.fromtimestamp(int(entity[own]), UTC) for name, own in _TIMES.items() if entity.get(own)}
+
+
+_PLAIN = crud_of(KIND)
+_SHOWN = (
+    ("last_call", Annotated[datetime | None, msgspec.Meta(description="May lag by up to a minute.")], None),
+    ("overdue_since", Annotated[datetime | None, msgspec.Meta(description="Set while a call is overdue.")], None),
+)
+RULES = replace(
+    _PLAIN,
+    thing=replace(_PLAIN.thing, get=get),
+    listing=listing,
+    answer=msgspec.defstruct("CalledHeartbeat", _SHOWN, bases=(_PLAIN.answer,), kw_only=True),
+)
 RULES.declare(resource)
+
+
+class Report(msgspec.Struct, frozen=True):
+    """How the job ended."""
+
+    exit: Annotated[int, integer("The job's exit code; any but 0 opens the heartbeat's alarm.", 0, 2**32 - 1)] = 0
+    state: Annotated[str | None, choice("The state to report, whatever the exit code.", list(_STATES))] = None
+
+
+@resource.post(
+    "/heartbeats/<rule_id>",
+    "Report that a job has run. The body, if any, becomes the output.",
+    role="operator",
+    subject="events",
+    audited=False,
+    bounded=True,
+    query=Report,
+    segments=RULES.thing.segments,
+    answer=Result,
+    body=Body({}, (ANY,), optional=True, limit=MAX_BODY),
+    answers={202: "The call is safely queued.", 404: RULES.thing.none, 503: ANSWERS[503]},
+)
+def beat(call: Call) -> Response:
+    """Publish a check of the heartbeat's entity."""
+    name = call.path[RULES.thing.segment]
+    heartbeat = call.site.heartbeats.get(name, call.backend.database)
+    if heartbeat is None:
+        how = f'canopsis api PUT {PREFIX}/heartbeats/{name} --data \'{{"every": "1d"}}\''
+        detail = f"there is no heartbeat {name}; create it in the console under Rules, or run: {how}"
+        raise RequestError(404, detail, {"field": RULES.thing.segment, "value": name})
+    event = _check_of(heartbeat, call.query, call.content.data)
+    return answer_of(event_intake.send(event_intake.examine([event], call.backend, within=call.scope), call.backend))
+
+
+def _check_of(heartbeat: Heartbeat, report: Report, body: bytes) -> dict[str, Any]:
+    state = _STATES[report.state] if report.state else heartbeat.state if report.exit else 0
+    first, _, more = body[:MAX_LONG_OUTPUT].decode(errors="replace").strip().partition("\n")
+    usual = "The job failed" if state else "The job ran"
+    return {
+        "connector": CONNECTOR,
+        "connector_name": CONNECTOR_NAME,
+        "event_type": "check",
+        "component": heartbeat.component,
+        "resource": heartbeat.id,
+        "state": state,
+        "output": (first.strip() or usual) + (f" (exit code {report.exit})" if report.exit else ""),
+        "long_output": more,
+    }

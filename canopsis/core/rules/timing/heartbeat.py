@@ -17,13 +17,15 @@ from canopsis.errors import InputError
 CONNECTOR, CONNECTOR_NAME = "canopsis", "heartbeat"
 """The source of the checks that calls become."""
 
+HOST = "heartbeats"
+
 
 class Heartbeat(Declared, kw_only=True):
     """Expects a call of `POST /api/v1/heartbeats/ID` at regular times. Its id is the name of a service of a host."""
 
     every: Annotated[Duration, duration("The time between two calls.")]
     grace: Annotated[Duration, duration("How late a call may be.")] = "5m"
-    component: Annotated[str, Meta(description="The host that the alarm belongs to.", max_length=128)] = "heartbeats"
+    component: Annotated[str, Meta(description="The host that the alarm belongs to.", max_length=128)] = HOST
     state: AlarmState = 2
     enabled: Annotated[bool, Meta(description="Turn it off to accept calls without expecting them.")] = True
 
@@ -44,4 +46,6 @@ class Heartbeat(Declared, kw_only=True):
             raise InputError("component", self.component, NAMES)
 
 
-KIND: DeclaredKind[Heartbeat] = DeclaredKind("heartbeat", Heartbeat, columns=("every", "component"))
+KIND: DeclaredKind[Heartbeat] = DeclaredKind(
+    "heartbeat", Heartbeat, columns=("every", "component", "last_call", "overdue_since")
+)

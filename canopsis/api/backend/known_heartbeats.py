@@ -1,0 +1,41 @@
+"""The heartbeats that a web process remembers, so that it takes their calls while the database is away."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+
+from canopsis.api.backend.interfaces import Database
+from canopsis.core.rules.rule import parse
+from canopsis.core.rules.timing.heartbeat import KIND, Heartbeat
+from canopsis.errors import InvalidRule, StoreError
+from canopsis.store import rules
+
+
+class KnownHeartbeats:
+    """Remembers all of them: a job that calls once a day would never find its own in a cache by name."""
+
+    def __init__(self) -> None:
+        self._known: tuple[Mapping[str, int], Mapping[str, Heartbeat]] = {}, {}
+
+    def get(self, name: str, database: Database) -> Heartbeat | None:
+        """Return a heartbeat. Raises StoreError when the database is away and none of this name is remembered."""
+        versions, known = self._known
+        try:
+            found = database.ask(rules.changed, (KIND.name,), versions)
+        except StoreError:
+            if name not in known:
+                raise
+            return known[name]
+        if found is not None:
+            known = _usable(found)
+            self._known = found.versions, known
+        return known.get(name)
+
+
+def _usable(found: rules.Rules) -> dict[str, Heartbeat]:
+    usable = {}
+    for document in found.of_kind[KIND.name]:
+        with suppress(InvalidRule):
+            usable[document["id"]] = parse(Heartbeat, document)
+    return usable

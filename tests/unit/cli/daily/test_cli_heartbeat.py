@@ -1,0 +1,48 @@
+"""``canopsis heartbeat``."""
+
+from __future__ import annotations
+
+import pytest
+
+from canopsis.cli.daily.heartbeat import main
+
+
+def test_without_a_job_it_only_calls_and_prints_nothing(api, capfd):
+    api.answer([], 202)
+    assert main(["backup", "--state", "warning", "--message", "skipped 3"]) == 0
+    [asked] = api.asked
+    assert (asked.path, asked.query, asked.body) == ("/api/v1/heartbeats/backup", {"state": "warning"}, b"skipped 3")
+    assert tuple(capfd.readouterr()) == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("job", "code", "said"),
+    [
+        (["true", "--password=secret"], 0, b"true ran for"),
+        (["sh", "-c", "exit 23"], 23, b"sh failed after"),
+        (["sh", "-c", "kill -9 $$"], 137, b"sh failed after"),
+        (["/no/such/job"], 127, b"cannot run /no/such/job"),
+        (["/"], 126, b"cannot run /"),
+    ],
+)
+def test_the_exit_code_of_the_job_is_reported_and_kept(api, job, code, said):
+    api.answer([], 202)
+    assert main(["backup", "--retry-for", "1", "--", *job]) == code
+    [asked] = api.asked
+    assert asked.query.get("exit", 0) == code
+    assert asked.body.startswith(said)
+    assert b"secret" not in asked.body
+
+
+@pytest.mark.parametrize(("own", "code"), [(0, 1), (23, 23)])
+def test_a_refused_call_is_said_and_hides_no_failure(api, capfd, own, code):
+    api.refuse(404, "there is no heartbeat backup")
+    assert main(["backup", "--", "sh", "-c", f"exit {own}"]) == code
+    assert "there is no heartbeat backup" in capfd.readouterr().err
+
+
+def test_the_job_runs_with_its_own_output_although_the_client_is_not_set_up(prefix, capfd):
+    prefix.etc("client.conf").unlink()
+    assert main(["backup", "--", "echo", "saved"]) == 1
+    out, err = capfd.readouterr()
+    assert (out, "client.conf" in err) == ("saved\n", True)
