@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Any, Literal
 
 Severity = Literal["warning", "starting", "degraded", "down"]
@@ -40,6 +41,9 @@ SEVERITIES: Sequence[Severity] = ("down", "degraded", "starting", "warning")
 
 NAMED_RULES = 20
 """Unusable rules of one kind that are named; their list shows all."""
+
+NAMED_SOURCES = 20
+"""Silent sources that each get a line of their own."""
 
 _RUNNING = "running"
 
@@ -158,6 +162,20 @@ class UnusableRule:
 
 
 @dataclass(frozen=True, slots=True)
+class SilentSource:
+    """A source that has stopped sending. ``silent_since`` is in seconds since the epoch."""
+
+    connector: str
+    connector_name: str
+    silent_since: float
+
+    @property
+    def name(self) -> str:
+        """The source as people write it."""
+        return f"{self.connector}/{self.connector_name}"
+
+
+@dataclass(frozen=True, slots=True)
 class Facts:
     """What is known of a site. ``instances`` and ``queues`` are None when nobody could be asked.
 
@@ -173,6 +191,7 @@ class Facts:
     letters: Letters = Letters()
     logins: Sequence[Server] = ()
     unusable: Sequence[UnusableRule] = ()
+    silent: Sequence[SilentSource] = ()
 
     def of_process(self, name: str) -> list[Instance]:
         """Return the instances of a process."""
@@ -194,7 +213,7 @@ def problems(facts: Facts) -> tuple[Problem, ...]:
         found += [*_of_processes(facts), *_of_hosts(facts.instances)]
     if facts.queues is not None:
         found += _of_queues(facts)
-    found += [*_of_letters(facts.letters), *_of_rules(facts.unusable)]
+    found += [*_of_letters(facts.letters), *_of_sources(facts.silent), *_of_rules(facts.unusable)]
     return tuple(sorted(found, key=lambda problem: SEVERITIES.index(problem.severity)))
 
 
@@ -349,6 +368,17 @@ def _of_letters(letters: Letters) -> Iterator[Problem]:
     if letters.count >= LETTERS:
         what = f"{letters.count} in {LETTERS_WITHIN / 60:.0f} minutes, the newest: {letters.reason}"
         yield Problem("degraded", "dead letters", what, "see: canopsis dead-letters list")
+
+
+def _of_sources(silent: Sequence[SilentSource]) -> Iterator[Problem]:
+    for each in silent[:NAMED_SOURCES]:
+        since = datetime.fromtimestamp(each.silent_since, UTC)
+        what = f"has been silent since {since:%Y-%m-%d %H:%M} UTC: its problems go unseen"
+        todo = "check that it runs and reaches this site; if it is gone for good, disable or delete its entity"
+        yield Problem("warning", f"source {each.name}", what, todo)
+    if len(silent) > NAMED_SOURCES:
+        todo = "see: canopsis api GET /api/v1/silent-sources"
+        yield Problem("warning", "sources", f"{len(silent) - NAMED_SOURCES} more are silent", todo)
 
 
 def _of_rules(unusable: Sequence[UnusableRule]) -> Iterator[Problem]:

@@ -15,8 +15,10 @@ from typing import Annotated, get_args
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
+from canopsis.core.entities.entity import names_in
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity, host_of, hosts_above, inherited
 from canopsis.core.entities.subject import EntityType
+from canopsis.core.health import SilentSource
 from canopsis.core.matching.search import like
 from canopsis.core.parameters import choice, text, words
 from canopsis.store.mongo.client import Store, store_errors
@@ -31,10 +33,14 @@ AT_ONCE = 1.0
 
 CHANGED: Document = {"changed": True, "wake_at": AT_ONCE}
 
+_SILENT: Document = {"type": "connector", "silent_since": {"$gt": 0}}
+_MOST_SILENT = 1000
+
 INDEXES = (
     IndexModel([("type", ASCENDING), ("name", ASCENDING), ("_id", ASCENDING)], name="by_type"),
     IndexModel([("component", ASCENDING), ("_id", ASCENDING)], name="by_component"),
     IndexModel([("parents", ASCENDING)], name="by_parent"),
+    IndexModel([("silent_since", ASCENDING)], name="silent_sources", partialFilterExpression=_SILENT),
     IndexModel([("wake_at", ASCENDING)], name="by_wake_at", partialFilterExpression={"wake_at": {"$gt": 0}}),
 )
 
@@ -93,6 +99,17 @@ def known(db: Store, entity_ids: Sequence[str]) -> dict[str, Document]:
     """Return the stored entities among ``entity_ids``, by id. Raises StoreError."""
     with store_errors("reading entities"):
         return {found["_id"]: found for found in db[COLLECTION].find({"_id": {"$in": list(entity_ids)}})}
+
+
+def silent_sources(db: Store) -> list[SilentSource]:
+    """Return the enabled sources that are silent, the longest silence first. Raises StoreError."""
+    wanted = _SILENT | {"enabled": {"$ne": False}, "deleted": {"$in": [None, False]}}
+    with store_errors("reading entities"):
+        found = list(db[COLLECTION].find(wanted, ["silent_since"]).sort("silent_since").limit(_MOST_SILENT))
+    names = (names_in(each["_id"]) for each in found)
+    return [
+        SilentSource(kind, name or "", each["silent_since"]) for each, (_, kind, name) in zip(found, names, strict=True)
+    ]
 
 
 def own_facts(document: Document | None) -> KnownEntity:

@@ -39,6 +39,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} messages wait in {{ $labels.queue }}: alarms are late."
+      - alert: CanopsisSourceSilent
+        expr: max by (connector, connector_name) (canopsis_source_silent_timestamp_seconds) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.connector }}/{{ $labels.connector_name }} sends nothing, so its problems go unseen."
       - alert: CanopsisDeadLetters
         expr: max(canopsis_dead_letters_recent) >= 10
         labels: {severity: warning}

@@ -11,7 +11,7 @@ from canopsis.api.backend.interfaces import Backend, Depth, Look
 from canopsis.core import health
 from canopsis.core.health import Facts, Instance, Letters, Process, Queue, Server
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarms, dead_letters, notifications, rules
+from canopsis.store import alarms, dead_letters, entities, notifications, rules
 from canopsis.store.alarms import Standing
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
@@ -29,7 +29,7 @@ GRACE = 30.0
 ENTRY = "Engine_cleaner_events"
 """The queue that new events come to."""
 
-_Records = tuple[list[Document], tuple[int, int], Letters, list[health.UnusableRule]]
+_Records = tuple[list[Document], tuple[int, int], Letters, list[health.UnusableRule], list[health.SilentSource]]
 
 
 @dataclass(slots=True)
@@ -119,9 +119,10 @@ class Readiness:
         facts = Facts(shown, None, chain, self._queues(look), logins=self._logins())
         if records is None:
             return facts, [], look
-        instances, schema, letters, unusable = records
+        instances, schema, letters, unusable, silent = records
         found = [instance_of(each) for each in instances]
-        return replace(facts, instances=found, schema=schema, letters=letters, unusable=unusable), instances, look
+        facts = replace(facts, instances=found, schema=schema, letters=letters, unusable=unusable, silent=silent)
+        return facts, instances, look
 
     def _ask_broker(self, queues: Sequence[str]) -> tuple[Look | None, str]:
         try:
@@ -134,7 +135,7 @@ class Readiness:
         try:
             letters = Letters(*ask(dead_letters.recent, health.LETTERS_WITHIN))
             schema = ask(migrations.version), migrations.VERSION
-            return (ask(leases.all_instances), schema, letters, ask(rules.unusable)), ""
+            return (ask(leases.all_instances), schema, letters, ask(rules.unusable), ask(entities.silent_sources)), ""
         except StoreError as error:
             return None, str(error)
 

@@ -115,6 +115,11 @@ def _sources(seen: Seen) -> Iterator[Sample]:
                     yield (str(each["_id"]), counts["source"], kind), float(number)
 
 
+def _silent(seen: Seen) -> Iterator[Sample]:
+    for each in seen.facts.silent:
+        yield (each.connector, each.connector_name), each.silent_since
+
+
 def _messages(seen: Seen) -> Iterator[Sample]:
     for queue in seen.facts.queues or ():
         if queue.messages is not None:
@@ -193,6 +198,13 @@ FIGURES = (
         "Faulty events, by source: warnings, refused, late, repeated.",
         labels=("instance_id", "source", "kind"),
         read=_sources,
+    ),
+    Figure(
+        "source_silent_timestamp_seconds",
+        "gauge",
+        "When a source went silent, in seconds since the epoch; absent while it sends.",
+        labels=("connector", "connector_name"),
+        read=_silent,
     ),
     Figure("queue_messages", "gauge", "Messages that wait in a queue.", labels=("queue",), read=_messages),
     Figure("queue_consumers", "gauge", "Consumers of a queue.", labels=("queue",), read=_consumers),

@@ -13,8 +13,9 @@ from canopsis.api.backend.interfaces import Look
 from canopsis.api.backend.readiness import instance_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.http.responses import one
+from canopsis.api.http.responses import many, one
 from canopsis.core import health
+from canopsis.store import entities
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("status", service="status")
@@ -72,6 +73,7 @@ class Status(msgspec.Struct):
     servers: list[SiteServer]
     engines: list[Document]
     sources: list[Document]
+    silent_sources: Sequence[health.SilentSource]
     partitions: list[HeldPartition]
     queues: list[SiteQueue]
 
@@ -92,10 +94,17 @@ def status(call: Call) -> Response:
             servers=[_shown(server) for server in (*facts.servers, *facts.logins)],
             engines=instances,
             sources=_sources(instances),
+            silent_sources=facts.silent,
             partitions=_partitions(instances),
             queues=_queues(look),
         )
     )
+
+
+@resource.get("/silent-sources", "List the sources that have stopped sending.", answer=health.SilentSource)
+def silent_sources(call: Call) -> Response:
+    """Return this part of the status alone: every open console asks for it, and the broker is spared."""
+    return many(call.ask(entities.silent_sources))
 
 
 def _sources(instances: Sequence[Document]) -> list[Document]:

@@ -12,7 +12,7 @@ export const statusOf = (status) => (status ? t(STATUSES[status] ?? "") : t("ok"
 /** How bad each state is. */
 export const RANK = [0, 1, 3, 2];
 
-const SECONDS = /^(t|at|timestamp|created|updated|last_event|resolved|until|wake_at|sent_timestamp|last_used|expires)$/;
+const SECONDS = /^(t|at|timestamp|created|updated|last_event|resolved|until|wake_at|silent_since|sent_timestamp|last_used|expires)$/;
 const DATE = /^\d{4}-\d\d-\d\dT\d\d:\d\d/;
 
 /**

@@ -117,6 +117,7 @@ class FakeDatabase:
             events.listing: page,
             entities.listing: page,
             entities.known: lambda _ids: {},
+            entities.silent_sources: list,
             dead_letters.listing: page,
             metrics.names: page,
             metrics.window: lambda *_series, **_window: self.points,

@@ -240,3 +240,11 @@ def test_e3_unusable_rules_are_a_warning_on_a_site_that_is_well():
     assert (severity, where) == ("warning", "rules (event-filter)")
     assert what.endswith("r19 and 2 more")
     assert health.worst(health.problems(replace(GOOD, unusable=rules))) == "well"
+
+
+def test_silent_sources_are_a_warning_on_a_site_that_is_well():
+    silent = [health.SilentSource("nagios", f"p{number}", 86_460.0) for number in range(health.NAMED_SOURCES + 2)]
+    what = "has been silent since 1970-01-02 00:01 UTC: its problems go unseen"
+    assert one(silent=silent[:1]) == ("warning", "source nagios/p0", what)
+    found = health.problems(replace(GOOD, silent=silent))
+    assert (len(found), found[-1].what, health.worst(found)) == (health.NAMED_SOURCES + 1, "2 more are silent", "well")

@@ -17,11 +17,13 @@ from canopsis import __version__
 from canopsis.api.backend import readiness
 from canopsis.api.resources.prometheus import FIGURES
 from canopsis.api.server import traffic
-from canopsis.core.health import Process
+from canopsis.core.health import Process, SilentSource
+from canopsis.store import entities
 from canopsis.store.alarms import Standing
 
 DOCS = Path(__file__).parents[4] / "docs"
 LABELS = {figure.metric: figure.labels for figure in FIGURES}
+SILENT = "canopsis_source_silent_timestamp_seconds"
 
 Samples = dict[tuple[str, ...], float]
 
@@ -48,7 +50,7 @@ class TestFigures:
         api.database.unsent, api.database.letters, api.broker.waiting["Engine_alarm.00"] = 7, (5, "bad"), 12
         traffic.SHARED.count(404, 0.5)
         found = scraped(api)
-        assert found.keys() == LABELS.keys()
+        assert found.keys() == LABELS.keys() - {SILENT}
         assert found["canopsis_build_info"] == {(__version__,): 1}
         assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 1}
         assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 0}
@@ -67,6 +69,13 @@ class TestFigures:
         assert found["canopsis_web_answers_total"][("404",)] >= 1
         assert found["canopsis_web_seconds_total"][()] >= 0.5
         assert (found["canopsis_dead_letters_recent"], found["canopsis_notifications_waiting"]) == ({(): 5}, {(): 7})
+
+    def test_a_silent_source(self):
+        api = working()
+        api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
+        found = scraped(api)
+        assert found[SILENT] == {("nagios", "n1"): 17}
+        assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 1}
 
     def test_partitions_that_nobody_works_on(self):
         api = working(chain=(*CHAIN[:1], Process("worker", ("Engine_alarm.00",), 4)))

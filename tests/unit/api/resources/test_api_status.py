@@ -8,8 +8,9 @@ from api_fakes import Api
 
 from canopsis.api.backend import readiness
 from canopsis.api.backend.interfaces import Depth
-from canopsis.core.health import Process, Queue
+from canopsis.core.health import Process, Queue, SilentSource
 from canopsis.errors import StoreError, TransportError
+from canopsis.store import entities
 from canopsis.store.coordination import leases
 
 LIVING: dict[str, Any] = {"_id": "instance:worker:h1:1", "process": "worker", "host": "h1", "age": 2.0}
@@ -87,6 +88,14 @@ class TestStatus:
         [problem] = found["problems"]
         assert (problem["severity"], problem["where"]) == ("down", "cleaner:h1:1")
         assert problem["what"] == "keeps crashing: 3 starts in 5 minutes, last error: ValueError: year -2"
+
+    def test_a_silent_source_leaves_the_site_healthy_and_ready(self):
+        api = working()
+        api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
+        [found] = api.get("/api/v1/status", "reader").json["data"]
+        assert [(each["severity"], each["where"]) for each in found["problems"]] == [("warning", "source nagios/n1")]
+        assert found["silent_sources"] == [{"connector": "nagios", "connector_name": "n1", "silent_since": 17.0}]
+        assert (found["healthy"], found["state"], api.get("/api/v1/readyz", None).status_code) == (True, "well", 200)
 
     def test_dead_letters_that_grow(self):
         api = working()

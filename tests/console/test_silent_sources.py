@@ -1,0 +1,30 @@
+"""A source that has stopped sending: the page does not look like a quiet night."""
+
+import time
+
+import pytest
+from playwright.sync_api import expect
+
+from canopsis.store import entities
+
+
+@pytest.fixture
+def dead_poller(site):
+    entity = {"_id": "connector:icinga/lyon", "type": "connector", "name": "lyon", "created": 1.0}
+    site.db[entities.COLLECTION].insert_one(entity | {"silent_since": time.time() - 600})
+    yield
+    site.db[entities.COLLECTION].delete_one({"_id": entity["_id"]})
+
+
+@pytest.mark.usefixtures("dead_poller")
+def test_the_badge_warns_and_leads_to_the_status(admin):
+    admin.open()
+    admin.await_live()
+    warning = admin.page.get_by_role("link", name="silent source")
+    expect(warning).to_be_visible()
+    assert "icinga/lyon has been silent since" in warning.get_attribute("title")
+    admin.take_picture("silent-source")
+    assert admin.barriers() == []
+    warning.click()
+    expect(admin.page.locator(".problems")).to_contain_text("source icinga/lyon")
+    expect(admin.page.get_by_role("table", name="Silent sources")).to_contain_text("lyon")
