@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cache
 from typing import Annotated, Any, Generic, Literal, TypeVar
 from urllib.parse import quote
 
@@ -12,7 +13,7 @@ from flask import Response, request
 
 from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import Resource, Shown, Thing, as_stored
 from canopsis.api.http.etags import demand, is_conditional, refusal, tagged
 from canopsis.api.http.responses import many, one, partly
 from canopsis.core.rules.role import Shipped
@@ -64,6 +65,10 @@ def _anybody(_call: Call, _sent: msgspec.Struct | None, _found: Document | None)
     """Let it be done."""
 
 
+def _as_sent(_call: Call, sent: Mapping[str, Any], _found: Document | None) -> Mapping[str, Any]:
+    return sent
+
+
 @dataclass(frozen=True, slots=True)
 class Crud(Generic[S, Q]):
     """Things of one kind, and the functions of ``store`` for them. What is stored has a ``rev``, 1 of a new one.
@@ -77,7 +82,9 @@ class Crud(Generic[S, Q]):
     read and write them; ``bounded`` says that they are open to those who have a perimeter too.
 
     ``allow`` is told who asks, what was sent (None: it is to be deleted) and what is there. It raises RequestError
-    (403) where rights alone do not tell who may do it.
+    (403) where rights alone do not tell who may do it. ``fill`` is told the same before anything is parsed, and adds
+    what was left out, even the id. For both, ``get_all`` finds what is there by its ids, even beyond the scope of who
+    asks. ``shown`` adds to an answer what is not stored.
     """
 
     path: str
@@ -96,6 +103,9 @@ class Crud(Generic[S, Q]):
     bounded: bool = False
     put_all: Callable[[Store, Sequence[S], str], Sequence[tuple[Document | None, Document]]] | None = None
     allow: Callable[[Call, S | None, Document | None], None] = _anybody
+    fill: Callable[[Call, Mapping[str, Any], Document | None], Mapping[str, Any]] = _as_sent
+    get_all: Callable[[Store, Collection[str]], Mapping[str, Document]] | None = None
+    shown: Shown = as_stored
 
     def declare(self, resource: Resource) -> None:
         """Add the list and the calls on one to ``resource``."""
@@ -103,15 +113,16 @@ class Crud(Generic[S, Q]):
         body, part = body_of(self.kind), Body({"type": "object"}, (MERGE_PATCH, JSON))
         if self.limit is not None:
             body, part = replace(body, limit=self.limit), replace(part, limit=self.limit)
-        whole = replace(body, kind=_with_path(self.kind))
+        whole = replace(body, kind=with_optional_id(self.kind))
+        new = body if self.fill is _as_sent else whole
         every: dict[str, Any] = {"answer": self.answer} | ({"bounded": True} if self.bounded else {})
         read, write = every | {"role": self.reading}, every | {"role": self.role}
         on_one = write | {"segments": self.thing.segments}
         none = {404: self.thing.none, 412: _CHANGED}
-        resource.listing(self.path, f"List every {noun}.", self.listing, self.query, **read)
-        resource.item(path, f"Show a {noun}.", self.thing, **read)
+        resource.listing(self.path, f"List every {noun}.", self.listing, self.query, self.shown, **read)
+        resource.item(path, f"Show a {noun}.", self.thing, self.shown, **read)
         declared = (
-            (resource.post(self.path, f"Create a {noun}.", body=body, answers=_MADE | _TAKEN, **write), self.create),
+            (resource.post(self.path, f"Create a {noun}.", body=new, answers=_MADE | _TAKEN, **write), self.create),
             (resource.put(path, f"Create or replace a {noun}.", body=whole, answers=_PUT, **on_one), self.replace),
             (resource.patch(path, f"Change a {noun}.", body=part, answers=none | _LATE, **on_one), self.change),
             (resource.delete(path, f"Delete a {noun}.", answers=none, **on_one | {"answer": Deleted}), self.remove),
@@ -127,7 +138,7 @@ class Crud(Generic[S, Q]):
 
     def create(self, call: Call) -> Response:
         """Store a new thing."""
-        sent = self._parsed(object_in(call.content))
+        sent = self.read(call, object_in(call.content), None)
         self.allow(call, sent, None)
         stored = call.ask(self.put, sent, call.user, 0)
         call.changes["after"] = stored
@@ -135,30 +146,32 @@ class Crud(Generic[S, Q]):
             key = getattr(sent, KEY)
             members = {"field": KEY, "value": key, "allowed": f"an unused id; use PUT to replace a {self.thing.noun}"}
             raise RequestError(409, f"{self.thing.noun} {key} already exists", members)
-        return _made(stored, f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}")
+        return _made(self.shown(call, stored), f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}")
 
     def replace(self, call: Call) -> Response:
         """Store a thing in place of the one of its id, if there is one."""
         key = call.path[self.thing.segment]
-        sent = self._parsed({KEY: key} | object_in(call.content))
+        found = self.thing.look(call) if self.get_all is None else call.ask(self.get_all, [key]).get(key)
+        sent = self.read(call, {KEY: key} | object_in(call.content), found)
         if getattr(sent, KEY) != key:
             raise InputError(KEY, getattr(sent, KEY), f"{key}, as in the path")
-        found = self.thing.look(call)
         demand(request, found)
         before = (found["rev"] if found else 0) if is_conditional(request) else None
-        stored = self._stored(call, sent, before, found)
+        stored = self.shown(call, self.store(call, sent, before, found))
         return tagged(request, stored) if stored["rev"] > 1 else _made(stored, request.path)
 
     def replace_all(self, call: Call) -> Response:
         """Store several things at once; what is refused keeps out no other."""
         good: list[S] = []
         outcomes: list[Outcome] = []
-        for sent in call.body.data:
+        keys = [str(sent.get(KEY, "")) for sent in call.body.data]
+        there = {} if self.get_all is None else call.ask(self.get_all, keys)
+        for key, sent in zip(keys, call.body.data, strict=True):
             try:
-                parsed = self._parsed(sent)
-                self.allow(call, parsed, None)
+                parsed = self.read(call, sent, there.get(key))
+                self.allow(call, parsed, there.get(key))
             except (InputError, RequestError) as error:
-                outcomes.append(Outcome(str(sent.get(KEY, "")), "refused", str(error)))
+                outcomes.append(Outcome(key, "refused", str(error)))
             else:
                 good.append(parsed)
         refused = len(outcomes)
@@ -171,10 +184,10 @@ class Crud(Generic[S, Q]):
         """Store a thing with some of its fields changed, as RFC 7396 tells: null takes one away."""
         found = self.thing.find(call)
         demand(request, found)
-        sent = self._parsed(merged(self.written(found), object_in(call.content)))
+        sent = self.read(call, merged(self.written(found), object_in(call.content)), found)
         if getattr(sent, KEY) != call.path[self.thing.segment]:
             raise InputError(KEY, getattr(sent, KEY), f"{call.path[self.thing.segment]}, as in the path")
-        return tagged(request, self._stored(call, sent, found["rev"], found))
+        return tagged(request, self.shown(call, self.store(call, sent, found["rev"], found)))
 
     def remove(self, call: Call) -> Response:
         """Delete a thing."""
@@ -187,10 +200,12 @@ class Crud(Generic[S, Q]):
         call.changes["before"] = found
         return one(Deleted(key))
 
-    def _parsed(self, sent: Mapping[str, Any]) -> S:
-        return self.parse(sent) if self.parse is not None else read_struct(sent, self.kind)
+    def read(self, call: Call, sent: Mapping[str, Any], found: Document | None) -> S:
+        """Return the thing that is ``sent`` in place of ``found``, filled in and checked. Raises InputError."""
+        whole = self.fill(call, sent, found)
+        return self.parse(whole) if self.parse is not None else read_struct(whole, self.kind)
 
-    def _stored(self, call: Call, sent: S, rev: int | None, found: Document | None) -> Document:
+    def store(self, call: Call, sent: S, rev: int | None, found: Document | None) -> Document:
         """Store a thing in place of ``found``. Raises RequestError (403, 409, 412), StoreError."""
         self.allow(call, sent, found)
         stored = call.ask(self.put, sent, call.user, rev)
@@ -202,8 +217,9 @@ class Crud(Generic[S, Q]):
         raise RequestError(409, f"another request changed the {self.thing.noun} at the same time: retry")
 
 
-def _with_path(kind: type[msgspec.Struct]) -> type[msgspec.Struct]:
-    """Return ``kind`` with an id that may be left out, for a body whose path names it."""
+@cache
+def with_optional_id(kind: type[msgspec.Struct]) -> type[msgspec.Struct]:
+    """Return ``kind`` with an id that may be left out: the path names it, or one is made."""
     [key] = [each.type for each in msgspec.structs.fields(kind) if each.name == KEY]
     return msgspec.defstruct(
         f"{kind.__name__}There", [(KEY, key, msgspec.field(default_factory=str))], bases=(kind,), kw_only=True

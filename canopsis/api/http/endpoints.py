@@ -15,11 +15,20 @@ from canopsis.api.http.call import Call, Endpoint, Handler
 from canopsis.api.http.dispatch import view_of
 from canopsis.api.http.etags import tagged
 from canopsis.api.http.responses import page_of
+from canopsis.core.entities.scope import Scope
 from canopsis.errors import RequestError
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page, Query
 
 PREFIX = "/api/v1"
+
+Shown = Callable[[Call, Document], Document]
+"""Makes the answer to a call of what is stored."""
+
+
+def as_stored(_call: Call, stored: Document) -> Document:
+    """Show a thing as it is stored."""
+    return stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +37,8 @@ class Thing:
 
     ``get`` is the function of ``store`` that reads one by its id; ``weighed`` says that it is told who pays for it.
     ``entity`` is the field with the id of the entity that it is about: who may not see that finds nothing. ``personal``
-    says that ``get`` is told who asks, for not everybody finds the same.
+    says that ``get`` is told who asks, for not everybody finds the same. Of one that is about several entities,
+    ``lies_in`` tells whether a scope has them all.
     """
 
     noun: str
@@ -37,6 +47,7 @@ class Thing:
     weighed: bool = False
     entity: str = ""
     personal: bool = False
+    lies_in: Callable[[Scope, Document], bool] | None = None
 
     @property
     def segments(self) -> Mapping[str, str]:
@@ -52,7 +63,12 @@ class Thing:
         """Return the one that a path names, None where who asks finds none. Raises StoreError."""
         told = [*([call.user] if self.personal else []), *([call.weigh] if self.weighed else [])]
         found = call.ask(self.get, call.path[self.segment], *told)
-        return None if found is None or (self.entity and not call.reaches(found[self.entity])) else found
+        return found if found is not None and self._is_reached(call, found) else None
+
+    def _is_reached(self, call: Call, found: Document) -> bool:
+        if self.lies_in is not None and call.scope is not None:
+            return self.lies_in(call.scope, found)
+        return not self.entity or call.reaches(found[self.entity])
 
     def find(self, call: Call) -> Document:
         """Return the one that a path names. Raises RequestError (404), StoreError."""
@@ -90,13 +106,15 @@ class Resource:
         summary: str,
         function: Callable[..., Page],
         query: type[Query],
+        shown: Shown = as_stored,
         **facts: Any,  # noqa: ANN401 - Endpoint's
     ) -> None:
         """Declare the list that ``function`` of ``store`` answers to a ``query``."""
 
         def listing(call: Call) -> Response:
             told = [call.user] if query.LIST.personal else []
-            return page_of(call.ask(function, call.query, *told))
+            page = call.ask(function, call.query, *told)
+            return page_of(page, [shown(call, each) for each in page.data])
 
         self.get(path, summary, query=query, **{"bounded": bool(query.LIST.entity)} | facts)(listing)
 
@@ -105,13 +123,13 @@ class Resource:
         path: str,
         summary: str,
         thing: Thing,
-        shown: Callable[[Document], Document] = dict,
+        shown: Shown = as_stored,
         **facts: Any,  # noqa: ANN401 - Endpoint's
     ) -> None:
         """Declare the call that shows one ``thing``: ``shown`` makes of what is stored what is answered."""
 
         def show(call: Call) -> Response:
-            return tagged(request, shown(thing.find(call)))
+            return tagged(request, shown(call, thing.find(call)))
 
         answers = {304: "Not modified: `If-None-Match` matches.", 404: thing.none}
         told = {"segments": thing.segments, "answers": answers, "bounded": bool(thing.entity)}

@@ -73,7 +73,13 @@ def whole(letter: Document) -> Document:
         return letter | {"body": body, "body_encoding": "base64"}
 
 
-resource.item("/dead-letters/<letter_id>", "Show a dead letter with its body.", LETTER, whole, answer=Whole)
+resource.item(
+    "/dead-letters/<letter_id>",
+    "Show a dead letter with its body.",
+    LETTER,
+    lambda _call, letter: whole(letter),
+    answer=Whole,
+)
 
 
 @resource.post(
