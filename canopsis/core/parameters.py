@@ -42,7 +42,7 @@ _DAY = "[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])"
 _HOUR = "([01][0-9]|2[0-3]):[0-5][0-9]"
 _DATE = f"{_DAY}[T ]{_HOUR}(:[0-5][0-9]([.][0-9]{{3}}([0-9]{{3}})?)?)?(Z|[+-]{_HOUR})"
 _MOMENT = f"^({_NUMBER.pattern}|-{_SPAN}|{_DATE})$"
-_LATEST = datetime(9999, 12, 31, tzinfo=UTC).timestamp()
+LATEST = datetime(9999, 12, 31, tzinfo=UTC).timestamp()
 _FLAGS = {"true": True, "1": True, "false": False, "0": False}
 
 
@@ -187,7 +187,7 @@ def read_moment(value: str, now: float) -> float:
         if date.tzinfo is None:
             raise ValueError(value)
         found = date.timestamp()
-    if not 0 <= found <= _LATEST:
+    if not 0 <= found <= LATEST:
         raise ValueError(value)
     return found
 

@@ -1,7 +1,7 @@
 """Stores rules of all kinds, their lookup tables and their counters.
 
 ``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates;
-``ends`` is when a maintenance window is over for good, in seconds since the epoch; one without it never is.
+``ends`` is when a maintenance window is over for good, in seconds since the epoch, infinite for never.
 ``unusable`` says why this release cannot use a rule that an earlier one stored.
 ``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change: a worker asks for it once
 a second, and reads the rules when it is another. ``rule_counts``: what rules did, under the same ids as ``rules``.
@@ -14,7 +14,6 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from hashlib import blake2b
-from math import inf
 from typing import Annotated, Generic, TypeVar
 
 from pymongo import ASCENDING, IndexModel, ReplaceOne, UpdateOne
@@ -27,7 +26,7 @@ from canopsis.core.rules.rule import ADDED, MOST_PRIORITY, Declared, Rule, docum
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, search
+from canopsis.store.mongo.query import Listing, Page, Paging, Query, fetch, given, search
 
 COLLECTION = "rules"
 VERSIONS = "rule_versions"
@@ -35,7 +34,7 @@ COUNTS = "rule_counts"
 
 INDEXES = (
     IndexModel([("kind", ASCENDING), ("rule.priority", ASCENDING), ("id", ASCENDING)], name="by_kind"),
-    IndexModel([("kind", ASCENDING), ("ends", ASCENDING)], name="by_end"),
+    IndexModel([("kind", ASCENDING), ("ends", ASCENDING), ("rule.start", ASCENDING)], name="by_end"),
     IndexModel([("unusable", ASCENDING)], name="unusable", sparse=True),
 )
 
@@ -101,7 +100,7 @@ class RuleUpdate:
     document: Document
     author: str = ""
     at: datetime = field(default_factory=lambda: datetime.now(UTC))
-    ends: float = inf
+    ends: float | None = None
 
 
 def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: float = 0.0) -> Rules | None:
@@ -125,7 +124,12 @@ def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: 
 def listing(db: Store, kind: str, query: RuleQuery) -> Page:
     """Return a page of the rules of ``kind``, each with its counts, in their order. Raises InputError, StoreError."""
     condition = given(**{"rule.enabled": query.enabled, "rule.type": query.type})
-    page = fetch(db, _LIST, {"kind": kind} | condition | search(query.search, _SEARCHED), query.paging)
+    return page_of(db, _LIST, {"kind": kind} | condition | search(query.search, _SEARCHED), query.paging)
+
+
+def page_of(db: Store, listed: Listing, condition: Document, paging: Paging) -> Page:
+    """Return a page of the rules that meet ``condition``, each with its counts. Raises InputError, StoreError."""
+    page = fetch(db, listed, condition, paging)
     with store_errors("reading rules"):
         names = [each["_id"] for each in page.data]
         counts = {each["_id"]: each for each in db[COUNTS].find({"_id": {"$in": names}})}
@@ -137,6 +141,13 @@ def get(db: Store, kind: str, rule_id: str) -> Document | None:
     with store_errors("reading a rule"):
         found = db[COLLECTION].find_one({"_id": _key(kind, rule_id)})
         return None if found is None else _shown(found, db[COUNTS].find_one({"_id": found["_id"]}))
+
+
+def get_all(db: Store, kind: str, rule_ids: Collection[str]) -> dict[str, Document]:
+    """Return the stored rules among ``rule_ids``, by id, without their counts. Raises StoreError."""
+    with store_errors("reading rules"):
+        found = db[COLLECTION].find({"_id": {"$in": [_key(kind, each) for each in rule_ids]}})
+        return {each["id"]: _shown(each, None) for each in found}
 
 
 def _shown(stored: Document, counts: Document | None) -> Document:
@@ -202,7 +213,7 @@ def _after(change: RuleUpdate, old: Document | None) -> Document:
     }
     dates = {"created": old["created"] if old else change.at, "updated": change.at}
     rev = old["rev"] + 1 if old else 1
-    facts |= {"ends": change.ends} if change.ends < inf else {}
+    facts |= {} if change.ends is None else {"ends": change.ends}
     return facts | {"rule": change.document, "rev": rev, "author": change.author} | dates
 
 
@@ -264,12 +275,12 @@ class Stored(Generic[D]):
 
     def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:
         document = document_of(self.whole(db, rule))
-        ends = inf
+        ends = None
         if isinstance(rule, Rule):
             # The list is sorted and searched by these: what is left out as usual would have no place in it.
             document |= {"priority": rule.priority, "enabled": rule.enabled}
             kind = known_kinds().get(self.kind)
-            ends = rule.schedule().end() if kind is not None and kind.expires else inf
+            ends = rule.schedule().end() if kind is not None and kind.expires else None
         return RuleUpdate(self.kind, document, author, ends=ends)
 
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:

@@ -1,12 +1,138 @@
-"""Routes for maintenance windows."""
+"""Routes for maintenance windows: saving, previewing, ending and commenting, and their periods."""
 
 from __future__ import annotations
 
-from canopsis.api.handlers.rules import crud_of
+from dataclasses import replace
+from itertools import islice
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response, request
+
+from canopsis.api.handlers.maintenance import windows
+from canopsis.api.handlers.maintenance.preview import Preview, preview
+from canopsis.api.handlers.maintenance.windows import SERVICE, WINDOWS
+from canopsis.api.handlers.rules import LARGEST
+from canopsis.api.http.body import body_of
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import with_optional_id
 from canopsis.api.http.endpoints import Resource
-from canopsis.core.rules.timing.maintenance_window import KIND
+from canopsis.api.http.etags import tagged
+from canopsis.api.http.responses import page_of
+from canopsis.core.maintenance import periods
+from canopsis.core.parameters import LATEST, integer, moment
+from canopsis.core.rules.timing.maintenance_window import MOST_COMMENTS, USUAL_TYPE, WindowType
+from canopsis.errors import InputError
+from canopsis.store.maintenance.windows import overlapping
+from canopsis.store.mongo.query import Page
+from canopsis.store.rules import written
 
-resource = Resource("maintenance_windows", service="maintenance_windows")
+resource = Resource("maintenance_windows", service=SERVICE)
 
-RULES = crud_of(KIND)
-RULES.declare(resource)
+MOST_PERIODS = 10_000
+
+_WEEK = 7 * 86_400
+_ONE = f"{WINDOWS.path}/<{WINDOWS.thing.segment}>"
+_CHANGE: dict[str, Any] = {
+    "role": WINDOWS.role,
+    "verb": "update",
+    "bounded": True,
+    "segments": WINDOWS.thing.segments,
+    "answer": WINDOWS.answer,
+}
+_ANSWERS = {200: "Done.", 404: WINDOWS.thing.none}
+
+
+class WindowComment(msgspec.Struct, forbid_unknown_fields=True):
+    """A note about the work."""
+
+    message: Annotated[str, msgspec.Meta(description="The text of the note.", min_length=1, max_length=4096)]
+
+
+class PeriodQuery(msgspec.Struct, frozen=True):
+    """Which periods."""
+
+    since: Annotated[float | None, moment("Periods that end after this time; default: now.")] = msgspec.field(
+        name="from", default=None
+    )
+    until: Annotated[float | None, moment("Periods that begin before this time; default: a week later.")] = (
+        msgspec.field(name="to", default=None)
+    )
+    limit: Annotated[
+        int, integer("Maximum number of periods; `exact` is false if there are more.", 1, MOST_PERIODS)
+    ] = 2000
+
+
+class WindowPeriod(msgspec.Struct):
+    """One period of a window, in seconds since the epoch; ``stop`` is null for no end."""
+
+    window: str
+    type: WindowType
+    reason: str
+    description: str
+    start: float
+    stop: float | None
+
+
+WINDOWS.declare(resource)
+
+resource.post(
+    f"{WINDOWS.path}/preview",
+    "Show what a maintenance window would cover, and when; nothing is changed.",
+    verb="read",
+    audited=False,
+    bounded=True,
+    body=replace(body_of(with_optional_id(WINDOWS.kind)), limit=LARGEST),
+    answer=Preview,
+)(preview)
+
+
+@resource.post(
+    f"{_ONE}/comments",
+    "Add a comment to a maintenance window.",
+    body=body_of(WindowComment),
+    answers=_ANSWERS | {409: "Another request changed it at the same time: retry."},
+    **_CHANGE,
+)
+def comment(call: Call) -> Response:
+    """Add a comment; the oldest one gives way if the window is full."""
+    found = WINDOWS.thing.find(call)
+    comments = [*found.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
+    return tagged(request, windows.save(call, written(found) | {"comments": comments[-MOST_COMMENTS:]}, found["rev"]))
+
+
+@resource.post(
+    f"{_ONE}/end",
+    "End the running period of a maintenance window now.",
+    answers=_ANSWERS | {409: "No period is running, or another request changed the window at the same time."},
+    **_CHANGE,
+)
+def end(call: Call) -> Response:
+    """End the running period."""
+    return tagged(request, windows.end(call, WINDOWS.thing.find(call)))
+
+
+@resource.get(
+    "/maintenance-periods",
+    "List the periods of all maintenance windows in a time range, the earliest first.",
+    query=PeriodQuery,
+    bounded=True,
+    answer=WindowPeriod,
+)
+def list_periods(call: Call) -> Response:
+    """Return the periods that overlap the range."""
+    query: PeriodQuery = call.query
+    since = call.now if query.since is None else query.since
+    until = min(since + _WEEK, LATEST) if query.until is None else query.until
+    if until < since:
+        raise InputError("to", until, "a time after from")
+    found = list(
+        islice(periods.between(call.ask(overlapping, since, until, call.scope), since, until), query.limit + 1)
+    )
+    data = [_period(periods.span_of(period), window) for period, window in found[: query.limit]]
+    return page_of(Page(len(data), [], exact=len(found) == len(data)), data)
+
+
+def _period(span: periods.Span, window: periods.Window) -> WindowPeriod:
+    reason, description = (window.get(name, "") for name in ("reason", "description"))
+    return WindowPeriod(window["id"], window.get("type", USUAL_TYPE), reason, description, span.start, span.stop)

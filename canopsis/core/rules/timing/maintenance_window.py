@@ -19,6 +19,8 @@ from canopsis.errors import InputError
 WindowType = Literal["inactive", "maintenance", "pause"]
 """Where windows overlap, the later of these wins."""
 
+USUAL_TYPE: WindowType = "maintenance"
+
 MOST_LISTED = 100_000
 MOST_COMMENTS = 200
 
@@ -40,7 +42,7 @@ class MaintenanceWindow(Rule, kw_only=True):
     ] = msgspec.field(default_factory=dict)
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None
-    type: Annotated[WindowType, Meta(description=_TYPES)] = "maintenance"
+    type: Annotated[WindowType, Meta(description=_TYPES)] = USUAL_TYPE
     reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=1000)] = ""
     requested_by: Annotated[str, Meta(description="The person to ask about it; empty: you.", max_length=MAX_NAME)] = ""
     comments: Annotated[list[Mark], Meta(description="Notes about the work.", max_length=MOST_COMMENTS)] = (

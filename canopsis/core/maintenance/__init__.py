@@ -1,0 +1,1 @@
+"""What is worked out from maintenance windows: their periods, calendar files, and availability."""

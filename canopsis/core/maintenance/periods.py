@@ -1,0 +1,98 @@
+"""The periods of stored maintenance windows. A window is given as its document: most callers need only its times."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
+from heapq import merge
+from itertools import takewhile
+from math import isfinite
+from typing import Any
+
+import msgspec
+
+from canopsis.core.schedules.recurrence import Recurrence
+from canopsis.core.schedules.schedule import Period, Schedule
+from canopsis.core.schedules.zones import earliest, local, zone_of
+
+Window = Mapping[str, Any]
+
+TIMES = ("start", "stop", "rrule", "timezone", "exceptions", "enabled")
+"""The fields of a window that say when it applies."""
+
+_REMEMBERED = 20_000
+_LONGEST_ID = 64
+_NEVER = Schedule(None, datetime.fromtimestamp(0, UTC))
+
+_recurring = lru_cache(_REMEMBERED)(Schedule)
+"""Checking a recurrence rule costs far more than asking it."""
+
+
+class Span(msgspec.Struct, frozen=True):
+    """A period in seconds since the epoch; ``stop`` is null for no end."""
+
+    start: float
+    stop: float | None
+
+
+def span_of(period: Period) -> Span:
+    """Return a period as JSON can hold it."""
+    return Span(max(period.start, 0.0), period.stop if isfinite(period.stop) else None)
+
+
+def schedule_of(window: Window) -> Schedule:
+    """Return when a window applies: never, if it is turned off."""
+    if not window.get("enabled", True):
+        return _NEVER
+    start, stop = window.get("start"), window.get("stop")
+    if not window.get("rrule"):
+        return Schedule(start, stop)
+    return _recurring(start, stop, window["rrule"], window.get("timezone", "UTC"), tuple(window.get("exceptions", ())))
+
+
+def between(windows: Iterable[Window], since: float, until: float) -> Iterator[tuple[Period, Window]]:
+    """Yield the periods that overlap a time range, each with its window, the earliest first."""
+    alike: dict[Schedule, list[Window]] = {}
+    for window in windows:
+        alike.setdefault(schedule_of(window), []).append(window)
+    found = merge(*(_of(schedule, own, since) for schedule, own in alike.items()), key=lambda each: each[0].start)
+    return takewhile(lambda each: each[0].start < until, found)
+
+
+def _of(schedule: Schedule, windows: list[Window], since: float) -> Iterator[tuple[Period, Window]]:
+    return ((period, window) for period in schedule.periods(since) for window in windows)
+
+
+def local_starts(window: Window, since: datetime) -> Iterator[datetime]:
+    """Yield the local starts of a recurring window from ``since`` on, as its exceptions name them; skipped ones too."""
+    zone = zone_of(window.get("timezone", "UTC"))
+    return Recurrence(window["rrule"], local(window["start"].timestamp(), zone), zone).since(since)
+
+
+def ended(window: Window, now: float) -> list[dict[str, Any]]:
+    """Return what replaces a window to end its running period at ``now``; nothing if none is running.
+
+    A recurring window skips that period. A second window, which does not recur, then keeps the part that has run.
+    """
+    running = list(takewhile(lambda each: each.start <= now, schedule_of(window).periods(now)))
+    if not running:
+        return []
+    start = datetime.fromtimestamp(span_of(running[0]).start, UTC)
+    stop = max(datetime.fromtimestamp(int(now), UTC), start + timedelta(milliseconds=1))
+    if not window.get("rrule"):
+        return [{**window, "stop": stop}]
+    skipped = [_local_start(window, each).isoformat() for each in running]
+    once = {name: value for name, value in window.items() if name not in ("rrule", "exceptions")}
+    suffix = f".{start:%Y%m%dT%H%MZ}"
+    return [
+        {**window, "exceptions": [*window.get("exceptions", ()), *skipped]},
+        once | {"id": window["id"][: _LONGEST_ID - len(suffix)] + suffix, "start": start, "stop": stop},
+    ]
+
+
+def _local_start(window: Window, period: Period) -> datetime:
+    """Return the start that the rule names: the clocks may have jumped over it."""
+    zone = zone_of(window.get("timezone", "UTC"))
+    starts = local_starts(window, local(period.start, zone) - timedelta(days=1))
+    return next(each for each in starts if earliest(each, zone) >= period.start)

@@ -1,0 +1,1 @@
+"""Reads maintenance windows, and what they cover; ``rules.py`` writes them."""

@@ -1,0 +1,139 @@
+"""Finds the open alarms and the entities that a pattern covers, as far as a time limit allows."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from heapq import nsmallest
+from time import monotonic
+from typing import Any
+
+import msgspec
+import pymongo
+from pymongo.errors import PyMongoError
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.entities.entity import names_in
+from canopsis.core.entities.facts import FACTS, INFOS, host_of, subject_of
+from canopsis.core.entities.scope import Scope
+from canopsis.core.matching import pattern as patterns
+from canopsis.store import alarms, entities
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.field_names import escape
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.pages import Condition
+
+MOST_SHOWN = 100
+
+_SHOWN = ("component", "resource", "state", "output")
+_NEEDED = tuple(each.encode_name for each in msgspec.structs.fields(Alarm) if each.required)
+_BATCH = 2000
+
+_OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type"}
+"""Where an entity stores what a pattern asks for. Facts are not here: a service may have them from its host."""
+
+
+@dataclass(slots=True)
+class Coverage:
+    """What a pattern covers; there may be more unless it is ``exact``. ``worst`` are the first of the open alarms."""
+
+    entities: set[str] = field(default_factory=set)
+    states: Counter[int] = field(default_factory=Counter)
+    worst: list[Document] = field(default_factory=list)
+    exact: bool = True
+
+    def hosts(self) -> set[str]:
+        """Return the names of the hosts that are covered, wholly or in part."""
+        return {name for kind, name, _ in map(names_in, self.entities) if kind != "connector"}
+
+
+def covered(db: Store, pattern: Mapping[str, Any], seconds: float, scope: Scope | None = None) -> Coverage:
+    """Return what ``pattern`` covers within ``scope``, searching for at most ``seconds``. Raises StoreError."""
+    found, states = Coverage(), {}
+    until = monotonic() + seconds
+    with store_errors("reading what a window covers"):
+        try:
+            for alarm in _alarms(db, pattern, until):
+                if scope is None or scope.holds(alarm.entity_id):
+                    found.entities.add(alarm.entity_id)
+                    states[alarm.id] = alarm.state, alarm.entity_id
+            found.entities.update(each for each in _entities(db, pattern, until) if scope is None or scope.holds(each))
+        except TimeoutError:
+            found.exact = False
+        found.states.update(state for state, _ in states.values())
+        first = nsmallest(MOST_SHOWN, states, key=lambda each: _badness(*states[each]))
+        shown = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
+        found.worst = sorted(shown, key=lambda each: first.index(each["_id"]))
+    return found
+
+
+def _badness(state: int, entity_id: str) -> tuple[int, str]:
+    """Order: critical, unknown, warning, ok."""
+    return (3, 2, 0, 1)[state], entity_id
+
+
+def missing(db: Store, entity_ids: Sequence[str]) -> list[str]:
+    """Return those of these ids that no entity has, in order. Raises StoreError."""
+    with store_errors("reading entities"):
+        found = db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}, "deleted": None}, ["_id"])
+        there = {each["_id"] for each in found}
+    return [each for each in dict.fromkeys(entity_ids) if each not in there]
+
+
+def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Alarm]:
+    """Yield the open alarms that match, with few fields. The engine too matches the struct, with its defaults."""
+    matches = patterns.compile(pattern)
+    fields = {name.partition(".")[0] for name in _named(pattern)} & set(Alarm.__struct_fields__)
+    for batch in _batches(db, alarms.COLLECTION, {"open": True}, {*_NEEDED, *fields}, until):
+        yield from filter(matches, msgspec.convert(batch, list[Alarm]))
+
+
+def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[str]:
+    """Yield the ids of the entities that match."""
+    matches = patterns.compile(pattern)
+    fields = {stored for name in _named(pattern) for stored in _stored(name)}
+    fields = {name for name in fields if INFOS not in fields or not name.startswith(f"{INFOS}.")}
+    inherits = bool(fields - {"connectors"})
+    for batch in _batches(db, entities.COLLECTION, {"deleted": None}, {"_id", *fields}, until):
+        known = {each["_id"]: each for each in batch}
+        hosts = {host for host in map(host_of, known) if inherits and host and host not in known}
+        for more in _batches(db, entities.COLLECTION, {"_id": {"$in": list(hosts)}}, {"deleted", *fields}, until):
+            known |= {each["_id"]: each for each in more}
+        for each in batch:
+            if matches(subject_of(each["_id"], entities.facts_of(each["_id"], known), each.get("connectors", ()))):
+                yield each["_id"]
+
+
+def _stored(name: str) -> list[str]:
+    """Return the fields of an entity that a field of a pattern is made from, but for its id."""
+    first, _, rest = name.partition(".")
+    if first == INFOS and rest and "." not in rest:
+        return [f"{INFOS}.{escape(rest)}"]
+    return [first] if first in FACTS else ["connectors"] if first in ("connector", "connector_name") else []
+
+
+def _named(pattern: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the fields that a pattern asks for."""
+    for name, value in pattern.items():
+        if name.startswith("$"):
+            for part in value if isinstance(value, list) else [value]:
+                yield from _named(part)
+        else:
+            yield name
+
+
+def _batches(db: Store, collection: str, wanted: Condition, fields: set[str], until: float) -> Iterator[list[Document]]:
+    """Yield the documents that meet ``wanted``, some at a time. Raises TimeoutError at ``until``."""
+    with db[collection].find(wanted, sorted(fields), batch_size=_BATCH) as cursor:
+        while cursor.alive:
+            if (left := until - monotonic()) <= 0:
+                raise TimeoutError
+            try:
+                with pymongo.timeout(left):
+                    batch = cursor.to_list(_BATCH)
+            except PyMongoError as error:
+                if error.timeout and monotonic() >= until - 0.1:
+                    raise TimeoutError from None
+                raise
+            yield batch

@@ -1,0 +1,129 @@
+"""Lists maintenance windows by time and by scope. Ended ones pile up, so every read goes by the index on ``ends``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Annotated, NamedTuple, get_args
+
+from canopsis.core.entities.entity import names_in
+from canopsis.core.entities.scope import Scope
+from canopsis.core.maintenance.periods import TIMES, schedule_of
+from canopsis.core.parameters import Parameter, choice, flag, words
+from canopsis.core.rules.timing.maintenance_window import KIND, USUAL_TYPE, WindowType
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.pages import Condition
+from canopsis.store.mongo.query import Listing, Page, Query, Weigh, date_of, free, given, search
+
+_LIST = Listing(
+    rules.COLLECTION,
+    {"ends": "ends", "start": "rule.start", "id": "id", "priority": "rule.priority", "updated": "updated"},
+    "-ends",
+    indexed=("ends",),
+    note="Default: the last to end first, or by start if `when` leaves out the ended ones. Only ends is fast for "
+    "any number of ended ones.",
+)
+_SEARCHED = ("id", "rule.description", "rule.reason", "rule.requested_by", "rule.hosts", "rule.entities")
+_OURS: Condition = {"kind": KIND.name, "unusable": {"$exists": False}}
+
+
+class When(NamedTuple):
+    """A part of the list, as it is at ``now``."""
+
+    name: str
+    now: float
+
+
+def _when(description: str) -> Parameter:
+    names = choice(description, ("active", "upcoming", "ended", "current"))
+    return replace(names, read=lambda value, now: When(names.read(value, now), now))
+
+
+class WindowQuery(Query, frozen=True):
+    """Which maintenance windows."""
+
+    LIST = _LIST
+
+    when: Annotated[When | None, _when("Only these windows; current ones have not ended.")] = None
+    type: Annotated[str | None, choice("Only windows of this type.", get_args(WindowType))] = None
+    enabled: Annotated[bool | None, flag("Only windows that are, or are not, enabled.")] = None
+    search: Annotated[str, words("Words to find in the id, the texts, the hosts or the entities.")] = ""
+
+
+def listing(db: Store, query: WindowQuery) -> Page:
+    """Return a page of windows. Raises InputError, StoreError."""
+    types = {"$in": [query.type, None]} if query.type == USUAL_TYPE else query.type
+    parts = [
+        {"kind": KIND.name} | given(**{"rule.enabled": query.enabled, "rule.type": types}),
+        search(query.search, _SEARCHED),
+        _in_scope(query.paging.within),
+        {} if query.when is None else _at(db, query.when),
+    ]
+    is_current = query.when is not None and query.when.name != "ended"
+    listed = replace(_LIST, default_sort="start") if is_current else _LIST
+    return rules.page_of(db, listed, {"$and": parts}, replace(query.paging, within=None))
+
+
+def _at(db: Store, when: When) -> Condition:
+    current: Condition = {"ends": {"$gt": when.now}}
+    if when.name in ("current", "ended"):
+        return current if when.name == "current" else {"ends": {"$lte": when.now}}
+    is_active = when.name == "active"
+    recurs: Condition = {"rule.rrule": {"$exists": True}}
+    following = ((each["id"], schedule_of(each).next(when.now)) for each in _read(db, current | recurs, TIMES))
+    recurring = [name for name, period in following if period and (period.start <= when.now) == is_active]
+    once = {"rule.rrule": None, "rule.start": {"$lte" if is_active else "$gt": date_of(when.now)}}
+    return current | {"rule.enabled": True, "$or": [once, {"id": {"$in": recurring}}]}
+
+
+def overlapping(db: Store, since: float, until: float, scope: Scope | None) -> list[Document]:
+    """Return the windows that may apply in a time range, without what they cover. Raises StoreError."""
+    return _read(db, _during(since, until) | _in_scope(scope), (*TIMES, "type", "reason", "description"))
+
+
+def perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> list[Document]:
+    """Return the windows that may cover an entity in a time range. Raises StoreError.
+
+    Each has its times, its ``pattern``, and ``listed``: whether its hosts or entities name the entity.
+    """
+    kind, host, _ = names_in(entity_id)
+    names = {"rule.entities": entity_id} | ({} if kind == "connector" else {"rule.hosts": host})
+    listed = [{field: name} for field, name in names.items()]
+    matching = {"$nor": listed, "rule.pattern": {"$exists": True}}
+    found = [each | {"listed": True} for each in _read(db, _during(since, until) | {"$or": listed}, TIMES)]
+    return found + _read(db, _during(since, until) | matching, (*TIMES, "pattern"))
+
+
+def current(db: Store, now: float, scope: Scope | None, weigh: Weigh = free) -> list[Document]:
+    """Return the whole windows that have not ended, each with ``rev`` and ``updated``, by id. Raises StoreError."""
+    wanted = _OURS | {"ends": {"$gt": now}} | _in_scope(scope)
+    sizes: list[Document] = [{"$match": wanted}, {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}}]
+    with store_errors("reading maintenance windows"):
+        weigh(sum(each["size"] for each in db[rules.COLLECTION].aggregate(sizes)))
+        found = sorted(db[rules.COLLECTION].find(wanted), key=lambda each: each["id"])
+    return [each["rule"] | {"rev": each["rev"], "updated": each["updated"]} for each in found]
+
+
+def _during(since: float, until: float) -> Condition:
+    return {"ends": {"$gt": since}, "rule.start": {"$not": {"$gte": date_of(until)}}, "rule.enabled": True}
+
+
+def _read(db: Store, condition: Condition, fields: Sequence[str]) -> list[Document]:
+    with store_errors("reading maintenance windows"):
+        found = db[rules.COLLECTION].find(_OURS | condition, [f"rule.{name}" for name in ("id", *fields)])
+        return [each["rule"] for each in found]
+
+
+def _in_scope(scope: Scope | None) -> Condition:
+    """Return the condition that ``reach.lies_in`` is."""
+    if scope is None:
+        return {}
+    name: object = "$$this"
+    for sign, code in (("%", "%25"), ("/", "%2F")):
+        name = {"$replaceAll": {"input": name, "find": sign, "replacement": code}}
+    hosts = {"$map": {"input": {"$ifNull": ["$rule.hosts", []]}, "in": {"$concat": ["component:", name]}}}
+    ids = {"$concatArrays": [hosts, {"$ifNull": ["$rule.entities", []]}]}
+    held = {"$and": [{"$regexMatch": {"input": "$$this", "regex": each}} for each in scope.expressions]}
+    return {"rule.pattern": {"$in": [None, {}]}, "$expr": {"$allElementsTrue": [{"$map": {"input": ids, "in": held}}]}}

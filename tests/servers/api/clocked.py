@@ -1,0 +1,62 @@
+"""The application in the test's own process, over a real database and with the clock handed in."""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+from datetime import datetime
+from typing import Any
+
+from web import ROLES, Answer, key_of, violations
+
+from canopsis.api.app import build
+from canopsis.api.backend.interfaces import Backend
+from canopsis.api.resources import SERVICES
+from canopsis.api.settings import WebSettings
+from canopsis.store import rules
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import Store
+
+
+def at(text: str) -> float:
+    """Return a time of RFC 3339 in seconds since the epoch."""
+    return datetime.fromisoformat(text).timestamp()
+
+
+class Clocked:
+    """Set ``now`` to move its clock. It has a user for each built-in role, and no broker."""
+
+    def __init__(self, database: Any, db: Store, now: float):
+        self.db, self.now = db, now
+        migrations.ensure(db)
+        numbers = itertools.count()
+        backend = Backend(database, None, lambda: self.now, lambda: f"id{next(numbers)}")
+        self.client = build(WebSettings(secret="a secret", services=frozenset(SERVICES)), backend).test_client()
+        for role in ROLES:
+            self._add_user(role)
+
+    def add_role(self, name: str, rights: list[str], scope: list[str]):
+        """Make a role and a user who has it; do so before the first call."""
+        rules.put(self.db, rules.RuleUpdate("role", {"id": name, "rights": rights, "perimeter": scope}))
+        self._add_user(name)
+
+    def _add_user(self, role: str):
+        key = AuthKey("main", hashlib.sha256(key_of(role).encode()).hexdigest())
+        users.save(self.db, User(name=f"some-{role}", roles=[role], authkeys=[key]))
+
+    def call(self, method: str, path: str, body: object = None, role: str = "operator") -> Answer:
+        """Send a request to a path below ``/api/v1``."""
+        headers = {"X-Canopsis-Authkey": key_of(role)}
+        got = self.client.open(f"/api/v1{path}", method=method, json=body, headers=headers)
+        answer = Answer(got.status_code, dict(got.headers), got.data)
+        assert violations(method, f"/api/v1{path}", answer) == []
+        return answer
+
+    def data(self, method: str, path: str, body: object = None, role: str = "operator") -> list[Any]:
+        """Return the ``data`` of a request that must succeed."""
+        answer = self.call(method, path, body, role)
+        assert answer.status < 300, answer.data
+        found: list[Any] = answer.json["data"]
+        return found
