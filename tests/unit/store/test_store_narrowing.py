@@ -1,0 +1,27 @@
+"""The part of a pattern that the database can check."""
+
+import pytest
+
+from canopsis.store.mongo.narrowing import narrowed
+
+HOST = {"component": {"$in": ["web1"]}}
+
+
+def stored(name):
+    return None if name == "unknown" else name
+
+
+@pytest.mark.parametrize(
+    ("pattern", "condition"),
+    [
+        ({"component": "web1"}, HOST),
+        ({"component": "web1", "unknown": 1, "$not": {"team": "a"}, "output": {"$regex": "x"}}, HOST),
+        ({"$and": [{"component": {"$eq": "web1"}}, {"team": None}]}, HOST),
+        ({"$or": [HOST, {"tags": {"$all": ["a"]}}]}, {"$or": [HOST, {"tags": {"$in": ["a"]}}]}),
+        ({"$or": [HOST, {"team": {"$ne": "a"}}]}, {}),
+        ({"team": {"$in": ["a", None]}}, {}),
+        ({"team": {"$like": "a*"}} | HOST, {"$and": [{"team": {"$regex": "^a(?s:.*)$"}}, HOST]}),
+    ],
+)
+def test_only_what_every_match_meets_is_asked(pattern, condition):
+    assert narrowed(pattern, stored) == condition
