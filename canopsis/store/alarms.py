@@ -23,7 +23,7 @@ from canopsis.core.matching.search import like
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, words
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
-from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuery, Teams, of_facts
+from canopsis.store.filters import SubjectQuery, of_facts
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
@@ -47,6 +47,13 @@ INDEXES = (
     _listed("by_component", "component", "resource"),
     _listed("by_state_and_created", "state", "created", partialFilterExpression={"open": True}),
     IndexModel([("maintenance.window", ASCENDING)], name="by_window", sparse=True),
+    # Only opening and resolving an alarm write to it: 0.1 ms each with twenty infos.
+    IndexModel(
+        [("$**", ASCENDING)],
+        name="by_fact",
+        wildcardProjection=dict.fromkeys(("infos", "team", "owner", "parents"), 1),
+        partialFilterExpression={"open": True},
+    ),
     # ``open`` stands in a partial index too: the planner takes one only where its first field is bounded.
     _listed("by_resolved", "resolved", partialFilterExpression={"open": False}),
 )
@@ -68,9 +75,10 @@ _LIST = Listing(
     by_key=True,
     then={"state": "created", "component": "resource"},
     entity="entity_id",
+    host="component",
 )
-_STANDING = dict.fromkeys((*_LIST.without, "output", "long_output", "initial_output"), False)
-"""Projection: how alarms stand, without their steps and texts, which may be a hundred times as much."""
+_STANDING = dict.fromkeys((*_LIST.without, "output", "long_output", "initial_output", "infos"), False)
+"""Projection: how alarms stand, without their steps, texts and infos, which may be a hundred times as much."""
 
 MOST_STEPS = 100
 """Steps of one part of their list, but for those of one write that is larger."""
@@ -104,10 +112,6 @@ class AlarmQuery(SubjectQuery, frozen=True):
     maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
     window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
     pending: Annotated[bool | None, flag("Only alarms that a delay rule holds back, or only the others.")] = None
-    team: Teams = ()
-    owner: Owners = ()
-    parent: Parents = ()
-    infos: Infos = msgspec.field(name=ANY_INFO, default=())
     search: Annotated[str, words("Words to find in the names, the output or the tags.")] = ""
     excluded: Annotated[
         Sequence[AlarmQuery],
@@ -130,6 +134,8 @@ class Standing:
     snoozed: bool
     count: int
     oldest: float
+    maintenance: bool = False
+    pending: bool = False
 
 
 def listing(db: Store, query: AlarmQuery) -> Page:
@@ -196,7 +202,7 @@ def by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
 
 
 def standing(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
-    """Return those of these alarms that there are, without their steps and texts. Raises StoreError."""
+    """Return those of these alarms that there are, without their steps, texts and infos. Raises StoreError."""
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, _STANDING))
     return [msgspec.convert(document, Alarm) for document in found]
@@ -285,9 +291,12 @@ def _readable(document: Document) -> Alarm | None:
         return None
 
 
+_COUNTED = ("ack", "snooze", "maintenance", "pending_until")
+
+
 def standing_by_state(db: Store) -> list[Standing]:
     """Return how many alarms are open. It looks at each of them: ask seldom. Raises StoreError."""
-    marks: Document = {name: {"$gt": [f"${name}", None]} for name in ("ack", "snooze")}
+    marks: Document = {name: {"$gt": [f"${name}", None]} for name in _COUNTED}
     kinds: Document = {"state": "$state", **marks}
     facts: Document = {"_id": kinds, "n": {"$sum": 1}, "oldest": {"$min": "$created"}}
     stages: list[Document] = [{"$match": {"open": True}}, {"$group": facts}]
@@ -297,7 +306,9 @@ def standing_by_state(db: Store) -> list[Standing]:
 
 
 def _standing(kind: Document, count: int, oldest: float) -> Standing:
-    return Standing(int(kind["state"]), kind["ack"], kind["snooze"], count, oldest)
+    return Standing(
+        int(kind["state"]), kind["ack"], kind["snooze"], count, oldest, kind["maintenance"], kind["pending_until"]
+    )
 
 
 def condition(query: AlarmQuery) -> Condition:

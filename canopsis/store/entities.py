@@ -40,6 +40,9 @@ INDEXES = (
     IndexModel([("type", ASCENDING), ("name", ASCENDING), ("_id", ASCENDING)], name="by_type"),
     IndexModel([("component", ASCENDING), ("_id", ASCENDING)], name="by_component"),
     IndexModel([("parents", ASCENDING)], name="by_parent"),
+    IndexModel(
+        [("$**", ASCENDING)], name="by_fact", wildcardProjection=dict.fromkeys(("infos", "tags", "team", "owner"), 1)
+    ),
     IndexModel([("silent_since", ASCENDING)], name="silent_sources", partialFilterExpression=_SILENT),
     IndexModel([("wake_at", ASCENDING)], name="by_wake_at", partialFilterExpression={"wake_at": {"$gt": 0}}),
 )
@@ -50,6 +53,7 @@ _LIST = Listing(
     "_id",
     ("_id",),
     entity="_id",
+    host="component",
 )
 
 

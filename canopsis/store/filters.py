@@ -5,14 +5,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Annotated
 
+import msgspec
+
 from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.facts import INFOS
+from canopsis.core.entities.selection import Selection, selection_of
 from canopsis.core.entities.subject import names_of
 from canopsis.core.matching.search import all_words, any_of, like, of_infos
 from canopsis.core.parameters import ANY_KEY, repeated, several, text, texts
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Query, given
 
+Tags = Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to require several.", "a tag")]
 Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
 Owners = Annotated[Sequence[str], texts("Only what this person owns; repeat it for any of several.")]
 Parents = Annotated[Sequence[str], texts("Only what is behind this host; repeat it for any of several.")]
@@ -30,7 +34,33 @@ def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[
     return [any_of(field, names) for field, names in named.items() if names] + of_infos(infos)
 
 
-class SubjectQuery(Query, frozen=True):
+class FactQuery(Query, frozen=True):
+    """Asks for what is known of the entity. Lists whose documents do not carry that use ``lists/members.py``."""
+
+    team: Teams = ()
+    owner: Owners = ()
+    parent: Parents = ()
+    infos: Infos = msgspec.field(name=ANY_INFO, default=())
+
+    def selection(self) -> Selection:
+        """Return the entities that are asked for; without terms, all are. Raises InputError."""
+        return selection_of(self._facts())
+
+    def _facts(self) -> list[tuple[str, str]]:
+        named = [(name, each) for name in ("team", "owner", "parent") for each in getattr(self, name)]
+        return named + [(f"{INFOS}.{name}", value) for name, value in self.infos]
+
+
+class TaggedQuery(FactQuery, frozen=True):
+    """Also asks for the tags of the entity, in a list whose documents have no tags of their own."""
+
+    tag: Tags = None
+
+    def _facts(self) -> list[tuple[str, str]]:
+        return super()._facts() + [("tag", each) for each in self.tag or ()]
+
+
+class SubjectQuery(FactQuery, frozen=True):
     """Asks for a state and for the fields of ``core/entities/subject.py``. In a name or a tag, ``*`` is any text."""
 
     state: Annotated[Sequence[int] | None, several("Only these states.", (0, 1, 2, 3), STATES)] = None
@@ -39,7 +69,7 @@ class SubjectQuery(Query, frozen=True):
     component: Annotated[str | None, text("Only this component.")] = None
     resource: Annotated[str | None, text("Only this resource.")] = None
     entity_id: Annotated[str | None, text("Only this entity.")] = None
-    tag: Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to require several.", "a tag")] = None
+    tag: Tags = None
 
     def pattern(self, words: str, searched: Sequence[str]) -> Condition:
         """Return the pattern of these filters, with ``words`` in the fields ``searched``. Raises InputError."""

@@ -24,11 +24,13 @@ from pymongo.collection import Collection
 
 from canopsis.core.parameters import text, words
 from canopsis.errors import InputError
+from canopsis.store.filters import TaggedQuery
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.segments import Value
+from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Insert, Operation, Upsert
-from canopsis.store.mongo.query import Listing, Page, Query, Weigh, fetch, free, search
+from canopsis.store.mongo.query import Listing, Page, Weigh, fetch, free, search
 
 HOURLY, NAMES = "metrics_hourly", "metric_names"
 
@@ -47,7 +49,7 @@ Point = tuple[float, float]
 """Seconds since the epoch, value."""
 
 
-class MetricQuery(Query, frozen=True):
+class MetricQuery(TaggedQuery, frozen=True):
     """Which metrics."""
 
     LIST = _NAMES_LIST
@@ -92,7 +94,7 @@ def names(db: Store, query: MetricQuery) -> Page:
     condition = search(query.search, ("_id.e", "_id.m"))
     if query.entity_id is not None:
         condition["_id"] = {"$gte": {"e": query.entity_id}, "$lt": {"e": query.entity_id, "m": MaxKey()}}
-    return fetch(db, _NAMES_LIST, condition, query.paging)
+    return fetch(db, _NAMES_LIST, condition, members.narrowed(db, query))
 
 
 def window(  # noqa: PLR0913 - a series and a window

@@ -17,9 +17,11 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.parameters import choice, moment, text
+from canopsis.store.filters import TaggedQuery
+from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Insert
-from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch, given, window
+from canopsis.store.mongo.query import Listing, Page, date_of, fetch, given, window
 
 COLLECTION = "notifications"
 
@@ -79,7 +81,7 @@ class Notification(msgspec.Struct, kw_only=True):
     retried_by: str = ""
 
 
-class NotificationQuery(Query, frozen=True):
+class NotificationQuery(TaggedQuery, frozen=True):
     """Which notifications. ``since`` and ``until`` bound ``created``, in seconds since the epoch."""
 
     LIST = _LIST
@@ -217,7 +219,7 @@ def listing(db: Store, query: NotificationQuery) -> Page:
     """Return a page of notifications, the newest first. Raises InputError, StoreError."""
     names = {"state": query.state, "rule": query.rule, "alarm_id": query.alarm_id, "entity_id": query.entity_id}
     created = window(date_of(query.since), date_of(query.until))
-    return fetch(db, _LIST, given(**names, created=created), query.paging)
+    return fetch(db, _LIST, given(**names, created=created), members.narrowed(db, query))
 
 
 def get(db: Store, notification_id: str) -> Document | None:

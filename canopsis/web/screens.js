@@ -32,7 +32,7 @@ export const SCREENS = [
   { name: "notifications", title: "Sent notifications", group: "Site", path: "/api/v1/notifications", columns: "created state rule entity_id happened attempts reason receipt" },
   { name: "audit", title: "Audit trail", group: "Site", path: "/api/v1/audit", columns: "at user right path status reason address" },
   { name: "users", title: "Users", group: "Access", path: "/api/v1/users", columns: "id full_name roles enabled source last_login" },
-  { name: "roles", title: "Roles", group: "Access", path: "/api/v1/roles", columns: "id description rights perimeter updated", view: Roles },
+  { name: "roles", title: "Roles", group: "Access", path: "/api/v1/roles", columns: "id description rights perimeter facts updated", view: Roles },
   { name: "keys", title: "API keys", group: "Access", path: "/api/v1/keys", columns: "id user role until created last_used" },
   { name: "sessions", title: "Sessions", group: "Access", path: "/api/v1/sessions", columns: "user address browser created expires current" },
   { name: "my-keys", title: "My API keys", group: "My account", path: "/api/v1/me/keys", columns: "id role until created last_used" },

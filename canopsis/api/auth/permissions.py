@@ -13,14 +13,19 @@ from canopsis.api.auth import Identity
 from canopsis.api.auth.cache import Lookups
 from canopsis.api.backend.interfaces import Database
 from canopsis.core.entities.scope import Scope, covers, within
+from canopsis.core.entities.selection import Members, Selection, read
 from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
+from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store
 
 NOTHING = Scope((frozenset(),))
 """The scope of who may not do something at all."""
+
+MEMBERS_FRESH = 5.0
+"""Seconds after which a scope by facts follows a change of entities."""
 
 
 class Roles:
@@ -29,16 +34,24 @@ class Roles:
     def __init__(self, database: Database, lowest: Mapping[str, Shipped]) -> None:
         self.lowest = lowest
         self._own = Lookups(lambda _kind: database.ask(own_roles))
+        self._members = Lookups(lambda each: _members(database, each))
 
     def scope(self, identity: Identity, right: str) -> Scope | None:
         """Return with which entities somebody may do something; None for all.
 
-        Raises RequestError (403) for who may not do it, StoreError.
+        Raises RequestError (403) for who may not do it, or whose scope has too many members; StoreError.
         """
         found = self._reach(identity, right)
         if found == NOTHING:
             raise self._refusal(identity, right)
-        return found
+        return found and found.resolved(self._members_of)
+
+    def _members_of(self, selection: Selection) -> Members:
+        found = self._members.get(selection.text, MEMBERS_FRESH)
+        if isinstance(found, Members):
+            return found
+        detail = f"the scope of one of your roles is too large; ask an administrator to change its facts: {found}"
+        raise RequestError(403, detail, {"field": "facts"})
 
     def rights(self, identity: Identity) -> dict[str, Scope | None]:
         """Return what somebody may do, and with which entities; None for all. Raises StoreError."""
@@ -60,7 +73,7 @@ class Roles:
 
     def demand_all_of(self, identity: Identity | None, role: Role) -> None:
         """Raise RequestError (403) for who may not do all that ``role`` gives. Raises StoreError."""
-        given = {right: _of_role(role) for right in self.lowest if role.may(right)}
+        given = {right: role.scope() for right in self.lowest if role.may(right)}
         self._demand(identity, given, f"the role {role.id} gives")
 
     def _demand(self, identity: Identity | None, wanted: Mapping[str, Scope | None], whose: str) -> None:
@@ -85,7 +98,7 @@ class Roles:
                 if SHIPPED.index(name) >= SHIPPED.index(self.lowest[right]):
                     found.append(None)
             elif (role := (self._own.get(KIND.name) or {}).get(name)) is not None and role.may(right):
-                found.append(_of_role(role))
+                found.append(role.scope())
         return found
 
     def _refusal(self, identity: Identity, right: str) -> RequestError:
@@ -110,8 +123,12 @@ def own_roles(db: Store) -> dict[str, Role]:
     return found
 
 
-def _of_role(role: Role) -> Scope | None:
-    return Scope((frozenset(role.perimeter),)) if role.perimeter else None
+def _members(database: Database, text: str) -> Members | InputError:
+    """Return who is in a selection, or why nobody can tell: that took long to find out, and is remembered too."""
+    try:
+        return database.ask(members.find, read(text, "facts"))
+    except InputError as error:
+        return error
 
 
 def _together(found: Sequence[Scope | None]) -> Scope | None:

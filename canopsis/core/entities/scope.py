@@ -2,16 +2,18 @@
 
 A pattern is ``COMPONENT`` or ``COMPONENT/RESOURCE``; ``*`` in it is any text within a name. ``web*`` is every component
 whose name begins with web, with all of its resources; ``db1/backup*`` some resources of one component. A ``/`` that is
-part of a name is written ``%2F``, as in the id of the entity.
+part of a name is written ``%2F``, as in the id of the entity. Beside patterns, a scope may have selections: entities
+named by their facts (``selection.py``).
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
+from canopsis.core.entities.selection import Members, Selection
 from canopsis.core.matching import regex, wildcards
 from canopsis.errors import InputError
 
@@ -25,21 +27,47 @@ _ALLOWED = f"COMPONENT or COMPONENT/RESOURCE, at most {MAX_PATTERN} characters; 
 _ANY = "[^/]*"
 _REMEMBERED = 1000
 
+Side = frozenset[str | Selection]
+
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """The entities that ``sides`` have in common: each holds what one of its patterns names."""
+    """The entities that ``sides`` have in common: each holds what one of its patterns or selections names."""
 
-    sides: tuple[frozenset[str], ...]
+    sides: tuple[Side, ...]
+    patterns: tuple[frozenset[str], ...] = field(init=False, compare=False, repr=False)
+    members: tuple[tuple[Members, ...], ...] = field(init=False, compare=False, repr=False)
+    """Of each side, taken apart once: ``holds`` is asked for each event."""
+
+    def __post_init__(self) -> None:
+        members = (tuple(each.members for each in _selections(side)) for side in self.sides)
+        object.__setattr__(self, "patterns", tuple(map(_patterns, self.sides)))
+        object.__setattr__(self, "members", tuple(members))
 
     @property
     def expressions(self) -> tuple[str, ...]:
-        """Regular expressions that the id of each of these entities matches, the same to MongoDB and to ``holds``."""
-        return tuple(_expression(side) for side in self.sides)
+        """For each side, the regular expression of the ids that its patterns name; the same to MongoDB and to us."""
+        return tuple(map(_expression, self.patterns))
 
     def holds(self, entity_id: str) -> bool:
         """Tell whether an entity is one of these."""
-        return all(_compiled(side).found_in(entity_id) for side in self.sides)
+        return all(
+            _compiled(patterns).found_in(entity_id) or any(each.holds(entity_id) for each in members)
+            for patterns, members in zip(self.patterns, self.members, strict=True)
+        )
+
+    def resolved(self, find: Callable[[Selection], Members]) -> Scope:
+        """Return this scope with the members that ``find`` gives for its selections. Raises what that raises."""
+        found = ({replace(each, members=find(each)) for each in _selections(side)} for side in self.sides)
+        return Scope(tuple(_patterns(side) | own for side, own in zip(self.sides, found, strict=True)))
+
+
+def _patterns(side: Side) -> frozenset[str]:
+    return frozenset(each for each in side if isinstance(each, str))
+
+
+def _selections(side: Side) -> list[Selection]:
+    return [each for each in side if isinstance(each, Selection)]
 
 
 def check(patterns: Sequence[str], field: str) -> None:
@@ -65,11 +93,15 @@ def covers(one: Scope | None, other: Scope | None) -> bool:
     return all(any(_in_side(side, each) for each in other.sides) for side in one.sides)
 
 
-def _in_side(side: frozenset[str], patterns: frozenset[str]) -> bool:
-    """Tell whether ``side`` names all that ``patterns`` do: a ``*`` is taken as a letter that only a ``*`` matches."""
-    names = Scope((side,))
-    ids = (f"resource:{each}" if "/" in each else f"component:{each}" for each in patterns)
-    return all(names.holds(each) for each in ids)
+def _in_side(side: Side, other: Side) -> bool:
+    """Tell whether ``side`` names all that ``other`` does: a ``*`` is taken as a letter that only a ``*`` matches.
+
+    Facts change, so who is in a selection now proves nothing: only a selection covers a selection.
+    """
+    names, selections = Scope((_patterns(side),)), _selections(side)
+    ids = (f"resource:{each}" if "/" in each else f"component:{each}" for each in _patterns(other))
+    covered = (any(own.covers(each) for own in selections) for each in _selections(other))
+    return all(names.holds(each) for each in ids) and all(covered)
 
 
 @lru_cache(_REMEMBERED)

@@ -32,6 +32,7 @@ from canopsis.store.filters import SubjectQuery
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.event_log import COLLECTION, shown
 from canopsis.store.history.segments import RawGroup
+from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, check_paging, given, window
@@ -114,10 +115,11 @@ def listing(db: Store, query: EventQuery) -> Page:
         entity = id_of(*names)
     order = paging.sort or ("-timestamp" if query.entity_id else "-received")
     walk = _Walk(query, entity, order.startswith("-"), _after(paging.after))
+    matches = _matcher(db, query)
     with store_errors("reading events"):
         if order.endswith("received") or entity is None:
-            return _page(_as_received(db, walk), walk)
-        return _page(_of_entity(db, walk), walk)
+            return _page(_as_received(db, walk), walk, matches)
+        return _page(_of_entity(db, walk), walk, matches)
 
 
 def _from_a_number(db: Store, query: EventQuery) -> Page:
@@ -162,11 +164,6 @@ class _Walk:
     newest_first: bool
     after: _Mark | None
 
-    def matcher(self) -> Matcher:
-        """Return the test that an event must pass. Raises InputError."""
-        matches, scope = pattern.compile(_pattern(self.query)), self.query.paging.within
-        return matches if scope is None else lambda event: matches(event) and scope.holds(event.entity_id)
-
     def needle(self) -> bytes:
         """Return bytes that stand in the JSON of every event that is wanted."""
         names = subject.names_of(self.query) | {"entity_id": self.entity}
@@ -204,6 +201,17 @@ class _Walk:
             yield each
 
 
+def _matcher(db: Store, query: EventQuery) -> Matcher:
+    """Return the test that an event must pass. Raises InputError, StoreError."""
+    matches, scope = pattern.compile(_pattern(query)), members.narrowed(db, query).within
+    excluded = [_matcher(db, each) for each in query.excluded]
+    if scope is None and not excluded:
+        return matches
+    return lambda event: (
+        matches(event) and (scope is None or scope.holds(event.entity_id)) and not any(each(event) for each in excluded)
+    )
+
+
 def _pattern(query: EventQuery) -> Document:
     types = query.event_type
     if query.state is not None:
@@ -214,7 +222,7 @@ def _pattern(query: EventQuery) -> Document:
     if query.resource and not query.resource.strip("*"):
         # Saved views rely on it: here ``resource:*`` also finds the events without a resource.
         del found["resource"]
-    return found | ({"$nor": [_pattern(each) for each in query.excluded]} if query.excluded else {})
+    return found
 
 
 def _after(text: str) -> _Mark | None:
@@ -227,9 +235,9 @@ def _after(text: str) -> _Mark | None:
         raise InputError("after", text, "the value of next from a page of this list") from None
 
 
-def _page(found: Iterator[_Found | _Mark], walk: _Walk) -> Page:
+def _page(found: Iterator[_Found | _Mark], walk: _Walk, matches: Matcher) -> Page:
     """Return what passes the tests, up to the limit; the walk tells now and then where it is. A limit of 0 counts."""
-    matches, limit = walk.matcher(), walk.query.paging.limit
+    limit = walk.query.paging.limit
     data: list[Document] = []
     end, size, count, last = time.monotonic() + SEARCH_SECONDS, 0, 0, walk.after
     for each in found:

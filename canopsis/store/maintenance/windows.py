@@ -15,7 +15,7 @@ from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, Query, Weigh, date_of, free, given, search
+from canopsis.store.mongo.query import Listing, Page, Query, Weigh, date_of, free, given, held, search
 
 _LIST = Listing(
     rules.COLLECTION,
@@ -125,5 +125,5 @@ def _in_scope(scope: Scope | None) -> Condition:
         name = {"$replaceAll": {"input": name, "find": sign, "replacement": code}}
     hosts = {"$map": {"input": {"$ifNull": ["$rule.hosts", []]}, "in": {"$concat": ["component:", name]}}}
     ids = {"$concatArrays": [hosts, {"$ifNull": ["$rule.entities", []]}]}
-    held = {"$and": [{"$regexMatch": {"input": "$$this", "regex": each}} for each in scope.expressions]}
-    return {"rule.pattern": {"$in": [None, {}]}, "$expr": {"$allElementsTrue": [{"$map": {"input": ids, "in": held}}]}}
+    inside = {"$map": {"input": ids, "in": held(scope, "$$this")}}
+    return {"rule.pattern": {"$in": [None, {}]}, "$expr": {"$allElementsTrue": [inside]}}

@@ -6,15 +6,18 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import ClassVar
+from urllib.parse import unquote
 
 import bson
 import msgspec
 import pymongo
+from bson import Regex
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
 from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.scope import Scope
+from canopsis.core.entities.selection import Members
 from canopsis.core.matching import wildcards
 from canopsis.core.matching.search import all_words
 from canopsis.errors import InputError
@@ -81,7 +84,8 @@ class Listing:
     ``then`` has for a field another one, which orders those that are equal in it. ``always`` is a condition that all of
     its documents meet: it tells the database which index to take. ``entity`` is the field with the id of the entity
     that a document is about: a list without one is closed to those who have a scope. Of a ``personal`` one not
-    everybody sees the same: its function is told who asks.
+    everybody sees the same: its function is told who asks. ``host`` is the field with the name of the entity's host,
+    where there is one: a scope of many hosts is faster by that.
     """
 
     collection: str
@@ -94,6 +98,7 @@ class Listing:
     then: Mapping[str, str] = field(default_factory=dict)
     always: Condition = field(default_factory=dict)
     entity: str = ""
+    host: str = ""
     personal: bool = False
 
 
@@ -137,7 +142,37 @@ def reached(listing: Listing, condition: Condition, within: Scope | None) -> Con
     """Return ``condition`` for those documents alone that a scope reaches."""
     if within is None:
         return condition
-    return {"$and": [condition, *({listing.entity: {"$regex": each}} for each in within.expressions)]}
+    sides = zip(within.expressions, within.members, strict=True)
+    return {"$and": [condition, *(_on_side(listing, names, members) for names, members in sides)]}
+
+
+def _on_side(listing: Listing, names: str, members: Sequence[Members]) -> Condition:
+    choices: list[Condition] = [{listing.entity: {"$regex": names}}]
+    for each in members:
+        of_hosts = {"$and": [_of_hosts(listing, each), {listing.entity: {"$nin": list(each.but)}}]}
+        choices += [of_hosts, {listing.entity: {"$in": list(each.also)}}]
+    # Twice negated, no index serves it: with thousands of names, trying out indexes takes longer than reading.
+    return {"$nor": [{"$nor": choices}]} if members else choices[0]
+
+
+def _of_hosts(listing: Listing, members: Members) -> Condition:
+    if listing.host:
+        return {listing.host: {"$in": list(map(unquote, members.hosts))}}
+    return {listing.entity: {"$in": list(map(Regex, members.expressions))}}
+
+
+def held(scope: Scope, entity_id: str) -> Document:
+    """Return what ``reached`` asks as an expression, which is slower; ``entity_id`` is the expression of an id."""
+
+    def matches(expression: str) -> Document:
+        return {"$regexMatch": {"input": entity_id, "regex": expression}}
+
+    def among(members: Members) -> Document:
+        but, also = ({"$in": [entity_id, {"$literal": list(ids)}]} for ids in (members.but, members.also))
+        return {"$cond": [{"$or": list(map(matches, members.expressions))}, {"$not": [but]}, also]}
+
+    sides = zip(scope.expressions, scope.members, strict=True)
+    return {"$and": [{"$or": [matches(names), *map(among, members)]} for names, members in sides]}
 
 
 def one(db: Store, collection: str, key: object, weigh: Weigh = free) -> Document | None:
@@ -242,19 +277,23 @@ def window(since: object | None, until: object | None) -> Condition | None:
 def condition_of(pattern: Condition) -> Condition:
     """Return the MongoDB condition of a search's pattern: ``$like`` and ``$word`` become ``$regex``."""
     found = {field: _translated(field, wanted) for field, wanted in pattern.items()}
-    dotted = [_of_dotted(field, found.pop(field)) for field in pattern if is_dotted_info(field)]
+    dotted = [_of_dotted(field, found.pop(field)) for field in pattern if _is_dotted_info(field)]
     return found | ({"$expr": {"$and": dotted}} if dotted else {})
 
 
-def is_dotted_info(field: str) -> bool:
+def _is_dotted_info(field: str) -> bool:
     """Tell whether ``field`` is an info with a dot in its name: MongoDB would read that as a path."""
     return field.startswith(f"{INFOS}.") and field.count(".") > 1
 
 
-def values_of(field: str) -> Document:
-    """Return the expression for the values of a field, as a list: empty where a document lacks it."""
+def value_of(field: str) -> object:
+    """Return the expression for a field of a document."""
     name = {"$literal": field.partition(".")[2]}
-    value = {"$getField": {"field": name, "input": f"${INFOS}"}} if is_dotted_info(field) else f"${field}"
+    return {"$getField": {"field": name, "input": f"${INFOS}"}} if _is_dotted_info(field) else f"${field}"
+
+
+def as_list(value: object) -> Document:
+    """Return the expression for the values of an expression, as a list: empty where it has none."""
     known: Document = {"$ifNull": [value, []]}
     return {"$cond": [{"$isArray": [known]}, known, [value]]}
 
@@ -268,7 +307,7 @@ def _of_dotted(field: str, wanted: object) -> Document:
     elif "$regex" in test:
         matches = {"$regexMatch": {"input": "$$this", "regex": test["$regex"]}}
         holds = {"$cond": [{"$eq": [{"$type": "$$this"}, "string"]}, matches, False]}
-    return {"$anyElementTrue": [{"$map": {"input": values_of(field), "in": holds}}]}
+    return {"$anyElementTrue": [{"$map": {"input": as_list(value_of(field)), "in": holds}}]}
 
 
 def _translated(field: str, wanted: object) -> object:

@@ -193,6 +193,20 @@ def test_what_is_beyond_the_perimeter_is_never_told(server, site_db):
         assert "theirs" not in str(found)
 
 
+def test_a_scope_by_facts_follows_its_entities(server, site_db):
+    rules.put(site_db, RuleUpdate(KIND.name, {"id": "net", "rights": ["alarms:read"], "facts": ["team:net"]}))
+    host = {"_id": "component:sw1", "type": "component", "name": "sw1", "component": "sw1", "team": "net"}
+    site_db.entities.insert_one(host)
+    add_user(site_db, "nina", "net")
+    eventually(lambda: opened_now(server, "nina") == 200)
+    with closing(Stream(server, role="nina")) as stream:
+        add(site_db, "of-nobody", component="sw2", entity_id="resource:sw2/port")
+        add(site_db, "of-net", component="sw1", entity_id="resource:sw1/port")
+        assert "of-nobody" not in str(stream.told("of-net"))
+        site_db.entities.update_one({"_id": host["_id"]}, {"$set": {"team": "db"}})
+        stream.until(lambda each: each.data == {"reason": "access"})
+
+
 def test_b13_one_stream_tells_of_several_lists(server, site_db):
     views = "?view=component%3Dtabs%26state%3D2&view=component%3Dnone&view=component%3Dtabs%26state%3D1"
     with closing(Stream(server, views, "operator")) as stream:

@@ -247,6 +247,10 @@ def test_count_of_open_alarms(filled):
     found = {(each.state, each.acknowledged, each.snoozed): each.count for each in standing}
     assert found == {(0, True, False): 13, (0, False, False): 12, (2, False, False): 24, (2, False, True): 1}
     assert min(each.oldest for each in standing) == alarm(0)["created"]
+    filled.alarms.update_one({"_id": "a002"}, {"$set": {"maintenance": {"window": "w"}}})
+    filled.alarms.update_many({"_id": {"$in": ["a006", "a010"]}}, {"$set": {"pending_until": 5.0}})
+    found = {(each.maintenance, each.pending, each.count) for each in alarms.standing_by_state(filled)}
+    assert {each for each in found if any(each[:2])} == {(True, False, 1), (False, True, 2)}
 
 
 PART = {"component": "h1", "parents": ["component:h1"]}

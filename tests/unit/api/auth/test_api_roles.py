@@ -6,8 +6,11 @@ import pytest
 from api_fakes import Api, alarm, event, sha256
 
 from canopsis.api.http.call import Endpoint, lowest_of
+from canopsis.core.entities.selection import Members
 from canopsis.core.rules.role import Role
+from canopsis.errors import InputError
 from canopsis.store.access.users import AuthKey, User
+from canopsis.store.lists import members
 
 WEB = Role(id="web-team", rights=["alarms:*", "events:create", "entities:read"], perimeter=["web*"])
 DATABASES = Role(id="databases", rights=["alarms:read"], perimeter=["db1", "db2/disk"])
@@ -76,6 +79,28 @@ def test_a_source_sends_events_of_its_perimeter_alone(api):
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event(component="db1")) == 400
     answer = api.call("POST", "/api/v1/events", person(api, ["web-team"]), json=[event(), event(component="db1")])
     assert [each["status"] for each in answer.json["data"]] == ["accepted", "refused"]
+
+
+def test_a_scope_by_facts_holds_for_items_actions_and_events(api):
+    api.database.answers[members.find] = lambda found: Members(frozenset({found.text.removeprefix("team:")}))
+    for host, statuses in (("web1", [200, 202, 202]), ("db1", [404, 404, 400])):
+        api.database.roles[host] = Role(id=host, rights=["*:*"], facts=[f"team:{host}"])
+        assert [
+            status(api, [host], "GET", "/api/v1/alarms/a1"),
+            status(api, [host], "POST", "/api/v1/alarms/a1/ack"),
+            status(api, [host], "POST", "/api/v1/events", json=event()),
+        ] == statuses
+    assert status(api, ["web1"], "GET", "/api/v1/dead-letters") == 403
+
+
+def test_a_scope_with_too_many_members_gives_nothing(api):
+    def refuse(_selection: object):
+        raise InputError("team", "all", "a rarer one")
+
+    api.database.answers[members.find] = refuse
+    api.database.roles["all"] = Role(id="all", rights=["*:*"], facts=["team:all"])
+    answer = api.call("GET", "/api/v1/alarms", person(api, ["all"]))
+    assert (answer.status_code, answer.json["field"]) == (403, "facts")
 
 
 def test_what_is_about_the_whole_site_is_closed_to_who_has_a_perimeter(api):

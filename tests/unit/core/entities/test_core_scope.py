@@ -6,9 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
-from canopsis.core.entities import scope
+from canopsis.core.entities import scope, selection
 from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.entities.scope import Scope, covers, within
+from canopsis.core.entities.selection import Members
 from canopsis.core.rules.role import Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule
@@ -87,3 +88,67 @@ def test_a_role_that_says_nothing_is_refused(field, value):
     with pytest.raises(InvalidRule) as refused:
         parse(Role, document)
     assert refused.value.field == field
+
+
+def of_facts(*facts: str, perimeter: tuple[str, ...] = ()) -> Scope | None:
+    return Role(id="own", rights=["*:*"], facts=list(facts), perimeter=list(perimeter)).scope()
+
+
+def test_a_scope_by_facts_holds_nobody_until_its_members_are_known():
+    found = of_facts("team:network", perimeter=("db1",))
+    assert found is not None
+    ids = [id_of("db1"), id_of("a/b"), id_of("a/b", "new"), id_of("a/b", "db"), id_of("c", "own"), id_of("c")]
+    ids.append(connector_id("a/b", "x"))
+    assert [each for each in ids if found.holds(each)] == ids[:1]
+    members = Members(frozenset({"a%2Fb"}), but=frozenset({ids[3]}), also=frozenset({ids[4]}))
+    resolved = found.resolved(lambda _selection: members)
+    assert [each for each in ids if resolved.holds(each)] == [*ids[:3], ids[4]]
+    assert resolved != found
+    assert of_facts() is None
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "does"),
+    [
+        ("team:a", "team:a", 1),
+        ("team:a", "infos.site:x team:a", 1),
+        ("team:a infos.site:x", "team:a", 0),
+        ("team:a team:b", "team:a", 1),
+        ("team:a", "team:a team:b", 0),
+        ("tag:a", "tag:a tag:b", 1),
+        ("tag:a tag:b", "tag:a", 0),
+        ("team:a", "owner:a", 0),
+    ],
+)
+def test_which_facts_cover_which(one, other, does):
+    assert covers(of_facts(one, "owner:x"), of_facts(other)) == does
+
+
+def test_names_and_facts_never_cover_each_other():
+    team = of_facts("team:a")
+    assert team is not None
+    assert not covers(team.resolved(lambda _selection: Members(frozenset({"web1"}))), of_facts(perimeter=("web1",)))
+    assert not covers(of_facts(perimeter=("*",)), team)
+
+
+@pytest.mark.parametrize(
+    "entry", ["", "network", "team:a word", "-team:a", "host:a", 'team:""', "infos.$a:b", "team:a*b*c*d*", "team:a\n"]
+)
+def test_what_is_no_selection_is_refused(entry):
+    with pytest.raises(InvalidRule) as refused:
+        parse(Role, {"id": "own", "rights": ["*:read"], "facts": ["team:a", entry]})
+    assert refused.value.field == "facts[1]"
+
+
+def test_the_expressions_of_members_find_their_hosts_and_no_others():
+    names = [f"web.{number}" for number in range(2000)]
+    expressions = Members(frozenset(names[::2])).expressions
+    assert len(expressions) > 1
+    found = [name for name in (*names, "webx2") if any(re.search(each, id_of(name, "disk")) for each in expressions)]
+    assert found == names[::2]
+    assert Members().expressions == ()
+
+
+def test_a_selection_has_the_fields_of_alarms():
+    found = selection.read('parent:sw1 infos."rack row":"b 2"', "facts")
+    assert found.terms == {("parents", frozenset({"sw1"})), ("infos.rack row", frozenset({"b 2"}))}
