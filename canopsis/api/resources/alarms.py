@@ -16,6 +16,7 @@ from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.errors import RequestError
 from canopsis.store import alarm_steps, alarms
 from canopsis.store.alarms import MOST_STEPS, AlarmQuery
+from canopsis.store.lists import groups
 
 resource = Resource("alarms", service="alarms")
 
@@ -33,6 +34,13 @@ class StepsQuery(msgspec.Struct, frozen=True):
 
 resource.listing(
     "/alarms", "List alarms, by default the open ones, the newest first.", alarms.listing, AlarmQuery, answer=Alarm
+)
+resource.listing(
+    "/alarm-groups",
+    "Count alarms by the values of a field, the largest group first.",
+    groups.listing,
+    groups.GroupQuery,
+    answer=groups.Group,
 )
 resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", WHOLE, answer=Alarm)
 

@@ -3,8 +3,10 @@
 import pytest
 
 from canopsis.api.http.arguments import read_object
+from canopsis.core.entities.scope import Scope
 from canopsis.errors import InputError
 from canopsis.store import alarms
+from canopsis.store.lists import groups
 
 MARK = {"author": "ann", "message": "", "t": 1.0}
 WINDOW = {"window": "sunday", "type": "maintenance", "reason": "", "author": "ann", "until": None}
@@ -69,3 +71,38 @@ def test_a_wrong_info_is_named(given, field):
     with pytest.raises(InputError) as refused:
         read_object(alarms.AlarmQuery, given, 0.0)
     assert refused.value.field == field
+
+
+def grouped(store, scope=None, **asked) -> list[tuple]:
+    page = groups.listing(store, read_object(groups.GroupQuery, asked, 0.0, within=scope))
+    return [tuple(each.values()) for each in page.data]
+
+
+@pytest.mark.usefixtures("stored")
+def test_groups_have_their_count_their_worst_state_and_what_is_unhandled(store):
+    store.alarms.update_one({"_id": "d"}, {"$set": {"state": 3}})
+    assert grouped(store, by="team") == [(None, 3, 2, 1), ("network", 2, 2, 1), ("db", 1, 2, 0)]
+    by_site = [(None, 3, 2, 0), ("lyon", 1, 2, 0), ("paris", 2, 2, 2), ("parma", 1, 1, 1)]
+    assert grouped(store, by="infos.site", sort="value") == by_site
+    assert grouped(store, by="infos.floor", q="infos.floor:*") == [("3", 2, 2, 1)]
+    assert grouped(store, by="infos.k8s.io/app", unhandled=True) == [("shop", 2, 2, 2), ("$x", 1, 1, 1)]
+    assert grouped(store, by="window", sort="state", q="-pending:no") == [(None, 1, 2, 0)]
+    assert grouped(store, Scope((frozenset({"c"}),)), by="parent") == [("sw1", 1, 1, 1), ("sw2", 1, 1, 1)]
+
+
+@pytest.mark.usefixtures("stored")
+def test_groups_come_in_pages(store):
+    asked = ({"limit": 2}, {"start": 2}, {"limit": 0}, {"team": "none"})
+    pages = [groups.listing(store, read_object(groups.GroupQuery, each | {"by": "team"}, 0.0)) for each in asked]
+    assert [(each.total, len(each.data), each.next) for each in pages] == [
+        (3, 2, 2),
+        (3, 1, None),
+        (3, 0, None),
+        (0, 0, None),
+    ]
+
+
+@pytest.mark.parametrize("by", ["output", "infos", "infos.$a", "infos.a\0"])
+def test_a_field_that_makes_no_groups_is_refused(by):
+    with pytest.raises(InputError, match=r"by: .* team, owner"):
+        read_object(groups.GroupQuery, {"by": by}, 0.0)

@@ -1,0 +1,108 @@
+"""Counts alarms by the values of a field."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Annotated
+
+import msgspec
+
+from canopsis.core.entities import subject
+from canopsis.core.entities.facts import INFOS, is_info_name
+from canopsis.core.entities.selection import FIELDS
+from canopsis.core.parameters import ANY_KEY, PRINTABLE, text
+from canopsis.store import alarms
+from canopsis.store.alarms import HANDLED_BY, AlarmQuery
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, as_list, check_paging, reached, sort_order, value_of
+
+_FIELDS = {name: name for name in (*subject.NAMES, "state", "status")} | subject.ALIASES | FIELDS
+_FIELDS |= {"window": "maintenance.window", "acked_by": "ack.author"}
+
+_BY_BADNESS = [0, 1, 3, 2]
+"""The states, the worst last."""
+
+_GROUP_BYTES = 300
+
+_LIST = Listing(
+    alarms.COLLECTION,
+    {"count": "count", "unhandled": "unhandled", "state": "badness", "value": "_id"},
+    "-count",
+    ("value",),
+    entity="entity_id",
+    host="component",
+)
+
+
+def _field(name: str, _now: float) -> str:
+    family, _, key = name.partition(".")
+    if name not in _FIELDS and not (family == INFOS and is_info_name(key)):
+        raise ValueError(name)
+    return _FIELDS.get(name, name)
+
+
+_BY = replace(
+    text("The field to group by."),
+    allowed=", ".join([*_FIELDS, INFOS + ANY_KEY]),
+    read=_field,
+    schema={"type": "string", "pattern": f"^({'|'.join(_FIELDS)}|{INFOS}[.][^$ ]{PRINTABLE[1:-1]})$"},
+)
+
+
+class GroupQuery(AlarmQuery, frozen=True):
+    """Which alarms, and ``by`` which of their fields they are counted."""
+
+    LIST = _LIST
+
+    by: Annotated[str, _BY] = "component"
+
+
+class Group(msgspec.Struct):
+    """The alarms that have a ``value``, null for those without one. ``state`` is their worst: critical before unknown.
+
+    An alarm with several values, such as tags, counts in the group of each.
+    """
+
+    value: str | None
+    count: int
+    state: int
+    unhandled: int
+
+
+def listing(db: Store, query: GroupQuery) -> Page:
+    """Return a page of groups, the largest first by default. Raises InputError, StoreError."""
+    paging = query.paging
+    check_paging(paging)
+    paging.weigh(_GROUP_BYTES * paging.limit)
+    order = dict(sort_order(paging.sort or _LIST.default_sort, _LIST))
+    order |= {} if paging.sort.endswith("value") else {"_id": 1}
+    page: list[Document] = [{"$sort": order}, {"$skip": paging.skip}, {"$limit": paging.limit or 1}]
+    stages = [{"$match": reached(_LIST, alarms.condition(query), paging.within)}, *_grouping(query.by)]
+    with store_errors("counting alarms"):
+        [found] = db[_LIST.collection].aggregate([*stages, {"$facet": {"page": page, "all": [{"$count": "n"}]}}])
+    total, end = sum(each["n"] for each in found["all"]), paging.skip + paging.limit
+    data = [_shown(each) for each in found["page"][: paging.limit]]
+    return Page(total, data, next=end if data and end < total else None)
+
+
+def _grouping(field: str) -> list[Document]:
+    """Return the stages that count. Lists are taken apart after a first grouping, when there are few documents."""
+    unmarked = [{"$lte": [f"${name}", None]} for name in HANDLED_BY]
+    needs_somebody = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
+    badness = {"$max": {"$indexOfArray": [_BY_BADNESS, "$state"]}}
+    first = {"_id": value_of(field), "count": {"$sum": 1}, "unhandled": {"$sum": needs_somebody}, "badness": badness}
+    # As texts: a search does not tell the number 3 from the text either.
+    texts = {"$setUnion": [{"$map": {"input": as_list("$_id"), "in": {"$toString": "$$this"}}}]}
+    sums = {"count": {"$sum": "$count"}, "unhandled": {"$sum": "$unhandled"}, "badness": {"$max": "$badness"}}
+    return [
+        {"$group": first},
+        {"$set": {"value": texts}},
+        {"$unwind": {"path": "$value", "preserveNullAndEmptyArrays": True}},
+        {"$group": {"_id": "$value"} | sums},
+    ]
+
+
+def _shown(found: Document) -> Document:
+    group = Group(found["_id"], found["count"], _BY_BADNESS[found["badness"]], found["unhandled"])
+    return msgspec.structs.asdict(group)
