@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import product
 from typing import Literal
 
 from flask import Response, request
@@ -23,6 +24,7 @@ from canopsis.core import health
 from canopsis.core.alarms.status import STATES
 from canopsis.core.health import Facts
 from canopsis.errors import StoreError
+from canopsis.store.alarms import Standing
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("prometheus", service="prometheus", prefix="")
@@ -131,17 +133,23 @@ def _consumers(seen: Seen) -> Iterator[Sample]:
         yield (queue.name,), float(queue.consumers)
 
 
+_MARKS = ("acknowledged", "snoozed", "maintenance", "pending")
+
+
 def _open(seen: Seen) -> Iterator[Sample]:
     if seen.counts is not None:
-        counts = {(each.state, each.acknowledged, each.snoozed): each.count for each in seen.counts.alarms}
-        for number, state in enumerate(STATES):
-            for flags in ((False, False), (False, True), (True, False), (True, True)):
-                yield (state, *(str(flag).lower() for flag in flags)), float(counts.get((number, *flags), 0))
+        counts = {_kind(each): each.count for each in seen.counts.alarms}
+        for labels in product(STATES, *[("false", "true")] * len(_MARKS)):
+            yield labels, float(counts.get(labels, 0))
 
 
 def _oldest(seen: Seen) -> Iterator[Sample]:
     for each in seen.counts.alarms if seen.counts is not None else ():
-        yield (STATES[each.state], str(each.acknowledged).lower(), str(each.snoozed).lower()), each.oldest
+        yield _kind(each), each.oldest
+
+
+def _kind(alarms: Standing) -> tuple[str, ...]:
+    return STATES[alarms.state], *(str(getattr(alarms, each)).lower() for each in _MARKS)
 
 
 def _answers(_seen: Seen) -> Iterator[Sample]:
@@ -212,14 +220,14 @@ FIGURES = (
         "alarms_open",
         "gauge",
         "Open alarms, counted every ten seconds.",
-        labels=("state", "acknowledged", "snoozed"),
+        labels=("state", *_MARKS),
         read=_open,
     ),
     Figure(
         "alarms_oldest_timestamp_seconds",
         "gauge",
         "When the oldest open alarm began, in seconds since the epoch.",
-        labels=("state", "acknowledged", "snoozed"),
+        labels=("state", *_MARKS),
         read=_oldest,
     ),
     Figure("dead_letters_recent", "gauge", "Dead letters of the last five minutes.", read=_letters),

@@ -84,7 +84,7 @@ def prometheus(web, tmp_path):
 def test_it_scrapes_and_judges(web, prometheus, site_db):
     site_db[alarms.COLLECTION].insert_many([an_alarm("a", 2), an_alarm("b", 1)])
     eventually(lambda: prometheus.ask('up{job="canopsis"} == 1'))
-    found = prometheus.ask('canopsis_alarms_open{state="critical", acknowledged="false", snoozed="false"}')
+    found = prometheus.ask('canopsis_alarms_open{state="critical", acknowledged="false", snoozed="false"} > 0')
     assert [each["value"][1] for each in found] == ["1"]
     assert {each["metric"]["server"] for each in prometheus.ask("canopsis_server_up == 1")} == {
         "mongodb",

@@ -46,7 +46,7 @@ class TestFigures:
         api = working()
         counters = {"alarm": {"in": 9, "forwarded": 6, "dropped": 2, "dead": 1, "seconds": 0.5}}
         api.database.living[1] |= {"counters": counters, "sources": [{"source": "nagios/n1", "late": 3}]}
-        api.database.standing = [Standing(2, acknowledged=True, snoozed=False, count=4, oldest=17.0)]
+        api.database.standing = [Standing(2, acknowledged=True, snoozed=False, count=4, oldest=17.0, maintenance=True)]
         api.database.unsent, api.database.letters, api.broker.waiting["Engine_alarm.00"] = 7, (5, "bad"), 12
         traffic.SHARED.count(404, 0.5)
         found = scraped(api)
@@ -63,9 +63,9 @@ class TestFigures:
         assert found["canopsis_source_events_total"] == {(LIVING["_id"], "nagios/n1", "late"): 3}
         assert found["canopsis_queue_messages"][("Engine_alarm.00",)] == 12
         assert found["canopsis_queue_consumers"][("Engine_alarm.00",)] == 1
-        assert found["canopsis_alarms_open"][("critical", "true", "false")] == 4
+        assert found["canopsis_alarms_open"][("critical", "true", "false", "true", "false")] == 4
         assert sum(found["canopsis_alarms_open"].values()) == 4
-        assert found["canopsis_alarms_oldest_timestamp_seconds"] == {("critical", "true", "false"): 17}
+        assert found["canopsis_alarms_oldest_timestamp_seconds"] == {("critical", "true", "false", "true", "false"): 17}
         assert found["canopsis_web_answers_total"][("404",)] >= 1
         assert found["canopsis_web_seconds_total"][()] >= 0.5
         assert (found["canopsis_dead_letters_recent"], found["canopsis_notifications_waiting"]) == ({(): 5}, {(): 7})
