@@ -8,6 +8,7 @@ import { Alarms } from "./alarms/screen.js";
 import { HeartbeatCall } from "./lists/heartbeat.js";
 import { Roles } from "./lists/roles.js";
 import { Status } from "./lists/status.js";
+import { Maintenance } from "./maintenance/screen.js";
 
 /** @typedef {{name: string, title: string, group?: string, path: string, columns?: string, view?: any, about?: any, filter?: Record<string, string>}} Screen
  *   `filter` is what its list begins with; `about` shows more in the details of an item
@@ -18,6 +19,7 @@ export const SCREENS = [
   { name: "alarms", title: "Alarms", path: "/api/v1/alarms", view: Alarms },
   { name: "events", title: "Events", path: "/api/v1/events", columns: "received state event_type component resource output connector_name", filter: { not: "connector:Engine" } },
   { name: "entities", title: "Entities", path: "/api/v1/entities", columns: "name type component connectors created" },
+  { name: "maintenance", title: "Maintenance", path: "/api/v1/maintenance-windows", columns: "reason status period repeat type covers requested_by", view: Maintenance },
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
   { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },
   { name: "silence-rules", title: "Silence", group: "Rules", path: "/api/v1/silence-rules", columns: "id enabled priority watch after state description updated" },

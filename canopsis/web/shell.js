@@ -28,7 +28,7 @@ export function Shell() {
   if (!shown) return html`<main class="empty"><p>${t("Your roles do not give access to any screen.")}</p><${Account} /></main>`;
   const View = shown.view ?? List;
   return html`
-    ${!state.board && html`<header class="top"><a class="brand" href=${link({})} onClick=${follow}><i class="logo"></i><span>Canopsis</span></a>
+    ${!state.board && html`<header class="top"><a class="brand" aria-label="Canopsis" href=${link({})} onClick=${follow}><i class="logo"></i><span>Canopsis</span></a>
       <${Ways} open=${open} shown=${shown} />${shown.name === "alarms" && html`<${Badge} />`}<${Account} /></header>`}
     <${View} key=${shown.name} screen=${shown} />
     <${Dialog} /><${Toast} />`;

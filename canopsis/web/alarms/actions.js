@@ -3,12 +3,14 @@ import { getOne, post, Problem } from "../base/api.js";
 import { below, operation } from "../base/document.js";
 import { may } from "../base/me.js";
 import { number, t, title } from "../base/text.js";
+import { mayPlan } from "../maintenance/form.js";
+import { maintain } from "../maintenance/quick.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 
 /** @typedef {import("../base/document.js").Operation} Operation */
 /** @typedef {import("./list.js").Row} Row */
-/** @typedef {{name: string, label: string, key: string, undo: string, operation: Operation}} Action */
+/** @typedef {{name: string, label: string, key: string, undo: string, operation?: Operation}} Action maintenance has no `operation`: it saves a window */
 
 const ONE = "/api/v1/alarms/{alarm_id}";
 const MANY = "/api/v1/alarms/actions";
@@ -39,11 +41,12 @@ export function actions() {
   const found = below(ONE).map((path) => operation("POST", path)).filter((each) => each && may(each));
   const names = found.map((each) => each?.path.split("/").pop() ?? "");
   const order = (/** @type {string} */ name) => (KNOWN.findIndex((each) => each.name === name) + 100) % 100;
-  return names.sort((one, other) => order(one) - order(other)).map((name) => {
+  const listed = names.sort((one, other) => order(one) - order(other)).map((name) => {
     const known = KNOWN.find((each) => each.name === name);
     const own = /** @type {Operation} */ (found.find((each) => each?.path.endsWith(`/${name}`)));
     return { name, label: t(known?.label ?? title(name)), key: known?.key ?? "", undo: known?.undo ?? "", operation: own };
   });
+  return mayPlan() ? [...listed, { name: "maintenance", label: t("Maintenance"), key: "m", undo: "" }] : listed;
 }
 
 /**
@@ -52,6 +55,10 @@ export function actions() {
  */
 export async function act(action, rows, asks = false) {
   if (!rows.length) return;
+  if (!action.operation) {
+    await maintain(rows);
+    return;
+  }
   const { event_id: _, message, ...own } = action.operation.body?.properties ?? {};
   const properties = { ...own, message };
   if (own.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };

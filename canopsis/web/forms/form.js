@@ -15,10 +15,11 @@ const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
  * @param {{schema: Schema, act: (given: Values) => Promise<unknown>, done: () => void, value?: Values, button?: string,
- *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>}} props
+ *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>}} props
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
+ *   on request; `effect` does both, and what it returns always stands beside the fields
  */
-export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview }) {
+export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview, effect }) {
   const [drafts, setDrafts] = useState(() => draftsOf(schema, value));
   const [problem, setProblem] = useState(/** @type {Problem | null} */ (null));
   const [busy, setBusy] = useState(false);
@@ -28,12 +29,16 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
   /** The drafts that were sent last: a check begun while they were typed must not wipe out what sending them said. */
   const sent = useRef(/** @type {any} */ (null));
   const result = useRef(/** @type {any} */ (null));
+  const box = useRef(/** @type {any} */ (null));
   useEffect(() => result.current?.scrollIntoView({ block: "start" }), [seen]);
+  useEffect(() => {
+    if (sent.current === drafts) box.current.querySelector("[role=alert]")?.scrollIntoView({ block: "center" });
+  }, [problem]);
 
   /** @param {Problem} found */
   const isAwaited = ({ field, facts }) => {
     const owner = ownerOf(schema, drafts, field);
-    return facts.missing || (owner && !touched.current.has(owner.name));
+    return facts.missing || (!effect && owner && !touched.current.has(owner.name));
   };
   /** @param {(given: Values) => Promise<unknown>} attempt @param {() => boolean} [isWanted] while somebody is typing */
   const attempted = async (attempt, isWanted) => {
@@ -49,10 +54,14 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
     return !found;
   };
   useEffect(() => {
-    if (!check || !touched.current.size) return undefined;
+    if (!effect && !(check && touched.current.size)) return undefined;
     let isLatest = true;
-    const look = async (/** @type {Values} */ given) => check(given);
-    const timer = setTimeout(() => attempted(look, () => isLatest && sent.current !== drafts), PAUSE);
+    const look = async () => {
+      let found = null;
+      await attempted(async (given) => (found = await (effect ?? check)?.(given)), () => isLatest && sent.current !== drafts);
+      if (effect && isLatest) setSeen(found);
+    };
+    const timer = setTimeout(look, touched.current.size ? PAUSE : 0);
     return () => {
       isLatest = false;
       clearTimeout(timer);
@@ -61,7 +70,7 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
 
   const change = (/** @type {typeof drafts} */ after) => {
     for (const [name, each] of fieldsOf(schema)) if (after[name] !== drafts[name]) touched.current.add(each["x-name"] ?? name);
-    setSeen(null);
+    if (!effect) setSeen(null);
     setDrafts(after);
   };
   const submit = async (/** @type {Event} */ event) => {
@@ -73,9 +82,9 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
     if (good) done();
   };
   const wrong = problem && { field: problem.field, message: problem.message.replace(OWNER, "$1") };
-  return html`<form onSubmit=${submit} novalidate>
-    <${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} />
-    ${seen && html`<div ref=${result}>${seen}</div>`}
+  return html`<form ref=${box} onSubmit=${submit} novalidate>
+    <div><${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
+    ${effect ? html`<section class="effect" tabindex="0" aria-label=${t("Preview")} aria-live="polite">${seen}</section>` : seen && html`<div ref=${result}>${seen}</div>`}
     <footer><button type="button" class="quiet" onClick=${done}>${t("Cancel")}</button>
       ${preview && html`<button type="button" onClick=${() => attempted(async (given) => setSeen(await preview(given)))}>${t("Try")}</button>`}
       <button class="main" disabled=${busy}>${button}</button></footer>

@@ -9,7 +9,7 @@ import { number, t } from "../base/text.js";
 import { ask } from "../ui/dialog.js";
 import { useKeys } from "../ui/keys.js";
 import { Search } from "../ui/search.js";
-import { complain, say } from "../ui/toast.js";
+import { complain, say, undo } from "../ui/toast.js";
 import { formOf } from "./rules.js";
 import { Table } from "./table.js";
 import { Thing } from "./thing.js";
@@ -20,8 +20,11 @@ import { Trial, trying } from "./trial.js";
 
 const PAGE = 100;
 
-/** @param {{screen: Screen}} props */
-export function List({ screen }) {
+/**
+ * @param {{screen: Screen, tools?: (again: () => void) => any, details?: any, cells?: import("./table.js").Cells}} props
+ *   a screen may bring its own `tools` for the usual buttons, and its own `details` of an item
+ */
+export function List({ screen, tools, details = Thing, cells }) {
   const { path, title: name, columns = "" } = screen;
   const state = useStore(route);
   const filter = filterOf(state);
@@ -37,7 +40,7 @@ export function List({ screen }) {
   };
   const again = () => read(null).catch(complain);
   useEffect(() => void again(), [asked]);
-  useKeys(() => [{ key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
+  useKeys(() => [{ key: "u", label: t("Undo"), act: undo }, { key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
 
   const one = pathOfOne(path);
   const answer = operation("GET", path)?.answer;
@@ -47,15 +50,14 @@ export function List({ screen }) {
       <${Search} parameters=${parameters} filter=${filter} change=${filterBy} />
       <span class="count">${page && number(page.total)}${page?.exact === false ? "+" : ""}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
-      <${Trial} path=${path} />
-      <${New} path=${path} name=${t(name)} done=${again} />
+      ${tools?.(again) ?? html`<${Trial} path=${path} /><${New} path=${path} name=${t(name)} done=${again} />`}
     </div>
     <section class="list" tabindex="0" aria-label=${t(name)}>
-      ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columns} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
+      ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columns} cells=${cells} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
       ${page && !page.data.length && html`<p class="empty">${t("Nothing to show.")}</p>`}
       ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
     </section>
-    ${state.item && html`<${Thing} key=${state.item} path=${path} id=${state.item} row=${item} about=${screen.about} done=${again} />`}
+    ${state.item && html`<${details} key=${state.item} path=${path} id=${state.item} row=${item} about=${screen.about} done=${again} />`}
   </main>`;
 }
 

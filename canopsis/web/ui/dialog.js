@@ -22,7 +22,7 @@ const close = () => asked.set(null);
  * @param {import("../base/document.js").Schema} schema
  * @param {(given: Record<string, any>) => Promise<unknown>} act
  * @param {{value?: Record<string, any>, button?: string, check?: (given: Record<string, any>) => Promise<unknown>,
- *   preview?: (given: Record<string, any>) => Promise<any>}} [options] those of a form
+ *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>}} [options] those of a form
  */
 export const ask = (title, schema, act, options = {}) =>
   open(title, (done) => html`<${Form} schema=${schema} act=${act} done=${done} ...${options} />`);

@@ -1,0 +1,92 @@
+/** The details of a window: when, what, who, its comments and its actions. */
+import { address, call, get, post } from "../base/api.js";
+import { operation, pathOfOne } from "../base/document.js";
+import { html, useEffect, useState } from "../base/html.js";
+import { may } from "../base/me.js";
+import { change } from "../base/route.js";
+import { brief, exact, t, title } from "../base/text.js";
+import { repeatInWords } from "../forms/schedule.js";
+import { ask, confirm } from "../ui/dialog.js";
+import { shown } from "../ui/format.js";
+import { complain } from "../ui/toast.js";
+import { inWords } from "./days.js";
+import { CALENDAR } from "./exchange.js";
+import { edit, placeOfWindow } from "./form.js";
+import { nameOf } from "./periods.js";
+import { previewOf, someOf, WINDOWS } from "./preview.js";
+
+/** @typedef {import("./preview.js").Window} Window */
+
+const FACTS = ["description", "requested_by", "author", "updated", "id"];
+
+/** @param {Window} window */
+export function stageOf({ enabled, active, next }) {
+  if (enabled === false) return t("Turned off");
+  return t(active ? "In progress" : next ? "Upcoming" : "Ended");
+}
+
+/**
+ * Returns the running or next period in words; without one, the first.
+ * @param {Window} window
+ */
+export const periodOf = ({ next, start = 0, stop }) =>
+  inWords(next ?? { start: new Date(start).getTime() / 1000, stop: stop ? Date.parse(stop) / 1000 : null });
+
+/** @param {{id: string, done: () => void}} props `done` is told of each change */
+export function Details({ id, done }) {
+  const [found, setFound] = useState(/** @type {{window: Window, etag: string} | null} */ (null));
+  const read = () => get(placeOfWindow(id)).then(({ data, etag }) => setFound({ window: data[0], etag }), complain);
+  useEffect(() => void read(), [id]);
+  return html`<aside class="drawer window" aria-label=${t("Details")}>
+    <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
+    ${found && html`<header><h2>${nameOf(found.window)}</h2><p><b>${stageOf(found.window)}</b> ${periodOf(found.window)}</p></header>
+      ${found.window.unusable && html`<p class="error">${found.window.unusable}</p>`}
+      <${Buttons} ...${found} changed=${() => (done(), read())} deleted=${() => (change({ item: "" }), done())} />
+      <${Facts} window=${found.window} />
+      <${Comments} comments=${found.window.comments ?? []} />
+      ${found.window.next && html`<${Effect} key=${found.etag} window=${found.window} />`}`}
+  </aside>`;
+}
+
+/** @param {{window: Window, etag: string, changed: () => void, deleted: () => void}} props */
+function Buttons({ window, etag, changed, deleted }) {
+  const [one, place, name] = [pathOfOne(WINDOWS), placeOfWindow(window.id), nameOf(window)];
+  const commenting = operation("POST", `${one}/comments`);
+  const comment = () => ask(t("Comment"), commenting?.body ?? {}, (given) => post(`${place}/comments`, given).then(changed), { button: t("Save") });
+  const end = () => confirm(t(window.rrule ? "End this period of {name} now? Later ones stay." : "End {name} now?", { name }), () => post(`${place}/end`).then(changed));
+  const remove = () => confirm(t("Delete {name} with all its periods?", { name }), () => call("DELETE", place).then(deleted));
+  return html`<div class="actions" role="group" aria-label=${t("Actions")}>
+    ${window.active && may(operation("POST", `${one}/end`)) && html`<button onClick=${end}>${t("End now")}</button>`}
+    ${may(operation("PUT", one)) && html`<button onClick=${() => edit(window, etag, changed).catch(complain)}>${t("Edit")}</button>`}
+    ${may(commenting) && html`<button onClick=${comment}>${t("Comment")}</button>`}
+    ${may(operation("DELETE", one)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
+    ${may(operation("GET", CALENDAR)) && html`<a href=${address(CALENDAR, { id: window.id })} download="${window.id}.ics">${t("Export as iCalendar")}</a>`}
+  </div>`;
+}
+
+/** @param {{window: Window}} props */
+function Facts({ window }) {
+  const { type = "maintenance", rrule, timezone = "UTC", pattern = {} } = window;
+  const facts = [
+    [t("Type"), t(type)],
+    [t("Repeat"), rrule && `${repeatInWords(rrule)}, ${timezone}`],
+    ...["exceptions", "hosts", "entities"].map((name) => [title(name), someOf(window[name] ?? [])]),
+    [t("Conditions"), Object.keys(pattern).length > 0 && html`<pre tabindex="0">${JSON.stringify(pattern)}</pre>`],
+    ...FACTS.map((name) => [title(name), shown(name, window[name])]),
+  ];
+  return html`<dl>${facts.filter(([, value]) => value).map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
+}
+
+/** @param {{comments: {author: string, message: string, t: number}[]}} props */
+function Comments({ comments }) {
+  return comments.length > 0 && html`<h3>${t("Comments")}</h3>
+    <ol class="steps">${[...comments].reverse().map((each) => html`<li><b>${each.author}</b><time title=${exact(each.t)}>${brief(each.t)}</time><p>${each.message}</p></li>`)}</ol>`;
+}
+
+/** @param {{window: Window}} props */
+function Effect({ window }) {
+  const [seen, setSeen] = useState(/** @type {any} */ (null));
+  const names = Object.keys(operation("POST", WINDOWS)?.body?.properties ?? {});
+  useEffect(() => void previewOf(Object.fromEntries(names.map((name) => [name, window[name]]))).then(setSeen, complain), []);
+  return seen;
+}

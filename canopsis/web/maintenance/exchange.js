@@ -1,0 +1,60 @@
+/** Import and export of windows as iCalendar files. */
+import { address, post } from "../base/api.js";
+import { operation } from "../base/document.js";
+import { html } from "../base/html.js";
+import { may } from "../base/me.js";
+import { number, t } from "../base/text.js";
+import { ask } from "../ui/dialog.js";
+import { Menu } from "../ui/menu.js";
+import { complain, say } from "../ui/toast.js";
+import { windowForm } from "./form.js";
+
+/** @typedef {{id: string, outcome: string, reason?: string}} Outcome */
+
+export const CALENDAR = "/api/v1/maintenance-calendar";
+const SHOWN = 50;
+const OUTCOMES = [
+  { name: "refused", label: "Refused: {count}" },
+  { name: "made", label: "New: {count}" },
+  { name: "replaced", label: "Replaced: {count}" },
+  { name: "unchanged", label: "Unchanged: {count}" },
+];
+const ZONE = { label: "For times in the file that name no zone." };
+
+/** @param {{changed: () => void}} props */
+export function Exchange({ changed }) {
+  const choose = async (/** @type {HTMLInputElement} */ input) => {
+    const [file] = input.files ?? [];
+    if (file) await askImport(file.name, await file.text(), changed);
+    // Else choosing the same file again, once it is corrected, would do nothing.
+    input.value = "";
+  };
+  return html`<${Menu} label="iCalendar">
+    ${may(operation("POST", CALENDAR)) && html`<label class="file">${t("Import a file")}
+      <input class="hidden" type="file" accept=".ics,text/calendar" onChange=${(/** @type {any} */ event) => choose(event.currentTarget).catch(complain)} /></label>`}
+    <a href=${address(CALENDAR)} download="maintenance.ics">${t("Export as iCalendar")}</a>
+  <//>`;
+}
+
+/** @param {Outcome[]} outcomes */
+const grouped = (outcomes) =>
+  OUTCOMES.map(({ name, label }) => ({ label, items: outcomes.filter((each) => each.outcome === name) }))
+    .filter(({ items }) => items.length)
+    .map(({ label, items }) => ({ heading: t(label, { count: number(items.length) }), items }));
+
+/** @param {string} name @param {string} content @param {() => void} changed */
+async function askImport(name, content, changed) {
+  const { properties } = await windowForm(["hosts", "pattern", "timezone"]);
+  const schema = { properties: { ...properties, timezone: { ...properties.timezone, description: ZONE.label, "x-with": undefined } } };
+  /** @param {Record<string, any>} given @param {boolean} dry_run @returns {Promise<Outcome[]>} */
+  const send = async (given, dry_run) => (await post(CALENDAR, { ...given, content, dry_run })).data;
+  const effect = async (/** @type {Record<string, any>} */ given) => html`<p>${t("Dry run: nothing is saved yet.")}</p>
+    ${grouped(await send(given, true)).map(({ heading, items }) => html`<h3>${heading}</h3>
+      <ul>${items.slice(0, SHOWN).map((each) => html`<li>${each.id} <span class="error">${each.reason}</span></li>`)}</ul>`)}`;
+  const save = async (/** @type {Record<string, any>} */ given) => {
+    const outcomes = await send(given, false);
+    say({ text: name, details: grouped(outcomes).map((each) => each.heading), bad: outcomes.some((each) => each.outcome === "refused") });
+    changed();
+  };
+  ask(t("Import {name}", { name }), schema, save, { button: t("Import"), effect });
+}

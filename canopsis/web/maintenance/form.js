@@ -1,0 +1,68 @@
+/** The form that plans or changes a window. */
+import { call, post } from "../base/api.js";
+import { operation, pathOfOne, placeOf } from "../base/document.js";
+import { may } from "../base/me.js";
+import { t } from "../base/text.js";
+import { scheduleOf } from "../forms/schedule.js";
+import { formOf } from "../lists/rules.js";
+import { ask } from "../ui/dialog.js";
+import { complain, say } from "../ui/toast.js";
+import { dayNamed } from "./days.js";
+import { nameOf } from "./periods.js";
+import { previewOf, WINDOWS } from "./preview.js";
+
+/** @typedef {import("./preview.js").Window} Window */
+
+const USUAL = ["hosts", "pattern", "reason", "start", "stop", "timezone", "rrule", "exceptions", "type"];
+const RARE = ["entities", "requested_by", "description", "id", "priority", "enabled"];
+const FOLD = { title: "More options", shownWith: ["entities"] };
+const ID = { label: "A name for scripts and files; empty: the site makes one." };
+const EVENING = "22:00";
+const TWO_HOURS = 7_200_000;
+
+export const mayPlan = () => may(operation("POST", WINDOWS));
+
+/** @param {string} id */
+export const placeOfWindow = (id) => placeOf(pathOfOne(WINDOWS), id);
+
+/**
+ * Returns the schema of a form with these fields of a window.
+ * @param {string[]} names
+ */
+export async function windowForm(names) {
+  const body = operation("POST", WINDOWS)?.body ?? {};
+  const { pattern } = (await formOf(WINDOWS, body)).properties;
+  const known = { ...body.properties, ...scheduleOf(body.properties), pattern, id: { type: "string", default: "", description: ID.label } };
+  return { "x-fold": FOLD, properties: Object.fromEntries(names.map((name) => [name, { ...known[name], "x-folded": RARE.includes(name) }])) };
+}
+
+/**
+ * Saves a new window, and offers to take it back. Throws Problem.
+ * @param {Window} window @param {() => void} [changed]
+ */
+export async function create(window, changed = () => {}) {
+  const [made] = (await post(WINDOWS, window)).data;
+  const undo = () => void call("DELETE", placeOfWindow(made.id)).then(changed, complain);
+  say({ text: t("Maintenance saved: {name}", { name: nameOf(made) }), undo: may(operation("DELETE", pathOfOne(WINDOWS))) ? undo : undefined });
+  changed();
+}
+
+/**
+ * Asks for a new window: two hours from now, or on the evening of another day.
+ * @param {import("./days.js").Day} day @param {() => void} changed
+ */
+export async function plan(day, changed) {
+  const start = day.name === dayNamed().name ? new Date().setSeconds(0, 0) : Date.parse(`${day.name}T${EVENING}`);
+  const value = { start: new Date(start).toISOString(), stop: new Date(start + TWO_HOURS).toISOString() };
+  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE]), (given) => create(given, changed), { value, button: t("Save"), effect: previewOf });
+}
+
+/** @param {Window} window @param {string} etag @param {() => void} changed */
+export async function edit(window, etag, changed) {
+  const save = async (/** @type {Window} */ given) => {
+    await call("PUT", placeOfWindow(window.id), { body: given, headers: { "If-Match": etag } });
+    changed();
+  };
+  const schema = await windowForm([...USUAL, ...RARE].filter((name) => name !== "id"));
+  ask(`${t("Edit")}: ${nameOf(window)}`, schema, save, { value: window, button: t("Save"), effect: (given) => previewOf({ ...given, id: window.id }) });
+}

@@ -1,0 +1,48 @@
+/** What a window would cover, and when. */
+import { post } from "../base/api.js";
+import { html } from "../base/html.js";
+import { number, t } from "../base/text.js";
+import { ownZone } from "../base/zones.js";
+import { State } from "../ui/format.js";
+import { inWords } from "./days.js";
+
+/** @typedef {Record<string, any>} Window */
+
+export const WINDOWS = "/api/v1/maintenance-windows";
+const FEW = 5;
+const NAMES = 20;
+
+/**
+ * Returns the first of many names.
+ * @param {string[]} names @param {number} [total]
+ */
+export const someOf = (names, total = names.length) =>
+  [...names.slice(0, NAMES), ...(total > NAMES ? [t("{count} more", { count: number(total - NAMES) })] : [])].join(", ");
+
+/**
+ * Returns the preview of a window, to be shown. Throws Problem.
+ * @param {Window} window
+ */
+export async function previewOf(window) {
+  if (!window.hosts && !window.entities && !window.pattern) return html`<p>${t("Name hosts or add a condition to see what the window covers.")}</p>`;
+  const { data } = await post(`${WINDOWS}/preview`, window);
+  return html`<${Covered} ...${data[0]} /><${Periods} periods=${data[0].periods} />`;
+}
+
+/** @param {Record<string, any>} preview */
+function Covered({ hosts, entities, alarms, unknown, exact }) {
+  const count = (/** @type {number} */ total) => `${number(total)}${exact ? "" : "+"}`;
+  return html`${unknown.total > 0 && html`<p class="error">${t("Not known, check the spelling: {names}", { names: someOf(unknown.names, unknown.total) })}</p>`}
+    ${!entities && !alarms.total && exact && html`<p class="error">${t("The window covers nothing that is known today.")}</p>`}
+    <h3>${t("Hosts: {hosts}, entities: {entities}", { hosts: count(hosts.total), entities: count(entities) })}</h3>
+    <p>${someOf(hosts.names, hosts.total)}</p>
+    <h3 class=${alarms.critical ? "error" : ""}>${t("Open alarms: {total}, critical: {critical}", { total: count(alarms.total), critical: count(alarms.critical) })}</h3>
+    <ul>${alarms.items.slice(0, FEW).map((/** @type {any} */ each) => html`<li><${State} state=${each.state} short=${true} /> ${[each.component, each.resource].filter(Boolean).join(" / ")}</li>`)}
+      ${alarms.total > FEW && html`<li><small>${t("{count} more", { count: count(alarms.total - FEW) })}</small></li>`}</ul>`;
+}
+
+/** @param {{periods: import("./days.js").Span[]}} props */
+function Periods({ periods }) {
+  return html`<h3>${t("Next periods")} <small>${ownZone()}</small></h3>
+    ${periods.length ? html`<ul>${periods.map((each) => html`<li>${inWords(each)}</li>`)}</ul>` : html`<p class="error">${t("None: the window has ended or is turned off.")}</p>`}`;
+}

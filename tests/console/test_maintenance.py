@@ -1,0 +1,143 @@
+"""Maintenance in the console: the calendar, the form with its preview, and the action on alarms."""
+
+import re
+import time
+from datetime import datetime
+
+import pytest
+from browser import PHONE, visiting
+from console_site import check
+from playwright.sync_api import expect
+from servers import eventually
+
+WINDOWS = "/api/v1/maintenance-windows"
+MARCH = "screen=maintenance&day=2041-03-15"
+"""Clocks in Paris skip an hour on the 31st."""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _host(site):
+    site.send(check("sql1", 2, "journal"), check("sql1", 1, "locks"))
+    eventually(lambda: site.alarms("&component=sql1") == 2)
+
+
+@pytest.fixture(autouse=True)
+def _no_windows_left(site):
+    yield
+    for each in stored(site):
+        site.web.call("DELETE", f"{WINDOWS}/{each['id']}")
+
+
+def stored(site):
+    return site.web.get(WINDOWS).json["data"]
+
+
+def window(name, start, stop, **more):
+    return {"id": name, "hosts": ["nowhere"], "timezone": "Europe/Paris", "start": start, "stop": stop} | more
+
+
+def day(page, name):
+    return page.locator(f'[data-day="{name}"]')
+
+
+def test_weekly_work_is_planned_over_a_clock_change(admin, site):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    preview = dialog.get_by_label("Preview")
+    admin.open(MARCH)
+    expect(day(page, "2041-03-31")).to_contain_text("23 h")
+    day(page, "2041-03-23").get_by_role("button").click()
+    expect(dialog.get_by_label("Start")).to_have_value("2041-03-23T22:00")
+    dialog.get_by_label("Hosts").fill("sql1\nsql11")
+    dialog.get_by_label("Reason").fill("Database patches")
+    dialog.get_by_label("Stop").fill("2041-03-23T06:00")
+    expect(dialog.get_by_role("alert")).to_contain_text("after start")
+    dialog.get_by_label("Stop").fill("2041-03-24T06:00")
+    dialog.get_by_label("Repeat").select_option("Every week")
+    expect(preview).to_contain_text(re.compile(r"24 Mar 2041, 06:00 \(8 hrs\).*31 Mar 2041, 06:00 \(7 hrs\)"))
+    expect(preview).to_contain_text("check the spelling: sql11")
+    expect(preview).to_contain_text("Open alarms: 2, critical: 1")
+    admin.take_picture("window-form")
+    assert (admin.barriers(), stored(site)) == ([], [])
+    dialog.get_by_role("button", name="Save").click()
+    expect(day(page, "2041-03-31").locator(".period")).to_have_text("→ 06:00 Database patches")
+    day(page, "2041-03-30").locator(".period").click()
+    expect(page.get_by_label("Details")).to_contain_text("Every week, Europe/Paris")
+    expect(page.get_by_label("Details")).to_contain_text("Next periods")
+    admin.take_picture("window-details")
+    assert admin.barriers() == []
+    page.get_by_role("button", name="Edit").click()
+    dialog.get_by_role("button", name="Skip days").click()
+    dialog.get_by_label("Skipped day").fill("2041-03-23")
+    dialog.get_by_role("button", name="Save").click()
+    expect(page.locator(".period")).to_have_count(2)
+    admin.press("Escape", "w", "n", "n")
+    sunday = day(page, "2041-03-31")
+    expect(sunday).to_have_text("→ 06:00")
+    share = sunday.locator("i").evaluate("bar => bar.offsetWidth / bar.parentNode.offsetWidth")
+    assert share == pytest.approx(5 / 23, abs=0.01)
+    admin.take_picture("week")
+    assert admin.barriers() == []
+
+
+def test_the_last_day_of_a_month_with_thousands_of_periods_is_shown(admin, site):
+    for number in range(9):
+        many = window(f"many{number}", "2041-02-01T00:00", "2041-02-01T00:30", rrule="FREQ=HOURLY")
+        assert site.web.post(WINDOWS, many).status == 201
+    page = admin.page
+    admin.open(MARCH)
+    day(page, "2041-03-30").get_by_role("button", name="213 more").click()
+    expect(page.get_by_role("heading", level=2)).to_have_text(re.compile("30 March 2041"))
+    expect(page.locator(".track i")).to_have_count(9 * 24)
+
+
+def test_chosen_alarms_get_a_window_that_is_commented_and_ended(admin, site):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("component=sql1&resource=journal")
+    admin.await_live()
+    expect(page.locator(".row")).to_have_count(1)
+    before = time.time()
+    admin.press("j", "m")
+    expect(dialog.get_by_label("Preview")).to_contain_text("Open alarms: 1, critical: 1")
+    dialog.get_by_label("In 4 hours").check(force=True)
+    dialog.get_by_label("Their whole hosts").check(force=True)
+    dialog.get_by_label("Reason").fill("New disks")
+    expect(dialog.get_by_label("Preview")).to_contain_text("Open alarms: 2, critical: 1")
+    admin.take_picture("maintain-alarms")
+    assert admin.barriers() == []
+    admin.press("Enter")
+    expect(admin.said("Maintenance saved: New disks")).to_be_visible()
+    [made] = stored(site)
+    assert made["hosts"] == ["sql1"]
+    assert before - 1 <= datetime.fromisoformat(made["stop"]).timestamp() - 4 * 3600 <= time.time()
+    admin.open("screen=maintenance&mode=list&when=active")
+    page.get_by_role("button", name="New disks").click()
+    page.get_by_role("button", name="Comment").click()
+    dialog.get_by_label("Message").fill("One to go")
+    admin.press("Enter")
+    expect(page.get_by_label("Details")).to_contain_text("One to go")
+    admin.take_picture("windows")
+    assert admin.barriers() == []
+    page.get_by_role("button", name="End now").click()
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.locator(".drawer header")).to_contain_text("Ended")
+    page.get_by_role("button", name="Delete").click()
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.get_by_label("Details")).to_have_count(0)
+    assert stored(site) == []
+
+
+def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
+    assert site.web.post(WINDOWS, window("fibre", "2041-03-12T09:00", "2041-03-12T11:30")).status == 201
+    with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
+        page = visitor.page
+        visitor.open(MARCH)
+        expect(page.get_by_role("button", name="Périodes : 1")).to_be_visible()
+        visitor.take_picture("calendar-phone")
+        assert visitor.barriers() == []
+        page.get_by_role("button", name="Périodes : 1").tap()
+        expect(page.get_by_role("row", name="fibre")).to_contain_text("09:00\N{EN DASH}11:30")
+        page.get_by_role("button", name="Planifier une maintenance le").tap()
+        page.get_by_label("Hôtes").fill("sql1")
+        expect(page.get_by_label("Aperçu")).to_contain_text("Hôtes : 1")
+        visitor.take_picture("window-form-phone")
+        assert page.get_by_role("dialog").evaluate("box => box.scrollWidth <= box.clientWidth")
