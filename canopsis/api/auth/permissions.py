@@ -8,6 +8,7 @@ custom role can give it for the entities in its scope. ``GET /api/v1/rights`` li
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import reduce
 
 from canopsis.api.auth import Identity
 from canopsis.api.auth.cache import Lookups
@@ -52,6 +53,11 @@ class Roles:
             return found
         detail = f"the scope of one of your roles is too large; ask an administrator to change its facts: {found}"
         raise RequestError(403, detail, {"field": "facts"})
+
+    def reach(self, identity: Identity | None, *rights: str) -> Scope | None:
+        """Return with which entities somebody has all these rights: NOTHING for none, None for all."""
+        found = [self._reach(identity, right) if identity else NOTHING for right in rights]
+        return NOTHING if NOTHING in found else reduce(within, found)
 
     def rights(self, identity: Identity) -> dict[str, Scope | None]:
         """Return what somebody may do, and with which entities; None for all. Raises StoreError."""

@@ -1,56 +1,54 @@
-"""Alertmanager silences: a silence snoozes the matching alarms and ends for all of them at once."""
+"""Alertmanager's calls on silences. A silence is a maintenance window.
+
+A user who may act on alarms but may not save that window snoozes the matching open alarms instead.
+"""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Sequence
-from hashlib import blake2b
+from collections.abc import Sequence
+from http import HTTPStatus
 from typing import Annotated, Any
 
 import msgspec
 from flask import Response
 
-from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.alarm_actions import event_of, signed
-from canopsis.api.handlers.label_matchers import burning, matcher, time_text
-from canopsis.api.handlers.label_matchers import read as matcher_of
+from canopsis.api.handlers.alarm_actions import signed
+from canopsis.api.handlers.label_matchers import Matcher, burning, read
+from canopsis.api.handlers.maintenance import snoozes, windows
+from canopsis.api.handlers.maintenance.silence_windows import (
+    Silence,
+    WantedSilence,
+    matchers_of,
+    silence_of,
+    window_of,
+)
 from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
-from canopsis.core.alarms.alarm import Alarm, Snoozed
-from canopsis.core.event_types import ACTIONS
 from canopsis.core.events.timestamps import moment_of
-from canopsis.core.parameters import repeated
+from canopsis.core.parameters import LATEST, repeated
+from canopsis.core.rules.rule import document_of
 from canopsis.errors import InputError, RequestError
+from canopsis.store.maintenance.windows import current
+from canopsis.store.mongo.operations import Document
+from canopsis.store.rules import written
 
-_NONE = "no firing alarm matches: a silence snoozes only open alarms, not future ones"
+LISTED_FOR = 5 * 86_400
+"""Seconds for which an expired silence is listed, as Alertmanager does."""
 
+_SKEW = 5.0
+"""Seconds that the clock of a client may be ahead when it means now."""
 
-class Matching(msgspec.Struct):
-    """A condition on a label."""
-
-    name: str
-    value: str
-    isRegex: bool = False  # noqa: N815 - the form of Alertmanager
-    isEqual: bool = True  # noqa: N815 - the form of Alertmanager
-
-
-class Wanted(msgspec.Struct, kw_only=True):
-    """A silence as a client sends it; one with an ``id`` replaces that silence."""
-
-    matchers: Annotated[list[Matching], msgspec.Meta(min_length=1)]
-    endsAt: str  # noqa: N815 - the form of Alertmanager
-    startsAt: str = ""  # noqa: N815 - the form of Alertmanager
-    createdBy: str = ""  # noqa: N815 - the form of Alertmanager
-    comment: str = ""
-    id: str | None = None
+_ANEW = {"id": "", "enabled": True, "comments": []}
+_NONE = "There is no such silence."
+_TIME = "such as 2030-01-31T12:00:00Z"
 
 
 class Made(msgspec.Struct):
     """The id of a silence."""
 
-    silenceID: str  # noqa: N815 - the form of Alertmanager
+    silence_id: str = msgspec.field(name="silenceID")
 
 
 class Filter(msgspec.Struct, frozen=True):
@@ -59,89 +57,112 @@ class Filter(msgspec.Struct, frozen=True):
     filter: Annotated[list[str] | None, repeated("A label matcher.", 'such as name="text"')] = None
 
 
-def silence_of(snooze: Snoozed) -> str:
-    """Return the id of the silence that an alarm was snoozed by: alarms of the same author, word and end share it."""
-    said = f"{snooze.author}\0{snooze.message}\0{snooze.until:.0f}"
-    return blake2b(said.encode(errors="replace"), digest_size=16).hexdigest()
-
-
 def declare(resource: Resource) -> None:
     """Declare the calls."""
-    form: dict[str, Any] = {"answer": Any, "bare": True, "bounded": True}
+    form: dict[str, Any] = {"bare": True, "bounded": True}
     item = form | {"segments": {"silence_id": "Id of the silence."}}
-    resource.get("/silences", "List silences: alarms that were snoozed together.", query=Filter, **form)(_listed)
-    resource.get("/silence/<silence_id>", "Show a silence.", **item)(_show)
+    act: dict[str, Any] = {"role": "operator", "subject": "alarms", "verb": "act"}
+    listed = "List maintenance windows and snoozes as silences."
+    resource.get("/silences", listed, query=Filter, answer=list[Silence], **form)(_listed)
+    resource.get("/silence/<silence_id>", "Show a silence.", answer=Silence, answers={404: _NONE}, **item)(_show)
     resource.post(
         "/silences",
-        "Snooze the open alarms that the matchers find.",
-        role="operator",
-        subject="alarms",
-        verb="act",
-        body=body_of(Wanted, limit=1 << 20),
+        "Create or change a silence, which is a maintenance window.",
+        body=body_of(WantedSilence, limit=1 << 20),
         answer=Made,
-        bare=True,
-        bounded=True,
-        answers={200: "An event is queued for each alarm.", 404: "No firing alarm matches."},
+        answers={200: "Done.", 404: f"{_NONE} Or the caller may only snooze, and no firing alarm matches."},
+        **act | form,
     )(_add)
-    resource.delete("/silence/<silence_id>", "End a silence.", role="operator", subject="alarms", verb="act", **item)(
-        _end
-    )
+    resource.delete("/silence/<silence_id>", "Expire a silence.", answers={404: _NONE}, **act | item)(_end)
 
 
 def _listed(call: Call) -> Response:
-    wanted = [matcher_of(each) for each in call.query.filter or ()]
-    found: dict[str, tuple[Snoozed, list[Alarm]]] = {}
-    for alarm in burning(call, wanted):
-        if alarm.snooze is not None:
-            found.setdefault(silence_of(alarm.snooze), (alarm.snooze, []))[1].append(alarm)
-    return bare([_shown(*each) for each in found.values()])
+    wanted = [read(each) for each in call.query.filter or ()]
+    stored = call.ask(current, call.now - LISTED_FOR, windows.scope_of(call, "read"), call.weigh)
+    shown = (silence_of(each, call.now) for each in stored)
+    found = [each for each in shown if all(_has(each.matchers, one) for one in wanted)]
+    return bare([*found, *snoozes.silences(call, wanted).values()])
+
+
+def _has(matchers: Sequence[Matcher], wanted: Matcher) -> bool:
+    """Tell whether a silence has this matcher, or names a value that passes it."""
+    named = (value for each in matchers if each.name == wanted.name and each.is_equal for value in each.listed() or ())
+    return wanted in matchers or any(map(wanted.test(), named))
 
 
 def _show(call: Call) -> Response:
-    found = _found(call)
-    return bare(_shown(found[0][0], [alarm for _, alarm in found]))
-
-
-def _found(call: Call) -> Sequence[tuple[Snoozed, Alarm]]:
     silence_id = call.path["silence_id"]
-    snoozed = ((alarm.snooze, alarm) for alarm in burning(call, ()) if alarm.snooze is not None)
-    found = [(snooze, alarm) for snooze, alarm in snoozed if silence_of(snooze) == silence_id]
-    if not found:
-        raise RequestError(404, f"there is no silence {silence_id}", {"field": "silence_id", "value": silence_id})
-    return found
-
-
-def _shown(snooze: Snoozed, alarms: Iterable[Alarm]) -> dict[str, Any]:
-    ids = [alarm.entity_id for alarm in alarms]
-    value = ids[0] if len(ids) == 1 else "|".join(map(re.escape, ids))
-    matchers = [{"name": "entity_id", "value": value, "isRegex": len(ids) > 1, "isEqual": True}]
-    times = {"startsAt": time_text(snooze.t), "endsAt": time_text(snooze.until), "updatedAt": time_text(snooze.t)}
-    facts = {"id": silence_of(snooze), "createdBy": snooze.author, "comment": snooze.message}
-    return facts | times | {"status": {"state": "active"}, "matchers": matchers}
-
-
-def _add(call: Call) -> Response:
-    given: Wanted = call.body
-    ends = moment_of(given.endsAt)
-    if ends is None or ends <= call.now:
-        raise InputError("endsAt", given.endsAt, "a future time, such as 2030-01-31T12:00:00Z")
-    wanted = [matcher(each.name, each.value, is_regex=each.isRegex, is_equal=each.isEqual) for each in given.matchers]
-    found = list(burning(call, wanted))
-    if not found:
-        raise RequestError(404, _NONE, {"field": "matchers"})
-    message = signed(given.comment, given.createdBy, call)
-    snooze = Snoozed(call.user, message, call.now, float(int(ends)))
-    again = [alarm for alarm in found if alarm.snooze is not None]
-    events = [_event("unsnooze", alarm, message, call) for alarm in again]
-    events += [_event("snooze", alarm, message, call, duration=snooze.until - call.now) for alarm in found]
-    event_intake.publish(events, call.backend)
-    return bare(Made(silence_of(snooze)))
+    window = windows.readable(call, silence_id)
+    found = silence_of(window, call.now) if window else snoozes.silences(call).get(silence_id)
+    if found is None:
+        raise _missing(silence_id)
+    return bare(found)
 
 
 def _end(call: Call) -> Response:
-    event_intake.publish([_event("unsnooze", alarm, "", call) for _, alarm in _found(call)], call.backend)
+    silence_id = call.path["silence_id"]
+    if window := windows.readable(call, silence_id):
+        windows.withdraw(call, window)
+    elif snoozed := snoozes.alarms_of(call, silence_id):
+        snoozes.end(call, snoozed)
+    else:
+        raise _missing(silence_id)
     return bare({})
 
 
-def _event(action: str, alarm: Alarm, message: str, call: Call, **given: object) -> dict[str, Any]:
-    return event_of(ACTIONS[action], alarm, {"message": message, **given}, call, "")
+def _missing(silence_id: str) -> RequestError:
+    return RequestError(404, f"there is no silence {silence_id}", {"field": "silence_id", "value": silence_id})
+
+
+def _add(call: Call) -> Response:
+    wanted: WantedSilence = call.body
+    start, stop = _times(wanted, call.now)
+    if all([each.test()("") for each in wanted.matchers]):  # noqa: C419 - every expression is to be checked
+        raise InputError("matchers", [each.text() for each in wanted.matchers], "at least one that demands a label")
+    if wanted.id and (window := windows.readable(call, wanted.id)):
+        return bare(Made(_change(call, wanted, window, start, stop)))
+    snoozed = snoozes.alarms_of(call, wanted.id) if wanted.id else []
+    if wanted.id and not snoozed:
+        raise _missing(wanted.id)
+    try:
+        made = windows.save(call, window_of(wanted, start, stop, {}), 0)
+    except RequestError as refusal:
+        if refusal.status != HTTPStatus.FORBIDDEN or start > call.now:
+            raise
+        return bare(Made(_snooze(call, wanted, stop, refusal)))
+    snoozes.end(call, snoozed)
+    return bare(Made(made["id"]))
+
+
+def _times(wanted: WantedSilence, now: float) -> tuple[float, float]:
+    """Return when a silence starts and ends; as in Alertmanager, none starts in the past. Raises InputError."""
+    start, stop = moment_of(wanted.starts_at), moment_of(wanted.ends_at)
+    # Go writes the year 1 for no time.
+    if start is None and wanted.starts_at and not wanted.starts_at.startswith("0001"):
+        raise InputError("startsAt", wanted.starts_at, f"a time {_TIME}")
+    start = now if start is None or start <= now + _SKEW else start
+    if stop is None or not start < min(stop, LATEST):
+        raise InputError("endsAt", wanted.ends_at, f"a future time after startsAt, {_TIME}")
+    return start, min(stop, LATEST)
+
+
+def _change(call: Call, wanted: WantedSilence, old: Document, start: float, stop: float) -> str:
+    """Change a window; return its id. What has run stays as it was, so a new window may have to take over."""
+    if old.get("rrule"):
+        raise InputError("id", old["id"], "a silence that does not repeat; change this maintenance window in Canopsis")
+    state = silence_of(old, call.now).status.state
+    goes_on = state == "active" and start <= call.now and wanted.matchers == matchers_of(old)
+    if goes_on or state == "pending":
+        changed = window_of(wanted, start, stop, written(old)) | ({"start": old.get("start")} if goes_on else {})
+        return str(windows.save(call, changed, old["rev"])["id"])
+    following = windows.checked(call, window_of(wanted, start, stop, written(old)) | _ANEW, None)
+    windows.withdraw(call, old)
+    return str(windows.save(call, document_of(following), 0)["id"])
+
+
+def _snooze(call: Call, wanted: WantedSilence, stop: float, refusal: RequestError) -> str:
+    found = list(burning(call, wanted.matchers))
+    if not found:
+        detail = f"no firing alarm matches, and you cannot silence future ones: {refusal}"
+        raise RequestError(404, detail, {"field": "matchers"})
+    return snoozes.begin(call, found, signed(wanted.comment, wanted.created_by, call), stop)

@@ -47,11 +47,13 @@ class Clocked:
         users.save(self.db, User(name=f"some-{role}", roles=[role], authkeys=[key]))
 
     def call(self, method: str, path: str, body: object = None, role: str = "operator") -> Answer:
-        """Send a request to a path below ``/api/v1``."""
+        """Send a request to a path below ``/api/v1``, unless it begins with ``/api/``; bytes are sent as they are."""
         headers = {"X-Canopsis-Authkey": key_of(role)}
-        got = self.client.open(f"/api/v1{path}", method=method, json=body, headers=headers)
+        path = path if path.startswith("/api/") else f"/api/v1{path}"
+        sent = {"data": body, "content_type": "application/json"} if isinstance(body, bytes) else {"json": body}
+        got = self.client.open(path, method=method, headers=headers, **sent)
         answer = Answer(got.status_code, dict(got.headers), got.data)
-        assert violations(method, f"/api/v1{path}", answer) == []
+        assert violations(method, path, answer) == []
         return answer
 
     def data(self, method: str, path: str, body: object = None, role: str = "operator") -> list[Any]:

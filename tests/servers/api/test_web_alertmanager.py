@@ -175,14 +175,29 @@ class TestAmtool:
         assert amtool(web, tmp_path, "silence", "query", "alertname=a") == []
         assert len(amtool(web, tmp_path, "silence", "query", "alertname=c")) == 1
 
-    def test_a3_a_silence_snoozes_what_it_finds_and_ends(self, web, tmp_path, tap):
-        made = amtool(web, tmp_path, "silence", "add", "alertname=a", "--comment=lunch", "--duration=1h")
-        [snoozed] = tap.events()
-        assert (snoozed["event_type"], snoozed["component"], snoozed["output"][:5]) == ("snooze", "a", "lunch")
-        assert len(made) == 32
+    def test_a3_a_snooze_can_be_expired(self, web, tmp_path, tap):
         [silence] = amtool(web, tmp_path, "silence", "query")
         amtool(web, tmp_path, "silence", "expire", silence["id"])
         assert [(each["event_type"], each["component"]) for each in tap.events()] == [("unsnooze", "c")]
+
+    def test_a3_a_silence_is_a_window_that_can_be_changed_and_expired(self, web, tmp_path):
+        matchers = ("team=ops", "instance=~new.*")
+        made = amtool(web, tmp_path, "silence", "add", *matchers, "--comment=new disk", "--author=ann", "-d", "1h")
+        path = f"/api/v1/maintenance-windows/{made}"
+        try:
+            [window] = web.get(path).json["data"]
+            assert (window["reason"], window["requested_by"], window["active"]) == ("new disk", "ann", True)
+            amtool(web, tmp_path, "silence", "update", made, "-d", "2h")
+            assert web.get(path).json["data"][0]["next"]["stop"] > window["next"]["stop"] + 3000
+            [silence] = amtool(web, tmp_path, "silence", "query", *matchers)
+            assert [(each["name"], each["value"]) for each in silence["matchers"]] == [
+                ("team", "ops"),
+                ("instance", "new.*"),
+            ]
+            amtool(web, tmp_path, "silence", "expire", made)
+            assert [each["id"] for each in amtool(web, tmp_path, "silence", "query", "--expired")] == [made]
+        finally:
+            web.call("DELETE", path)
 
     def test_a_matcher_that_is_none_is_named(self, web):
         answer = web.get("/api/v2/alerts?filter=severity")

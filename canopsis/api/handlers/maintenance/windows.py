@@ -13,6 +13,7 @@ from canopsis.api.auth import Identity
 from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
+from canopsis.core.entities.scope import Scope
 from canopsis.core.maintenance.periods import Span, ended, schedule_of, span_of
 from canopsis.core.maintenance.reach import beyond, lies_in
 from canopsis.core.rules.role import Verb
@@ -94,6 +95,16 @@ def find(call: Call, window_id: str) -> Document | None:
     return _shown(call, found) if found and (call.scope is None or lies_in(call.scope, found)) else None
 
 
+def scope_of(call: Call, *verbs: Verb) -> Scope | None:
+    """Return with which entities the user may do all this to windows: NOTHING for none, None for all."""
+    return call.site.roles.reach(call.identity, *(f"{SERVICE}:{verb}" for verb in verbs))
+
+
+def readable(call: Call, window_id: str) -> Document | None:
+    """Return a window for a call of any route; None unless the user may read it. Raises StoreError."""
+    return find(replace(call, scope=scope_of(call, "read")), window_id)
+
+
 def checked(call: Call, sent: Mapping[str, Any], found: Document | None) -> MaintenanceWindow:
     """Return the window that the user may save in place of ``found``. Raises InputError, RequestError (403)."""
     window = WINDOWS.read(call, sent, found)
@@ -125,3 +136,16 @@ def end(call: Call, found: Document) -> Document:
     for past in replacing[1:]:
         call.ask(WINDOWS.put, WINDOWS.read(call, past, None), call.user, 0)
     return stored
+
+
+def withdraw(call: Call, found: Document, *, for_good: bool = False) -> None:
+    """Stop a window that ``find`` returned, as other tools cancel theirs. What has run stays in the history.
+
+    A running period ends now. A window that has not begun is turned off; a recurring one only ``for_good``.
+    Raises RequestError (403; 409 for a recurring one that is not running), InputError, StoreError.
+    """
+    recurs = bool(found.get("rrule"))
+    if found["active"] or (found["next"] and recurs and not for_good):
+        found = end(call, found)
+    if found["next"] and (for_good or not recurs) and not found["active"]:
+        save(call, rules.written(found) | {"enabled": False}, found["rev"])

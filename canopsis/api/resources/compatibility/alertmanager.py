@@ -10,7 +10,8 @@ from flask import Response
 
 from canopsis import __version__
 from canopsis.api.handlers import silences
-from canopsis.api.handlers.label_matchers import burning, labels_of, matcher, read, time_text
+from canopsis.api.handlers.label_matchers import Matcher, burning, labels_of, read, time_text
+from canopsis.api.handlers.maintenance import snoozes
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
@@ -30,7 +31,7 @@ class AlertsQuery(silences.Filter, frozen=True):
     """Which alerts, as Alertmanager has it."""
 
     active: Annotated[bool, flag("Include active alerts.")] = True
-    silenced: Annotated[bool, flag("Include snoozed alerts.")] = True
+    silenced: Annotated[bool, flag("Include alerts that are snoozed or in maintenance.")] = True
     inhibited: Annotated[bool, flag("Accepted but ignored: no alarm inhibits another.")] = True
     unprocessed: Annotated[bool, flag("Accepted but ignored.")] = True
     muted: Annotated[bool, flag("Accepted but ignored.")] = True
@@ -111,10 +112,10 @@ def _found(call: Call) -> Iterator[Alert]:
     """Yield the alerts that a query is about. Raises InputError, StoreError."""
     query: AlertsQuery = call.query
     wanted = [read(each) for each in query.filter or ()]
-    if query.receiver and not matcher("", query.receiver, is_regex=True, is_equal=True)({"": RECEIVER}):
+    if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
         return
     for alarm in burning(call, wanted):
-        if query.silenced if alarm.snooze else query.active:
+        if query.silenced if alarm.snooze or alarm.maintenance else query.active:
             yield _alert(alarm, call.now)
 
 
@@ -122,7 +123,8 @@ def _alert(alarm: Alarm, now: float) -> Alert:
     annotations = {"summary": alarm.output, "description": alarm.long_output, "display_name": alarm.display_name}
     if alarm.ack is not None:
         annotations["acknowledged_by"] = alarm.ack.author
-    silenced = [silences.silence_of(alarm.snooze)] if alarm.snooze is not None else []
+    silenced = [alarm.maintenance.window] if alarm.maintenance is not None else []
+    silenced += [snoozes.id_of(alarm.snooze)] if alarm.snooze is not None else []
     return Alert(
         alarm.id,
         labels_of(alarm),

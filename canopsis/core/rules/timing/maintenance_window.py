@@ -23,6 +23,7 @@ USUAL_TYPE: WindowType = "maintenance"
 
 MOST_LISTED = 100_000
 MOST_COMMENTS = 200
+MOST_REASON = 1000
 
 _RANKS = {name: rank for rank, name in enumerate(get_args(WindowType))}
 _TYPES = "maintenance is planned work, pause may have no end, inactive is outside service hours."
@@ -43,11 +44,16 @@ class MaintenanceWindow(Rule, kw_only=True):
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None
     type: Annotated[WindowType, Meta(description=_TYPES)] = USUAL_TYPE
-    reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=1000)] = ""
+    reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=MOST_REASON)] = (
+        ""
+    )
     requested_by: Annotated[str, Meta(description="The person to ask about it; empty: you.", max_length=MAX_NAME)] = ""
     comments: Annotated[list[Mark], Meta(description="Notes about the work.", max_length=MOST_COMMENTS)] = (
         msgspec.field(default_factory=list)
     )
+    matchers: Annotated[
+        list[str], Meta(description="The Alertmanager matchers that it was made from; only shown to such clients.")
+    ] = msgspec.field(default_factory=list)
 
     def selector(self) -> dict[str, Any]:
         """Return the pattern of all that the window covers."""
@@ -82,7 +88,7 @@ KIND: Kind[MaintenanceWindow, None] = Kind(
     lambda _window, _tables: None,
     noun="maintenance window",
     columns=("type", "reason"),
-    filled=("start", "requested_by", "comments"),
+    filled=("start", "requested_by", "comments", "matchers"),
     expires=True,
 )
 

@@ -1,0 +1,60 @@
+"""Snoozed alarms in the form of Alertmanager's silences: those that were snoozed together are one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from hashlib import blake2b
+from typing import Any
+
+from canopsis.api.handlers import event_intake
+from canopsis.api.handlers.alarm_actions import event_of
+from canopsis.api.handlers.label_matchers import Matcher, burning, one_of, time_text
+from canopsis.api.handlers.maintenance.silence_windows import Silence, SilenceStatus
+from canopsis.api.http.call import Call
+from canopsis.core.alarms.alarm import Alarm, Snoozed
+from canopsis.core.event_types import ACTIONS
+
+
+def id_of(snooze: Snoozed) -> str:
+    """Return the id of the silence that an alarm was snoozed by: alarms of the same author, word and end share it."""
+    said = f"{snooze.author}\0{snooze.message}\0{snooze.until:.0f}"
+    return blake2b(said.encode(errors="replace"), digest_size=16).hexdigest()
+
+
+def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
+    """Return the silences of the snoozed alarms that all matchers match, by id. Raises InputError, StoreError."""
+    found: dict[str, tuple[Snoozed, list[str]]] = {}
+    for alarm in burning(call, wanted):
+        if alarm.snooze is not None:
+            found.setdefault(id_of(alarm.snooze), (alarm.snooze, []))[1].append(alarm.entity_id)
+    return {name: _silence(*each) for name, each in found.items()}
+
+
+def _silence(snooze: Snoozed, entity_ids: Sequence[str]) -> Silence:
+    times = time_text(snooze.t), time_text(snooze.until), time_text(snooze.t)
+    matchers = [one_of("entity_id", entity_ids)]
+    return Silence(id_of(snooze), matchers, *times, snooze.author, snooze.message, SilenceStatus("active"))
+
+
+def alarms_of(call: Call, silence_id: str) -> list[Alarm]:
+    """Return the alarms that a silence has snoozed. Raises StoreError."""
+    return [alarm for alarm in burning(call, ()) if alarm.snooze is not None and id_of(alarm.snooze) == silence_id]
+
+
+def begin(call: Call, alarms: Sequence[Alarm], message: str, until: float) -> str:
+    """Snooze alarms, also those that are snoozed already; return the id of the silence. Raises RequestError (503)."""
+    snooze = Snoozed(call.user, message, call.now, float(int(until)))
+    events = [_event("unsnooze", alarm, message, call) for alarm in alarms if alarm.snooze is not None]
+    events += [_event("snooze", alarm, message, call, duration=snooze.until - call.now) for alarm in alarms]
+    event_intake.publish(events, call.backend)
+    return id_of(snooze)
+
+
+def end(call: Call, alarms: Iterable[Alarm]) -> None:
+    """End the snooze of alarms. Raises RequestError (503)."""
+    if events := [_event("unsnooze", alarm, "", call) for alarm in alarms]:
+        event_intake.publish(events, call.backend)
+
+
+def _event(action: str, alarm: Alarm, message: str, call: Call, **given: object) -> dict[str, Any]:
+    return event_of(ACTIONS[action], alarm, {"message": message, **given}, call, "")
