@@ -5,7 +5,7 @@ It sends the same again, for ever, on any answer but 2xx: what will never be tak
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
 from flask import Response
@@ -13,22 +13,24 @@ from flask import Response
 from canopsis import __version__
 from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.event_intake import Wish
+from canopsis.api.handlers.maintenance import pbehaviors
+from canopsis.api.handlers.maintenance.pbehaviors import PbehaviorResult
 from canopsis.api.http.arguments import Foreign
-from canopsis.api.http.body import MAX_BODY, Body, object_in
+from canopsis.api.http.body import MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.api.resources.events import EVENTS, wish_of
 from canopsis.core.events.json_body import encode, loads
 from canopsis.core.events.normalise import elements_of
+from canopsis.core.parameters import text
+from canopsis.core.text import whole
 from canopsis.errors import InputError
 
 resource = Resource("v4", service="v4", prefix="/api/v4")
 
 SCALE = "canopsis4"
 """What states mean here, unless the event, the address or the key says otherwise."""
-
-NO_WINDOWS = "maintenance windows are not stored: alarms of these entities are shown and notified as usual"
 
 
 class Sent(msgspec.Struct):
@@ -97,89 +99,93 @@ _WHOLE = {"page": 1, "page_count": 1, "per_page": 10}
 
 @resource.get("/pbehavior-types", "List the types of maintenance windows.", own=True, answer=Listed, bare=True)
 def types(_call: Call) -> Response:
-    """Return the type that the connector wants before it sends windows."""
-    return bare(_page("Default maintenance"))
+    """Return the types; the connector wants its own before it sends windows."""
+    return bare(_page(*pbehaviors.TYPES))
 
 
 @resource.get("/pbehavior-reasons", "List the reasons of maintenance windows.", own=True, answer=Listed, bare=True)
 def reasons(_call: Call) -> Response:
     """Return the reason that the connector would make else."""
-    return bare(_page("Centreon_downtime"))
+    return bare(_page(pbehaviors.REASON))
 
 
-class Given(msgspec.Struct):
-    """A window, a comment or a reason as it was sent, and why it is ignored."""
+class Given(msgspec.Struct, omit_defaults=True):
+    """The id of a window or a reason. With an ``error``, it is refused for good."""
 
     id: str = msgspec.field(name="_id")
-    name: str
-    error: str
+    error: str = ""
 
 
-def _let_pass(call: Call) -> Response:
-    """Take what is not kept: its sender repeats whatever is refused, and holds all events up behind it."""
-    given = object_in(call.content)
-    return bare(Given(str(given.get("_id", "")), str(given.get("name", "")), NO_WINDOWS))
+# Any key that sends events gets in: a 403 would hold them all up. Each window is checked for its own right.
+_SENDER: dict[str, Any] = {"role": "operator", "subject": "events", "verb": "create", "bounded": True, "bare": True}
+_RETRY = {409: "Another request changed the window at the same time: retry."}
+_ONE: dict[str, Any] = _SENDER | {"answer": Given, "answers": _RETRY | {200: "Done, unless there is an `error`."}}
+_OBJECT = Body({"type": "object"}, limit=1 << 20)
+_SEVERAL: dict[str, Any] = _SENDER | {
+    "body": Body({"type": "array", "items": {"type": "object"}}, limit=MAX_BODY),
+    "answer": list[PbehaviorResult],
+    "answers": _RETRY | {207: "The response has a `status` for each window, and an `error` for a refused one."},
+}
 
 
-_UNKEPT: dict[str, Any] = {"role": "operator", "subject": "events", "audited": False, "bounded": True, "bare": True}
-_TAKEN: dict[str, Any] = _UNKEPT | {"body": Body({"type": "object"}, limit=1 << 20), "answer": Given}
+def _sent(call: Call) -> object:
+    """Return the body; one that is not JSON as it came, to be refused like any other that is no object."""
+    try:
+        return loads(call.content.data)
+    except InputError:
+        return call.content.data
 
 
-@resource.post("/pbehaviors", "Accept a maintenance window and ignore it.", **_TAKEN)
-def begin(call: Call) -> Response:
-    """Take a window."""
-    return _let_pass(call)
+def _one(call: Call, work: pbehaviors.Work, sent: object) -> Response:
+    result = pbehaviors.attempt(call, work, sent)
+    return bare(Given(result.id, result.error))
 
 
-@resource.post("/pbehavior-comments", "Accept a comment on a maintenance window and ignore it.", **_TAKEN)
-def comment(call: Call) -> Response:
-    """Take a comment."""
-    return _let_pass(call)
-
-
-@resource.post("/pbehavior-reasons", "Accept a maintenance reason and ignore it.", **_TAKEN)
-def reason(call: Call) -> Response:
-    """Take a reason."""
-    return _let_pass(call)
-
-
-@resource.delete(
-    "/pbehaviors",
-    "Accept the end of a maintenance window and ignore it.",
-    query=Foreign,
-    answer=dict[str, Any],
-    **_UNKEPT,
-)
-def end(_call: Call) -> Response:
-    """Tell that there is no such window any more."""
-    return bare({})
-
-
-class Refused(msgspec.Struct):
-    """A window that is not kept."""
-
-    id: str
-    status: int
-    error: str
-
-
-@resource.post(
-    "/bulk/pbehaviors",
-    "Refuse each maintenance window in a list.",
-    role="operator",
-    subject="events",
-    audited=False,
-    bounded=True,
-    body=Body({"type": "array", "items": {"type": "object"}}, limit=1 << 20),
-    answer=list[Refused],
-    bare=True,
-    answers={207: "No window is stored; the response has an error for each."},
-)
-def windows(call: Call) -> Response:
-    """Tell of each window that it is not kept; nothing is changed."""
-    given = loads(call.content.data)
-    if not isinstance(given, list) or not all(isinstance(each, dict) for each in given):
-        raise InputError("body", type(given).__name__, "a list of objects")
-    response = bare([Refused(str(each.get("_id", each.get("name", ""))), 501, NO_WINDOWS) for each in given])
+def _each(call: Call, work: pbehaviors.Work) -> Response:
+    sent = _sent(call)
+    response = bare([pbehaviors.attempt(call, work, each) for each in (sent if isinstance(sent, list) else [sent])])
     response.status_code = 207
     return response
+
+
+@resource.post("/pbehaviors", "Create a maintenance window, unless it exists.", body=_OBJECT, **_ONE)
+def begin(call: Call) -> Response:
+    """Make a window."""
+    return _one(call, pbehaviors.begin, _sent(call))
+
+
+@resource.post("/pbehavior-comments", "Add a comment to a maintenance window.", body=_OBJECT, **_ONE)
+def comment(call: Call) -> Response:
+    """Add a comment."""
+    return _one(call, pbehaviors.comment, _sent(call))
+
+
+@resource.post("/pbehavior-reasons", "Accept a reason: its name is its id.", body=_OBJECT, audited=False, **_ONE)
+def reason(call: Call) -> Response:
+    """Return the id of a reason. Nothing is stored: the reason of a window is free text."""
+    sent = _sent(call)
+    return bare(Given(whole(str(sent.get("name", ""))) if isinstance(sent, dict) else ""))
+
+
+class Named(Foreign, frozen=True):
+    """Which window."""
+
+    name: Annotated[str | None, text("The name of the pbehavior.")] = None
+
+
+@resource.delete("/pbehaviors", "End a maintenance window.", query=Named, **_ONE)
+def end(call: Call) -> Response:
+    """End a window."""
+    return _one(call, pbehaviors.end, {"name": call.query.name})
+
+
+@resource.post("/bulk/pbehaviors", "Create maintenance windows; an item with only a name ends one.", **_SEVERAL)
+def begin_all(call: Call) -> Response:
+    """Make or end each window."""
+    return _each(call, pbehaviors.begin_or_end)
+
+
+@resource.delete("/bulk/pbehaviors", "End maintenance windows.", **_SEVERAL)
+def end_all(call: Call) -> Response:
+    """End each window."""
+    return _each(call, pbehaviors.end)

@@ -129,17 +129,3 @@ def test_centreon_hears_2xx_for_what_it_must_not_send_again(api):
     assert api.broker.published == []
     api.broker.away = "gone"
     assert api.post("/api/v4/event", sent, "operator").status_code == 503
-
-
-def test_centreon_hears_of_each_window_that_it_is_not_kept(api):
-    assert api.get("/api/v4/pbehavior-types").json["data"] == [
-        {"_id": "Default maintenance", "name": "Default maintenance"}
-    ]
-    for path in ("pbehaviors", "pbehavior-comments", "pbehavior-reasons"):
-        answer = api.post(f"/api/v4/{path}", {"_id": "centreon-downtime-1", "name": "x", "tstart": 1}, "operator")
-        assert (answer.status_code, answer.json["_id"]) == (200, "centreon-downtime-1")
-        assert "are not stored" in answer.json["error"]
-    assert api.call("DELETE", "/api/v4/pbehaviors?name=centreon-downtime-1", "operator").status_code == 200
-    answer = api.post("/api/v4/bulk/pbehaviors", [{"_id": "centreon-downtime-1"}, {"name": "x"}], "operator")
-    assert answer.status_code == 207
-    assert [(each["id"], each["status"]) for each in answer.json] == [("centreon-downtime-1", 501), ("x", 501)]

@@ -1,0 +1,98 @@
+"""Translates the entity patterns of Canopsis 4: groups of conditions, where all of one group must hold."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import msgspec
+
+from canopsis.core.entities.entity import id_of
+from canopsis.core.entities.facts import INFOS
+from canopsis.core.text import name_of
+from canopsis.errors import InputError
+
+Pattern = dict[str, Any]
+
+_FIELDS = {"_id": "entity_id", "component": "component", "type": "source_type"}
+_INFOS = re.compile(r"(?:component_)?infos\.(.+)")
+_LISTING = ("eq", "is_one_of")
+
+_TESTS: dict[str, Callable[[Any], Pattern]] = {
+    "eq": lambda value: {"$eq": value},
+    "gt": lambda value: {"$gt": value},
+    "lt": lambda value: {"$lt": value},
+    "exist": lambda value: {"$exists": value},
+    "is_one_of": lambda values: {"$in": values},
+    "has_one_of": lambda values: {"$in": values},
+    "has_every": lambda values: {"$all": values},
+    "regexp": lambda text: {"$regex": text},
+    "contain": lambda text: {"$regex": re.escape(str(text))},
+    "begin_with": lambda text: {"$regex": f"^{re.escape(str(text))}"},
+    "end_with": lambda text: {"$regex": f"{re.escape(str(text))}$"},
+}
+_OPPOSITES = {"neq": "eq", "is_not_one_of": "is_one_of", "has_not": "has_one_of"} | {
+    f"not_{name}": name for name in ("contain", "begin_with", "end_with")
+}
+
+
+class Comparison(msgspec.Struct):
+    """How a field is compared, and with what."""
+
+    type: str
+    value: Any = None
+
+
+class FieldCondition(msgspec.Struct):
+    """A condition on a field of an entity."""
+
+    field: str
+    cond: Comparison
+
+
+def coverage_of(groups: Sequence[Sequence[FieldCondition]]) -> dict[str, Any]:
+    """Return the ``hosts``, ``entities`` and ``pattern`` of a window. Raises InputError.
+
+    A host that is named by its id is covered with its services, as Centreon mutes them too.
+    """
+    names: list[tuple[str, str | None]] = []
+    others: list[Pattern] = []
+    for group in groups:
+        if len(group) == 1 and group[0].field == "_id" and group[0].cond.type in _LISTING:
+            names += _names(group[0].cond.value)
+        elif group:
+            others.append({"$and": [_clause(each) for each in group]})
+    return {
+        "hosts": [host for host, service in names if service is None],
+        "entities": [id_of(host, service) for host, service in names if service is not None],
+        "pattern": {"$or": others} if others else {},
+    }
+
+
+def _names(given: object) -> list[tuple[str, str | None]]:
+    """Return host and service of ``HOST`` or ``SERVICE/HOST``. Slashes are common in services, and not in hosts."""
+    found = []
+    for each in given if isinstance(given, list) else [given]:
+        service, slash, host = each.rpartition("/") if isinstance(each, str) else ("", "", "")
+        if not name_of(host) or (slash and not name_of(service)):
+            raise InputError("entity_pattern._id", each, "HOST or SERVICE/HOST")
+        found.append((name_of(host), name_of(service) or None))
+    return found
+
+
+def _clause(condition: FieldCondition) -> Pattern:
+    field, kind, value = condition.field, condition.cond.type, condition.cond.value
+    if kind in _OPPOSITES:
+        return {"$not": _clause(FieldCondition(field, Comparison(_OPPOSITES[kind], value)))}
+    if kind not in (_LISTING if field == "_id" else _TESTS):
+        allowed = "eq, neq, is_one_of, is_not_one_of" if field == "_id" else ", ".join([*_TESTS, *_OPPOSITES])
+        raise InputError(f"entity_pattern.{field}", kind, allowed)
+    test = {"$in": [id_of(*each) for each in _names(value)]} if field == "_id" else _TESTS[kind](value)
+    if field == "name":
+        return {"$or": [{"resource": test}, {"resource": None, "component": test}]}
+    if info := _INFOS.fullmatch(field):
+        return {f"{INFOS}.{info[1]}": test}
+    if field not in _FIELDS:
+        raise InputError("entity_pattern.field", field, f"{', '.join(_FIELDS)}, name, infos.NAME, component_infos.NAME")
+    return {_FIELDS[field]: test}
