@@ -54,10 +54,12 @@ class Roles:
         detail = f"the scope of one of your roles is too large; ask an administrator to change its facts: {found}"
         raise RequestError(403, detail, {"field": "facts"})
 
-    def reach(self, identity: Identity | None, *rights: str) -> Scope | None:
-        """Return with which entities somebody has all these rights: NOTHING for none, None for all."""
-        found = [self._reach(identity, right) if identity else NOTHING for right in rights]
-        return NOTHING if NOTHING in found else reduce(within, found)
+    def reach(self, identity: Identity, *rights: str) -> Scope | None:
+        """Return with which entities somebody has all these rights: NOTHING, or None for all. Raises StoreError."""
+        try:
+            return reduce(within, (self.scope(identity, right) for right in rights))
+        except RequestError:
+            return NOTHING
 
     def rights(self, identity: Identity) -> dict[str, Scope | None]:
         """Return what somebody may do, and with which entities; None for all. Raises StoreError."""

@@ -97,7 +97,7 @@ def find(call: Call, window_id: str) -> Document | None:
 
 def scope_of(call: Call, *verbs: Verb) -> Scope | None:
     """Return with which entities the user may do all this to windows: NOTHING for none, None for all."""
-    return call.site.roles.reach(call.identity, *(f"{SERVICE}:{verb}" for verb in verbs))
+    return call.site.roles.reach(cast(Identity, call.identity), *(f"{SERVICE}:{verb}" for verb in verbs))
 
 
 def readable(call: Call, window_id: str) -> Document | None:
