@@ -14,6 +14,7 @@ import pymongo
 from pymongo.errors import PyMongoError
 
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.entities import subject
 from canopsis.core.entities.entity import names_in
 from canopsis.core.entities.facts import FACTS, INFOS, host_of, subject_of
 from canopsis.core.entities.scope import Scope
@@ -21,6 +22,7 @@ from canopsis.core.matching import pattern as patterns
 from canopsis.store import alarms, entities
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import escape
+from canopsis.store.mongo.narrowing import narrowed
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
 
@@ -31,7 +33,9 @@ _NEEDED = tuple(each.encode_name for each in msgspec.structs.fields(Alarm) if ea
 _BATCH = 2000
 
 _OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type"}
-"""Where an entity stores what a pattern asks for. Facts are not here: a service may have them from its host."""
+"""Where an entity stores the names that a pattern asks for."""
+
+_OF_ALARM = (*subject.ALL, *_OF_ENTITY, "state", "team", "owner", "parents")
 
 
 @dataclass(slots=True)
@@ -85,7 +89,8 @@ def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Ala
     """Yield the open alarms that match, with few fields. The engine too matches the struct, with its defaults."""
     matches = patterns.compile(pattern)
     fields = {name.partition(".")[0] for name in _named(pattern)} & set(Alarm.__struct_fields__)
-    for batch in _batches(db, alarms.COLLECTION, {"open": True}, {*_NEEDED, *fields}, until):
+    wanted = narrowed(pattern, lambda name: name if name in _OF_ALARM or _info_in(name) else None)
+    for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *fields}, until):
         yield from filter(matches, msgspec.convert(batch, list[Alarm]))
 
 
@@ -95,7 +100,8 @@ def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[s
     fields = {stored for name in _named(pattern) for stored in _stored(name)}
     fields = {name for name in fields if INFOS not in fields or not name.startswith(f"{INFOS}.")}
     inherits = bool(fields - {"connectors"})
-    for batch in _batches(db, entities.COLLECTION, {"deleted": None}, {"_id", *fields}, until):
+    wanted = {"deleted": None, "$and": [narrowed(pattern, _OF_ENTITY.get), _by_fact(db, pattern, until)]}
+    for batch in _batches(db, entities.COLLECTION, wanted, {"_id", *fields}, until):
         known = {each["_id"]: each for each in batch}
         hosts = {host for host in map(host_of, known) if inherits and host and host not in known}
         for more in _batches(db, entities.COLLECTION, {"_id": {"$in": list(hosts)}}, {"deleted", *fields}, until):
@@ -105,11 +111,26 @@ def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[s
                 yield each["_id"]
 
 
+def _by_fact(db: Store, pattern: Mapping[str, Any], until: float) -> Condition:
+    """Return a condition on one fact: the entity has it, or its host. Of two facts, each may come from either."""
+    for name in dict.fromkeys(_named(pattern)):
+        if (name in ("team", "owner") or _info_in(name)) and (own := narrowed(pattern, {name: _stored(name)[0]}.get)):
+            found = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
+            return {"$or": [own, {"component": {"$in": [each["component"] for batch in found for each in batch]}}]}
+    return {}
+
+
+def _info_in(name: str) -> str:
+    """Return the info that a field names, if the database can be asked for it: a dot may be a path or part of a key."""
+    first, _, rest = name.partition(".")
+    return rest if first == INFOS and "." not in rest and not rest.startswith("$") else ""
+
+
 def _stored(name: str) -> list[str]:
     """Return the fields of an entity that a field of a pattern is made from, but for its id."""
-    first, _, rest = name.partition(".")
-    if first == INFOS and rest and "." not in rest:
-        return [f"{INFOS}.{escape(rest)}"]
+    if info := _info_in(name):
+        return [f"{INFOS}.{escape(info)}"]
+    first = name.partition(".")[0]
     return [first] if first in FACTS else ["connectors"] if first in ("connector", "connector_name") else []
 
 

@@ -10,7 +10,6 @@ import msgspec
 from flask import Response
 
 from canopsis.api.auth import Identity
-from canopsis.api.auth.permissions import NOTHING
 from canopsis.api.handlers.maintenance.windows import WINDOWS, find
 from canopsis.api.http.body import object_in
 from canopsis.api.http.call import Call
@@ -70,7 +69,7 @@ def preview(call: Call) -> Response:
     window = WINDOWS.read(call, sent, find(call, str(sent.get("id") or "")))
     WINDOWS.allow(call, window, None)
     # The right to read windows must not show alarms that the list of alarms hides.
-    visible = call.site.roles.rights(cast(Identity, call.identity)).get("alarms:read", NOTHING)
+    visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     found = call.ask(coverage.covered, window.selector(), SECONDS, visible)
     hosts, worst = found.hosts(), msgspec.convert(found.worst, list[CoveredAlarm])
     periods = islice(schedule_of(document_of(window)).periods(call.now), MOST_PERIODS)
