@@ -64,10 +64,20 @@ def _of(schedule: Schedule, windows: list[Window], since: float) -> Iterator[tup
     return ((period, window) for period in schedule.periods(since) for window in windows)
 
 
-def local_starts(window: Window, since: datetime) -> Iterator[datetime]:
-    """Yield the local starts of a recurring window from ``since`` on, as its exceptions name them; skipped ones too."""
+def recurrence_of(window: Window) -> Recurrence:
+    """Return the local starts of a recurring window, with those that its exceptions skip."""
     zone = zone_of(window.get("timezone", "UTC"))
-    return Recurrence(window["rrule"], local(window["start"].timestamp(), zone), zone).since(since)
+    return Recurrence(window["rrule"], local(window["start"].timestamp(), zone), zone)
+
+
+def once(window: Window) -> dict[str, Any]:
+    """Return a window without its recurrence."""
+    return {name: value for name, value in window.items() if name not in ("rrule", "exceptions")}
+
+
+def derived_id(window_id: str, suffix: str) -> str:
+    """Return the id of a window that stands for one period of another."""
+    return window_id[: _LONGEST_ID - len(suffix)] + suffix
 
 
 def ended(window: Window, now: float) -> list[dict[str, Any]]:
@@ -83,16 +93,14 @@ def ended(window: Window, now: float) -> list[dict[str, Any]]:
     if not window.get("rrule"):
         return [{**window, "stop": stop}]
     skipped = [_local_start(window, each).isoformat() for each in running]
-    once = {name: value for name, value in window.items() if name not in ("rrule", "exceptions")}
-    suffix = f".{start:%Y%m%dT%H%MZ}"
     return [
         {**window, "exceptions": [*window.get("exceptions", ()), *skipped]},
-        once | {"id": window["id"][: _LONGEST_ID - len(suffix)] + suffix, "start": start, "stop": stop},
+        once(window) | {"id": derived_id(window["id"], f".{start:%Y%m%dT%H%MZ}"), "start": start, "stop": stop},
     ]
 
 
 def _local_start(window: Window, period: Period) -> datetime:
     """Return the start that the rule names: the clocks may have jumped over it."""
     zone = zone_of(window.get("timezone", "UTC"))
-    starts = local_starts(window, local(period.start, zone) - timedelta(days=1))
+    starts = recurrence_of(window).since(local(period.start, zone) - timedelta(days=1))
     return next(each for each in starts if earliest(each, zone) >= period.start)

@@ -60,7 +60,7 @@ class Schedule:
         first, last = (local(each, zone) for each in self._once)
         self._length = last - first if last > first else timedelta(seconds=self._once.stop - self._once.start)
         self._recurrence = Recurrence(rrule, first, zone)
-        self._skipped = [_skipped(each, f"exceptions[{place}]", zone) for place, each in enumerate(exceptions)]
+        self._skipped = [skipped_starts(each, f"exceptions[{place}]", zone) for place, each in enumerate(exceptions)]
 
     def at(self, now: float) -> Period | None:
         """Return the period that ``now`` is in."""
@@ -103,8 +103,8 @@ class Schedule:
         return Period(start, start + self._length.total_seconds() if is_swallowed else stop)
 
 
-def _skipped(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, datetime]:
-    """Return the first and the last local start that an exception leaves out."""
+def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, datetime]:
+    """Return the first and the last local start that an exception leaves out. Raises InputError."""
     try:
         if ":" in text:
             given = datetime.fromisoformat(text)

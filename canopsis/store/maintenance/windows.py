@@ -106,6 +106,12 @@ def current(db: Store, now: float, scope: Scope | None, weigh: Weigh = free) -> 
     return [each["rule"] | {"rev": each["rev"], "updated": each["updated"]} for each in found]
 
 
+def current_ids(db: Store, now: float, expression: str) -> list[str]:
+    """Return the ids that match a regular expression, of enabled windows that have not ended. Raises StoreError."""
+    wanted = {"ends": {"$gt": now}, "rule.enabled": True, "rule.id": {"$regex": expression}}
+    return [each["id"] for each in _read(db, wanted, ())]
+
+
 def _during(since: float, until: float) -> Condition:
     return {"ends": {"$gt": since}, "rule.start": {"$not": {"$gte": date_of(until)}}, "rule.enabled": True}
 

@@ -13,6 +13,7 @@ from canopsis.api.auth import Identity
 from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
+from canopsis.core.alarms.change import display_name
 from canopsis.core.entities.scope import Scope
 from canopsis.core.maintenance.periods import Span, ended, schedule_of, span_of
 from canopsis.core.maintenance.reach import beyond, lies_in
@@ -35,7 +36,7 @@ _Next = Annotated[Span | None, msgspec.Meta(description="The running period, or 
 def _fill(call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
     """Return a window with an id, and with the ``filled`` fields that it leaves empty: those of ``found`` first."""
     given = {name: value for name, value in sent.items() if name not in (*KIND.filled, "id") or value not in (None, "")}
-    usual = {"id": call.backend.new_id(), "requested_by": call.user}
+    usual = {"id": f"mw-{display_name(call.backend.new_id()).lower()}", "requested_by": call.user}
     # Without a start, a recurrence would take its time of day from the moment of the request.
     start = {} if sent.get("rrule") else {"start": datetime.fromtimestamp(int(call.now), UTC)}
     return usual | start | {name: found[name] for name in KIND.filled if found and name in found} | given

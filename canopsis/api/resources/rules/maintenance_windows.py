@@ -1,4 +1,4 @@
-"""Routes for maintenance windows: saving, previewing, ending and commenting, and their periods."""
+"""Routes for maintenance windows: saving, previewing, ending and commenting, their periods, and calendar files."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response, request
 
-from canopsis.api.handlers.maintenance import windows
+from canopsis.api.handlers.maintenance import calendars, windows
 from canopsis.api.handlers.maintenance.preview import Preview, preview
 from canopsis.api.handlers.maintenance.windows import SERVICE, WINDOWS
 from canopsis.api.handlers.rules import LARGEST
@@ -131,6 +131,27 @@ def list_periods(call: Call) -> Response:
     )
     data = [_period(periods.span_of(period), window) for period, window in found[: query.limit]]
     return page_of(Page(len(data), [], exact=len(found) == len(data)), data)
+
+
+resource.get(
+    "/maintenance-calendar",
+    "Export the maintenance windows that have not ended as an iCalendar file.",
+    query=calendars.Which,
+    bounded=True,
+    answer=str,
+    media=calendars.MEDIA,
+    answers={404: WINDOWS.thing.none},
+)(calendars.export)
+
+resource.post(
+    "/maintenance-calendar",
+    "Create or replace maintenance windows from the events of an iCalendar file.",
+    role=WINDOWS.role,
+    bounded=True,
+    body=body_of(calendars.CalendarImport, limit=LARGEST),
+    answer=calendars.ImportedWindow,
+    answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."},
+)(calendars.take)
 
 
 def _period(span: periods.Span, window: periods.Window) -> WindowPeriod:

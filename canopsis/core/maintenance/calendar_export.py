@@ -1,0 +1,126 @@
+"""Writes maintenance windows as an iCalendar file (RFC 5545). ``calendar_import.py`` reads it back."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import UTC, date, datetime, timedelta
+from functools import lru_cache
+from itertools import islice, takewhile
+from typing import Any
+from zoneinfo import ZoneInfo
+
+import msgspec
+from icalendar import Event, Timezone, vRecur, vText
+
+from canopsis.core.maintenance.periods import Window, recurrence_of
+from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE
+from canopsis.core.schedules.recurrence import Recurrence
+from canopsis.core.schedules.schedule import skipped_starts
+from canopsis.core.schedules.zones import latest, local, zone_of
+
+OURS = "@canopsis"
+"""What follows the id of a window in its UID."""
+
+OWN = "X-CANOPSIS-WINDOW"
+OWN_FIELDS = ("hosts", "entities", "pattern", "type", "priority", "requested_by", "timezone")
+"""What iCalendar has no property for: ``OWN`` holds these as JSON."""
+
+NO_END = datetime(2199, 12, 31, tzinfo=UTC)
+"""The end of a pause that has none: an event without an end would last no time."""
+
+_HEAD = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Canopsis//Maintenance//EN\r\nX-WR-CALNAME:Canopsis maintenance\r\n"
+_MOST_SKIPPED = 5000
+_MOST_NAMED = 10
+_ZONE_YEARS = 30
+
+
+def calendar_of(windows: Sequence[Window], now: float) -> str:
+    """Return the calendar of stored windows."""
+    recurring = [each for each in windows if each.get("rrule") and each.get("timezone", "UTC") != "UTC"]
+    first = min((each["start"].year for each in recurring), default=0)
+    last = datetime.fromtimestamp(now, UTC).year + _ZONE_YEARS
+    zones = [_zone(name, min(first, last) - 1, last) for name in sorted({each["timezone"] for each in recurring})]
+    events = [event_of(_texts_of(each) | times_of(each)) for each in windows]
+    return "".join([_HEAD, *zones, *events, "END:VCALENDAR\r\n"])
+
+
+@lru_cache(100)
+def _zone(name: str, first_year: int, last_year: int) -> str:
+    zone = Timezone.from_tzinfo(zone_of(name), name, date(first_year, 1, 1), date(last_year, 1, 1))
+    parts: list[Any] = zone.subcomponents
+    for part in parts:
+        # The library dates a jump forward by the new time; RFC 5545 wants the time before it.
+        jump = max(timedelta(), part["TZOFFSETTO"].td - part["TZOFFSETFROM"].td)
+        for start in (part["DTSTART"], *(part["RDATE"].dts if "RDATE" in part else ())):
+            start.dt -= jump
+    text: str = zone.to_ical().decode()
+    return text
+
+
+def event_of(properties: Mapping[str, object]) -> str:
+    """Return the text of an event with those of these properties that are not empty."""
+    event = Event()
+    for name, value in properties.items():
+        if value:
+            event.add(name, value)
+    text: str = event.to_ical().decode()
+    return text
+
+
+def times_of(window: Window) -> dict[str, object]:
+    """Return the properties that say when a stored window applies."""
+    return _recurring(window) if window.get("rrule") else _once(window)
+
+
+def _texts_of(window: Window) -> dict[str, object]:
+    places = [*window.get("hosts", ())[:_MOST_NAMED], *window.get("entities", ())[:_MOST_NAMED]]
+    own = {"type": USUAL_TYPE} | {name: window[name] for name in OWN_FIELDS if name in window}
+    return {
+        "UID": window["id"] + OURS,
+        "DTSTAMP": window["updated"],
+        "SEQUENCE": window["rev"] - 1,
+        "SUMMARY": window.get("reason") or window["id"],
+        "DESCRIPTION": window.get("description"),
+        "LOCATION": ", ".join(places),
+        "STATUS": "CONFIRMED" if window.get("enabled", True) else "CANCELLED",
+        OWN: vText(msgspec.json.encode(own).decode(), params={"VALUE": "TEXT"}),
+    }
+
+
+def _once(window: Window) -> dict[str, object]:
+    """In UTC: a local time may occur twice."""
+    start = window["start"].astimezone(UTC).replace(microsecond=0)
+    stop = (window.get("stop") or NO_END).astimezone(UTC)
+    return {"DTSTART": start, "DTEND": max(stop, start + timedelta(seconds=1))}
+
+
+def _recurring(window: Window) -> dict[str, object]:
+    zone, recurrence = zone_of(window.get("timezone", "UTC")), recurrence_of(window)
+    start, stop = (local(window[name].timestamp(), zone) for name in ("start", "stop"))
+    # Calendars count DTSTART as a period, even on a day that the rule does not name.
+    first = next(recurrence.since(start), start)
+    length = stop - start if stop > start else window["stop"] - window["start"]
+    skipped = sorted(set(islice(_skipped(window, recurrence, zone), _MOST_SKIPPED)))
+    return {
+        "DTSTART": first.replace(tzinfo=zone),
+        "DTEND": (first + length).replace(tzinfo=zone),
+        "RRULE": vRecur.from_ical(_rule(window["rrule"], recurrence, zone)),
+        "EXDATE": [each.replace(tzinfo=zone) for each in skipped],
+    }
+
+
+def _rule(text: str, recurrence: Recurrence, zone: ZoneInfo) -> str:
+    """Return a rule as RFC 5545 wants it: UNTIL is in UTC."""
+    rule = ";".join(filter(None, text.replace(" ", "").upper().removeprefix("RRULE:").split(";")))
+    until = recurrence.last() if "UNTIL" in rule else None
+    if until is None:
+        return rule
+    return re.sub("UNTIL=[^;]*", f"UNTIL={datetime.fromtimestamp(latest(until, zone), UTC):%Y%m%dT%H%M%SZ}", rule)
+
+
+def _skipped(window: Window, recurrence: Recurrence, zone: ZoneInfo) -> Iterator[datetime]:
+    """Yield the local start of each period that an exception leaves out: a calendar cannot skip whole days."""
+    for exception in window.get("exceptions", ()):
+        first, last = skipped_starts(exception, "exceptions", zone)
+        yield from [first] if first == last else takewhile(last.__ge__, recurrence.since(first))
