@@ -1,0 +1,56 @@
+"""Reads an entity's alarms with the steps that its availability needs, from the newest back."""
+
+from __future__ import annotations
+
+from time import monotonic
+
+import msgspec
+from pymongo import DESCENDING
+
+from canopsis.core.alarms.alarm import Step
+from canopsis.core.alarms.steps import parts
+from canopsis.core.maintenance.availability import ENTER, LEAVE, STATE_STEPS, History
+from canopsis.store import alarm_steps, alarms
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+
+_FIELDS = ("created", "resolved", "steps", "older")
+
+
+def of_entity(db: Store, entity_id: str, since: float, until: float, seconds: float) -> tuple[list[History], float]:
+    """Return the alarms of a time range, oldest first, and the time from which they are complete.
+
+    That is later than ``since`` if reading takes more than ``seconds``. Raises StoreError.
+    """
+    deadline = monotonic() + seconds
+    found: list[History] = []
+    wanted = {"entity_id": entity_id, "created": {"$lt": until}}
+    with store_errors("reading alarms"), db[alarms.COLLECTION].find(wanted, _FIELDS) as cursor:
+        for alarm in cursor.sort("created", DESCENDING):
+            resolved = alarm.get("resolved")
+            if resolved is not None and resolved <= since:
+                break
+            steps = _steps(db, alarm, since, deadline)
+            if steps is None:
+                return found[::-1], until if resolved is None else min(resolved, until)
+            found.append(History(alarm["created"], resolved, steps))
+    return found[::-1], since
+
+
+def _steps(db: Store, alarm: Document, since: float, deadline: float) -> list[Step] | None:
+    """Return an alarm's steps, back to those that tell its state and its mark at ``since``; None at the deadline."""
+    counter, steps = parts(msgspec.convert(alarm["steps"], list[Step]))
+    marks = sum(counter.counts.get(each, 0) for each in (ENTER, LEAVE)) if counter else 0
+    segments, older = [steps], alarm.get("older", "")
+    has_state = has_mark = False
+    while monotonic() < deadline:
+        earlier = {step.type for step in segments[-1] if step.t <= since}
+        has_state, has_mark = has_state or bool(earlier & STATE_STEPS), has_mark or bool(earlier & {ENTER, LEAVE})
+        is_enough = has_state and (has_mark or not marks)
+        segment = alarm_steps.get(db, older) if older and not is_enough else None
+        if segment is None:
+            return [step for each in reversed(segments) for step in each]
+        segments.append(msgspec.convert(segment["steps"], list[Step]))
+        marks -= sum(step.type in (ENTER, LEAVE) for step in segments[-1])
+        older = segment["older"]
+    return None
