@@ -23,6 +23,8 @@ COMMANDS = {
     "status": SubCommand("admin.status", "show running services and problems"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
+    "maintenance": SubCommand("daily.maintenance.verbs", "plan, preview, list or end maintenance windows"),
+    "availability": SubCommand("daily.availability", "show how long a host or service was in each state"),
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),
     "heartbeat": SubCommand("daily.heartbeat", "report that a cron job or a backup has run"),
     "api": SubCommand("daily.api", "call the API: METHOD PATH [--data JSON]"),

@@ -1,0 +1,1 @@
+"""``canopsis maintenance``: its verbs, and how it reads and shows times and hosts."""

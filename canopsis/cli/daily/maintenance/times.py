@@ -1,0 +1,78 @@
+"""Times as an operator types and reads them: ``22:00``, ``sunday 22:00``, ``2026-05-01 22:00``."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from datetime import date, datetime, time, timedelta
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+from canopsis.core.schedules.durations import text_of
+from canopsis.core.schedules.zones import zone_of
+from canopsis.errors import InputError
+
+LOCALTIME, TIMEZONE = Path("/etc/localtime"), Path("/etc/timezone")
+
+_DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+_WEEKDAYS = {name: number for number, day in enumerate(_DAYS) for name in (day, day[:3])}
+_NEAR = {"yesterday": -1, "today": 0, "tonight": 0, "tomorrow": 1}
+_TYPED = re.compile(r"(?P<day>[a-z]+)? ?(?:(?P<hour>[01]?[0-9]|2[0-4]):(?P<minute>[0-5][0-9]))?")
+_ALLOWED = "now, 22:00, sunday 22:00, tomorrow 06:00, 2026-05-01 22:00 or 2026-05-01T22:00+02:00"
+
+
+def zone_named(name: str | None) -> ZoneInfo:
+    """Return the zone of ``--zone``, or else of this machine. Raises InputError."""
+    if name:
+        return zone_of(name, "--zone")
+    names = [os.environ.get("TZ", "").lstrip(":")]
+    if not names[0]:
+        names.append(str(LOCALTIME.readlink()) if LOCALTIME.is_symlink() else "")
+        names.append(TIMEZONE.read_text().strip() if TIMEZONE.is_file() else "")
+        names.append("" if LOCALTIME.exists() else "UTC")
+    for each in names:
+        with suppress(InputError):
+            return zone_of(each.rpartition("zoneinfo/")[2].replace("Etc/UTC", "UTC"))
+    raise InputError("--zone", None, "a zone such as Europe/Paris: this machine does not name its own")
+
+
+def read(text: str, field: str, now: datetime, after: datetime) -> datetime:
+    """Return a typed time: a local one, unless it has an offset. Raises InputError.
+
+    ``now`` and ``after`` are local. A time of day or a weekday means the first such one later than ``after``.
+    """
+    typed = " ".join(text.lower().split())
+    if typed == "now":
+        return now
+    if re.match("[0-9]{4}-[0-9]{2}-[0-9]{2}", typed):
+        with suppress(ValueError):
+            if 1970 < (found := datetime.fromisoformat(typed.upper())).year < 9999:
+                return found
+    parts = _TYPED.fullmatch(typed)
+    if not typed or parts is None or parts["day"] not in (None, *_NEAR, *_WEEKDAYS):
+        raise InputError(field, text, _ALLOWED)
+    clock = timedelta(hours=int(parts["hour"] or 0), minutes=int(parts["minute"] or 0))
+    if parts["day"] in _NEAR:
+        return _midnight(now.date(), _NEAR[parts["day"]]) + clock
+    days = (_midnight(after.date(), ahead) for ahead in range(9))
+    return next(day + clock for day in days if day + clock > after and _is_on(day, parts["day"]))
+
+
+def _midnight(day: date, ahead: int) -> datetime:
+    return datetime.combine(day + timedelta(days=ahead), time.min)
+
+
+def _is_on(day: date, name: str | None) -> bool:
+    return name is None or _WEEKDAYS[name] == day.weekday()
+
+
+def shown(start: float, stop: float | None, zone: ZoneInfo) -> str:
+    """Return a period in local time, with its real length."""
+    first = datetime.fromtimestamp(start, zone)
+    if stop is None:
+        return f"{first:%a %Y-%m-%d %H:%M %Z}, no end"
+    last = datetime.fromtimestamp(stop, zone)
+    begins = f"{first:%a %Y-%m-%d %H:%M}" + ("" if first.tzname() == last.tzname() else f" {first:%Z}")
+    day = "" if first.date() == last.date() else f"{last:%a} " if stop - start < 86_400 else f"{last:%a %Y-%m-%d} "
+    return f"{begins} to {day}{last:%H:%M %Z} ({text_of(stop - start)})"

@@ -1,0 +1,200 @@
+"""``canopsis maintenance``: plan, preview, list and end maintenance windows, and exchange them with calendars."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+from urllib.parse import quote
+
+from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json, table
+from canopsis.cli.daily.maintenance import planning, reports
+from canopsis.cli.daily.maintenance.times import zone_named
+from canopsis.core.rules.rule import ADDED
+from canopsis.errors import InputError, SiteError
+from canopsis.formats.encodings import lines_of
+from canopsis.ops.client.apiclient import PREFIX, Answer, Api
+from canopsis.ops.configuration.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis maintenance add web1 --for 2h --reason reboot
+canopsis maintenance add web1 web2 --from 'sunday 22:00' --until 02:00 --repeat weekly --reason patches
+canopsis maintenance add --where 'infos.site:paris team:network' --until 06:00 --dry-run
+canopsis maintenance add db1/backup --type pause --reason 'until the new disk arrives'
+canopsis maintenance list
+canopsis maintenance end mw-k7qx-27ab
+canopsis maintenance import changes.ics web1 web2
+canopsis maintenance export > maintenance.ics
+"""
+
+_WINDOWS = f"{PREFIX}/maintenance-windows"
+_CALENDAR = f"{PREFIX}/maintenance-calendar"
+
+Verb = Callable[[Api, argparse.Namespace], int]
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis maintenance``; return its exit code."""
+    args = _parse(argv)
+    verb: Verb = args.run
+    return verb(Api(client(Prefix.find())), args)
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    parse = parser("canopsis maintenance", "Plan work, so that its alarms notify nobody.", EXAMPLES)
+    verbs = parse.add_subparsers(required=True, metavar="VERB")
+    of = {name: verbs.add_parser(name, help=told, description=told) for name, (_, told) in _VERBS.items()}
+    planning.add_options(of["add"])
+    planning.add_options(of["preview"])
+    of["preview"].set_defaults(dry_run=True)
+    of["list"].add_argument("words", nargs="*", metavar="WORD", help="words to find in ids, reasons and hosts")
+    of["list"].add_argument("--when", choices=("current", "active", "upcoming", "ended"), default="current")
+    of["list"].add_argument("--limit", type=int, default=100, help="maximum number (%(default)s)")
+    for name, number in (("show", 1), ("comment", 1), ("end", "+"), ("delete", "+")):
+        of[name].add_argument("ids", nargs=number, metavar="ID")
+    of["comment"].add_argument("message", nargs="+", metavar="TEXT")
+    of["export"].add_argument("id", nargs="?", metavar="ID", help="only this window")
+    of["import"].add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
+    planning.add_coverage(of["import"])
+    for name, verb in of.items():
+        _add_common(name, verb)
+    return parse.parse_args(argv)
+
+
+def _add_common(name: str, verb: argparse.ArgumentParser) -> None:
+    verb.set_defaults(run=_VERBS[name][0])
+    if name in ("add", "import"):
+        verb.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
+    if name in ("add", "preview", "list", "show", "import"):
+        verb.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+        verb.add_argument("--json", action="store_true", help="print JSON")
+
+
+def _add(api: Api, args: argparse.Namespace) -> int:
+    zone = zone_named(args.zone)
+    window = planning.window_of(args, zone, time.time())
+    found = _one(_post(api, f"{_WINDOWS}/preview", window))
+    for line in () if args.json else reports.preview(found, zone):
+        say(line)
+    for line in reports.warnings(found):
+        murmur(line)
+    if not found["periods"] and not args.dry_run:
+        raise InputError("--until", window["stop"], "an end in the future: this window is over already")
+    saved = None if args.dry_run else _one(_post(api, _WINDOWS, window))
+    if args.json:
+        show_json({"window": saved or window, "preview": found})
+    else:
+        say("nothing is saved" if saved is None else f"saved as {saved['id']}{', active now' * saved['active']}")
+    return DONE
+
+
+def _list(api: Api, args: argparse.Namespace) -> int:
+    query = {"when": args.when, "limit": args.limit, "search": " ".join(args.words) or None}
+    page = _good(api.call("GET", _WINDOWS, query=query)).json()
+    if args.json:
+        show_json(page["data"])
+    elif not page["data"]:
+        say(f"no {args.when} maintenance windows")
+    else:
+        say(reports.listing(page["data"], zone_named(args.zone)))
+        if page["total"] > len(page["data"]):
+            say(f"{len(page['data'])} of {page['total']} windows; use --limit or give words to find")
+    return DONE
+
+
+def _show(api: Api, args: argparse.Namespace) -> int:
+    window = _one(api.call("GET", _path(args.ids[0])))
+    written = {name: value for name, value in window.items() if name not in ADDED}
+    found = _one(_post(api, f"{_WINDOWS}/preview", written)) if window["next"] else None
+    if args.json:
+        show_json({"window": window, "preview": found})
+        return DONE
+    zone = zone_named(args.zone)
+    say("\n".join([*reports.details(window, zone), *(reports.preview(found, zone) if found else ())]))
+    return DONE
+
+
+def _end(api: Api, args: argparse.Namespace) -> int:
+    return _each(args.ids, "ended", lambda path: api.call("POST", f"{path}/end"))
+
+
+def _delete(api: Api, args: argparse.Namespace) -> int:
+    return _each(args.ids, "deleted", lambda path: api.call("DELETE", path))
+
+
+def _comment(api: Api, args: argparse.Namespace) -> int:
+    return _each(
+        args.ids, "commented", lambda path: _post(api, f"{path}/comments", {"message": " ".join(args.message)})
+    )
+
+
+def _each(ids: Sequence[str], done: str, call: Callable[[str], Answer]) -> int:
+    code = DONE
+    for name in ids:
+        answer = call(_path(name))
+        if answer.good:
+            say(f"{name}: {done}")
+        else:
+            complain(answer.problem())
+            code = NOT_DONE
+    return code
+
+
+def _import(api: Api, args: argparse.Namespace) -> int:
+    try:
+        content = "".join(lines_of(args.file))
+    except OSError as error:
+        raise SiteError(f"{args.file} cannot be read: {error.strerror or error}") from None
+    body = {"content": content, "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
+    found = _good(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
+    if args.json:
+        show_json(found)
+    else:
+        rows = [
+            [" ".join(each.get(name, "").split()) for name in ("id", "outcome", "summary", "reason")] for each in found
+        ]
+        say(table(("ID", "OUTCOME", "EVENT", "NOTE"), rows) + "\nnothing is saved" * args.dry_run)
+    return NOT_DONE if any(each["outcome"] == "refused" for each in found) else DONE
+
+
+def _export(api: Api, args: argparse.Namespace) -> int:
+    sys.stdout.buffer.write(_good(api.call("GET", _CALENDAR, query={"id": args.id})).content)
+    sys.stdout.buffer.flush()
+    return DONE
+
+
+def _path(name: str) -> str:
+    return f"{_WINDOWS}/{quote(name, safe='')}"
+
+
+def _post(api: Api, path: str, body: Mapping[str, Any]) -> Answer:
+    return api.call("POST", path, json.dumps(body).encode())
+
+
+def _good(answer: Answer) -> Answer:
+    if not answer.good:
+        raise SiteError(answer.problem())
+    return answer
+
+
+def _one(answer: Answer) -> dict[str, Any]:
+    found: dict[str, Any] = _good(answer).json()["data"][0]
+    return found
+
+
+_VERBS: dict[str, tuple[Verb, str]] = {
+    "add": (_add, "plan a window, and show what it covers"),
+    "preview": (_add, "show what a window would cover, and when; nothing is saved"),
+    "list": (_list, "list the windows that have not ended"),
+    "show": (_show, "show a window, its comments and what it covers now"),
+    "end": (_end, "end the running period now; later periods stay"),
+    "delete": (_delete, "delete windows, with their past periods"),
+    "comment": (_comment, "add a note to a window"),
+    "import": (_import, "create or replace windows from an iCalendar file"),
+    "export": (_export, "print the current windows as an iCalendar file"),
+}

@@ -1,0 +1,64 @@
+"""What a window covers, as it is typed: hosts, services, wildcards, and a search as in the list of alarms."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Any
+
+import msgspec
+from werkzeug.datastructures import MultiDict
+
+from canopsis.api.http import arguments
+from canopsis.core.entities.entity import id_of
+from canopsis.core.matching import search
+from canopsis.core.parameters import terms
+from canopsis.errors import InputError
+from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuery, Teams, of_facts
+
+
+class Where(SubjectQuery, frozen=True):
+    """The filters of the alarm list that a window can use. Marks are not among them: a window changes those."""
+
+    PAGED = False
+
+    team: Teams = ()
+    owner: Owners = ()
+    parent: Parents = ()
+    infos: Infos = msgspec.field(name=ANY_INFO, default=())
+    excluded: Annotated[Sequence[Where], terms("What to leave out.")] = msgspec.field(name=search.NOT, default=())
+
+
+def covered(names: Sequence[str], where: str | None) -> dict[str, Any]:
+    """Return the ``hosts``, ``entities`` and ``pattern`` of a window, as far as it has them. Raises InputError."""
+    split = (each.partition("/") for name in names for each in ([name] if "/" in name else name.split(",")) if each)
+    pairs = [(host, service or None) for host, _, service in split]
+    whole = [(host, service) for host, service in pairs if "*" not in f"{host}{service}"]
+    patterns = [search.like(component=host, resource=service) for host, service in pairs if "*" in f"{host}{service}"]
+    patterns += [] if where is None else [_searched(where)]
+    found = {
+        "hosts": [host for host, service in whole if service is None],
+        "entities": [id_of(host, service) for host, service in whole if service is not None],
+        "pattern": {"$or": patterns} if len(patterns) > 1 else next(iter(patterns), None),
+    }
+    return {name: value for name, value in found.items() if value}
+
+
+def _searched(text: str) -> dict[str, Any]:
+    names = arguments.named_in_text(Where)
+    given = MultiDict(search.read(text, names))
+    allowed = f"NAME:VALUE with the names {', '.join(name for name in names if name != search.NOT)}"
+    for term in (text, *given.getlist(search.NOT)):
+        # A word that is dropped would make the window cover more than was meant.
+        found = dict(search.read(term, names))
+        if search.REST in found or not found:
+            raise InputError("--where", found.get(search.REST, term), allowed)
+    return _pattern(arguments.read(Where, given, 0.0))
+
+
+def _pattern(query: Where) -> dict[str, Any]:
+    found = query.pattern("", ())
+    parts = [*found.pop("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+    parts += [{"$nor": [_pattern(each) for each in query.excluded]}] if query.excluded else []
+    for part in parts:
+        found |= part if found.keys().isdisjoint(part) else {"$and": [*found.get("$and", ()), part]}
+    return found
