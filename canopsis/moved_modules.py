@@ -37,7 +37,7 @@ _MOVES = (
     ("core", "core.rules", "jsonpath template"),
     ("core.rules", "core.matching", "gates:preconditions index"),
     ("core.rules", "core.rules", "kernel:rule_set"),
-    ("engines", "engines", "alarm_past:alarm_history"),
+    ("engines", "engines.alarm", "alarm_past:history alarm_writes:writes"),
     ("ops", "ops", "brokerctl:rabbitmqctl pluginrun:plugin_runner"),
     ("ops", "ops.client", "apiclient sending walk:pagination"),
     ("ops", "ops.configuration", "check config:files explain ini kinds:value_types model"),

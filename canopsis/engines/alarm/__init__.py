@@ -19,8 +19,8 @@ from canopsis.core.alarms.timers import next_wake, woken
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Action, Event, routing_key
-from canopsis.engines.alarm_history import Past
-from canopsis.engines.alarm_writes import Writing
+from canopsis.engines.alarm.history import Past
+from canopsis.engines.alarm.writes import Writing
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, encode
 from canopsis.runtime.manifest import Manifest, Options, Place, about, seconds
 from canopsis.runtime.monitoring.source_counters import source_of
