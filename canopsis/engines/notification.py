@@ -38,11 +38,10 @@ class NotificationEngine(Engine):
         if rules is None or not rules.rules:
             return effects
         changed = [(event, alerts[event.event_id]) for event in batch.events if event.event_id in alerts]
-        changed = [(event, alert) for event, alert in changed if TEST not in alert["tags"]]
+        changed = [(event, alert) for event, alert in changed if TEST not in alert["tags"] and happened(alert)]
         outbox = _Outbox(rules, _told(rules, [alert for _, alert in changed], ctx), effects, ctx.now)
         for event, alert in changed:
-            known = batch.envelope.entity(event.entity_id)
-            outbox.add(event, alert | {"infos": known.infos})
+            outbox.add(event, alert)
         return effects
 
 
@@ -85,6 +84,8 @@ class _Outbox:
         if RESOLVED in words:
             ours = (each for each in self._rules.rules if each.act.on > {RESOLVED})
             yield from (each for each in ours if (alert["alarm_id"], each.rule.id) in self._told)
+            if alert.get("maintenance") is not None:
+                return
         elif alert["snooze"] is not None and "snooze" not in words:
             return
         for each in self._rules.matching(alert, self._now):

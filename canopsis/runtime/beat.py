@@ -27,6 +27,7 @@ from canopsis.runtime.write_retry import apply_each
 from canopsis.store import rules
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Writes, no_writes
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
@@ -40,8 +41,13 @@ RULES_SECONDS = 10.0
 RETRY_SECONDS = 2.0
 """Before what the broker did not take is sent again."""
 
+TIMER_SECONDS = 1.0
+"""Between the beats of an engine that runs timers."""
+
 FIRST_SECONDS = 2.0
 """Wait before the first beat: a new site has figures of itself soon."""
+
+_NOTHING = Effects()
 
 
 @dataclass(slots=True)
@@ -49,7 +55,7 @@ class Beating:
     """One engine's beat. ``queues`` tells which of its queues this instance reads now.
 
     An engine that has no beat (``beats`` False) tells its metrics all the same, unless it is given no events
-    (``measured`` False). ``unsent`` is what the broker did not take yet.
+    (``measured`` False). ``unsent`` is what the broker did not take yet; ``unwritten`` waits for that.
     """
 
     engine: Engine
@@ -61,6 +67,7 @@ class Beating:
     measured: bool = True
     unsent: list[Outgoing] = field(default_factory=list)
     retry: float = 0.0
+    unwritten: Writes = field(default_factory=no_writes)
 
 
 class Publishing:
@@ -151,7 +158,8 @@ class Beats:
     def _release(self) -> None:
         try:
             for beating in self._beatings:
-                leases.release_beat(self._db, beating.engine.name, self._instance.id)
+                if beating.beats:
+                    leases.release_beat(self._db, beating.engine.name, self._instance.id)
         except StoreError as error:
             _LOG.warning("cannot release the beats' leases; they will expire: %s", error)
 
@@ -212,6 +220,7 @@ class Beats:
         if beating.unsent:
             _LOG.warning("the beat of %s moved to another instance: dropping %s messages", name, len(beating.unsent))
             beating.unsent.clear()
+        beating.unwritten = no_writes()
         return False
 
     def _beat(self, beating: Beating, now: float) -> None:
@@ -219,6 +228,8 @@ class Beats:
         while more and not self._stop.is_set():
             ctx = StoreContext(self._db)
             effects = beating.engine.beat(ctx.now, ctx)
+            if effects == _NOTHING:
+                return
             more = self._write(beating, effects, ctx.now) and self._send(beating, now) and effects.more
 
     def _write(self, beating: Beating, effects: Effects, now: float) -> bool:
@@ -230,6 +241,7 @@ class Beats:
         bad = apply_each(self._db, dead | effects.write)
         apply_each(self._db, letters(bad, now))
         beating.unsent += effects.publish
+        beating.unwritten = effects.afterwards
         return True
 
     def _send(self, beating: Beating, now: float) -> bool:
@@ -240,6 +252,9 @@ class Beats:
             beating.retry = now + RETRY_SECONDS
             self._publishing.publish(beating.unsent)
             beating.unsent.clear()
+        if beating.unwritten:
+            apply_each(self._db, letters(apply_each(self._db, beating.unwritten), time.time()))
+            beating.unwritten = no_writes()
         return True
 
     def count_rules(self) -> None:
@@ -269,7 +284,7 @@ class Beats:
         while not self._stop.is_set():
             self._guard("the connection", self._publishing.idle)
             self.turn(time.monotonic())
-            self._stop.wait(min(1.0, *(beating.interval for beating in self._beatings)))
+            self._stop.wait(min(1.0, *(max(0.0, each.due - time.monotonic()) for each in self._beatings)))
         # Here, not at the end alone: a turn that the end did not wait for may take a lease after it.
         self._release()
 

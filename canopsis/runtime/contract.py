@@ -9,16 +9,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import groupby
 from typing import Concatenate, ParamSpec, Protocol, TypeVar
 
 import msgspec
 
+from canopsis.core.event_types import KEPT
 from canopsis.core.events.envelope import Envelope
-from canopsis.core.events.event import Event
+from canopsis.core.events.event import Event, routing_key
 from canopsis.runtime.monitoring.source_counters import CounterName, Counts
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Writes, no_writes
+from canopsis.transport.codec import pack
+from canopsis.transport.topology import EVENTS
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -121,7 +125,8 @@ class Effects:
     answers for them as if they had never been here. ``rules`` is what rules did, counted once the batch is done.
 
     ``incoming`` is set by engines whose input is raw: how many elements the messages had. ``more``
-    is for ``beat``: there is more to do, call again at once. ``counts`` are events by source and kind,
+    is for ``beat``: there is more to do, call again at once. So is ``afterwards``: it is written once the broker has
+    what is published, and marks that work as done. ``counts`` are events by source and kind,
     beside the balance: an event that is counted is forwarded, dropped or dead as any other. ``envelope`` is
     what is known besides of the events that go on: it is added to that of the batch. What was decided of an event is
     noted there: ``effects.envelope.note(event, Decision("tally", "counted"))``.
@@ -138,6 +143,7 @@ class Effects:
     more: bool = False
     counts: Counts = field(default_factory=dict)
     envelope: Envelope = field(default_factory=Envelope)
+    afterwards: Writes = field(default_factory=no_writes)
 
     def count(self, source: str, kind: CounterName) -> None:
         """Count one event of ``source`` (``source_counters.source_of``)."""
@@ -192,5 +198,23 @@ def encode(event: Event) -> bytes:
     """Return the JSON of ``event`` as it travels between processes."""
     return _ENCODER.encode(event)
 
+
+def to_the_chain(events: Sequence[Event]) -> list[Outgoing]:
+    """Return the messages that take ``events`` of a beat through the chain, in order.
+
+    An event that the log keeps has its own routing key, as subscribers expect. The others come by the thousand.
+    """
+    messages: list[Outgoing] = []
+    for is_kept, run in groupby(events, lambda event: type(event) in KEPT):
+        if is_kept:
+            messages += (Outgoing(EVENTS, routing_key(event), encode(event)) for event in run)
+        else:
+            messages += (Outgoing(EVENTS, _SEVERAL, body) for body in pack(map(encode, run), _PART_BYTES))
+    return messages
+
+
+_SEVERAL = "canopsis.timers._._._"
+_PART_BYTES = 1 << 17
+"""Small enough that the cleaner, the worker and the database work on them side by side."""
 
 _ENCODER = msgspec.json.Encoder()

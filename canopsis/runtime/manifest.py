@@ -71,7 +71,8 @@ class Manifest:
     """An engine: ``make`` gets its options and the number of partitions.
 
     ``binding`` is the exchange and the key by which messages come in from outside. ``place`` None means that an
-    engine is in the chain only where the inventory says so. ``beats`` tells whether it has a ``beat``.
+    engine is in the chain only where the inventory says so. ``beats`` tells whether it has a ``beat``;
+    one that runs ``timers`` beats every second, in a thread that no long work holds up.
     One that ``moves`` events to another entity has queues of its own wherever events come by partition.
     ``check`` raises ConfigError for options that are each allowed and cannot work.
     """
@@ -85,6 +86,7 @@ class Manifest:
     beats: bool = False
     moves: bool = False
     check: Callable[[Any], object] = field(default=lambda _options: None)
+    timers: bool = False
 
     def engine(self, given: Mapping[str, object], partitions: int) -> Engine:
         """Return the engine with the options ``given``. Raises ConfigError."""

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 
 from canopsis import log_format, malloc_tuning
 from canopsis.errors import StoreError, bounded
-from canopsis.runtime.beat import Beating, Beats, Publishing
+from canopsis.runtime.beat import TIMER_SECONDS, Beating, Beats, Publishing
 from canopsis.runtime.contract import Engine
 from canopsis.runtime.manifest import Input, Registry
 from canopsis.runtime.monitoring.counters import Counters
@@ -91,12 +91,14 @@ class Process:
         if not self._await_database():
             return
         self._lease.start()
-        self._beats.start()
+        for beats in self._beats:
+            beats.start()
         try:
             self._runner.run(self._lease)
         finally:
             self._runner.close()
-            self._beats.end()
+            for beats in self._beats:
+                beats.end()
             self._lease.end(_failure(sys.exception()))
             self._health.say("stopped")
 
@@ -114,20 +116,27 @@ class Process:
             self._stop.wait(_START_PAUSE)
         return False
 
-    def _make_beats(self) -> Beats:
-        chain, name = self._settings.chain, f"{self._settings.process} beat"
+    def _make_beats(self) -> list[Beats]:
+        chain, manifests = self._settings.chain, self._registry
         intake, runner = self._runner.intake, self._runner
         beating = [
             Beating(
                 engine,
                 chain.engine(engine.name).beat_interval,
                 lambda engine=engine: intake.queues(engine.name, runner.partitions),  # type: ignore[misc]
-                beats=self._registry[engine.name].beats,
+                beats=manifests[engine.name].beats and not manifests[engine.name].timers,
                 measured=chain.is_fed(engine.name, self._registry),
             )
             for engine, _ in self._engines.values()
         ]
-        return Beats(self._db, Publishing(self._settings.amqp, name), self._instance, self.counters, beating)
+        timed = (engine for engine, _ in self._engines.values() if manifests[engine.name].timers)
+        timers = [Beating(engine, TIMER_SECONDS, measured=False) for engine in timed]
+        threads = {f"{self._settings.process} beat": beating, f"{self._settings.process} timers": timers}
+        return [
+            Beats(self._db, Publishing(self._settings.amqp, name), self._instance, self.counters, each)
+            for name, each in threads.items()
+            if each
+        ]
 
     def _facts(self) -> Document:
         return {
@@ -138,7 +147,7 @@ class Process:
             "sources": self.counters.sources.documents(),
             "state": self._health.state,
             "waited": round(self._runner.waited(), 1),
-            "beats": self._beats.failures(),
+            "beats": {name: why for beats in self._beats for name, why in beats.failures().items()},
         }
 
 

@@ -19,7 +19,7 @@ from canopsis.store import dead_letters
 from canopsis.store.coordination.fences import UNFENCED, Claim
 from canopsis.store.mongo import client, write
 from canopsis.store.mongo.client import Store
-from canopsis.store.mongo.operations import Delete, Document, Insert, Merge, Operation, Writes
+from canopsis.store.mongo.operations import Delete, Document, Insert, Merge, Operation, Update, Writes
 
 _LOG = logging.getLogger(__name__)
 
@@ -173,4 +173,6 @@ def _dead_document(operation: Operation, problem: str) -> Dead:
 def _content(operation: Operation) -> Document:
     if isinstance(operation, Insert | Merge):
         return operation.document
+    if isinstance(operation, Update):
+        return {"where": operation.where, "change": operation.change}
     return {} if isinstance(operation, Delete) else {"_id": operation.id, **operation.change}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Annotated, Any, Literal, get_args
 
@@ -13,7 +13,7 @@ from pymongo import ASCENDING, DESCENDING, IndexModel
 from pymongo.client_session import ClientSession
 
 from canopsis.core.alarms import status
-from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.alarm import Alarm, Step, Swings
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.steps import unfolded
 from canopsis.core.entities import subject
@@ -25,6 +25,7 @@ from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
 from canopsis.store.filters import SubjectQuery, of_facts
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.narrowing import narrowed
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Listing, Page, condition_of, fetch, given, reached, window
@@ -217,17 +218,61 @@ def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
     return [msgspec.convert(document, Alarm) for document in found]
 
 
-def due(db: Store, now: float, limit: int = 1000) -> list[Alarm]:
+def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
     """Return the alarms that are to be looked at again by ``now``, as ``standing`` does, the earliest first.
 
-    Raises StoreError.
+    ``but`` are the id and ``wake_at`` of those to leave out; they count for the ``limit``. Raises StoreError.
 
     A document that is no alarm is left where it is, and named in the log: the others go on.
     """
     with store_errors("reading alarms"):
-        due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, _STANDING)
-        found = list(due.sort("wake_at", ASCENDING).limit(limit))
+        due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
+        ids = [each["_id"] for each in due if (each["_id"], each["wake_at"]) not in but]
+        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, _TIMERS, sort=_BY_WAKE_AT)) if ids else []
     return [alarm for alarm in map(_readable, found) if alarm is not None]
+
+
+_BY_WAKE_AT = [("wake_at", ASCENDING)]
+_TIMERS = _STANDING | {"infos": False}
+
+
+def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, Swings]:
+    """Return the swings of the newest alarm of each entity, where that has any. Raises StoreError."""
+    stages: list[Document] = [
+        {"$match": {"entity_id": {"$in": list(entity_ids)}}},
+        {"$sort": {"entity_id": DESCENDING, "created": DESCENDING}},
+        {"$group": {"_id": "$entity_id", "swings": {"$first": "$swings"}}},
+    ]
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].aggregate(stages))
+    return {each["_id"]: msgspec.convert(each["swings"], Swings) for each in found if each.get("swings")}
+
+
+def coverable(
+    db: Store, patterns: Sequence[Document], windows: Sequence[str] | None, fields: Collection[str]
+) -> list[Document]:
+    """Return open alarms that one of ``patterns`` may match, or that have the mark of one of ``windows`` (None: any).
+
+    Each has its names, its mark and ``fields``. Raises StoreError.
+    """
+    choices = [narrowed(each, _stored_field) for each in patterns]
+    choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
+    # ``open`` in each choice lets each take its own index.
+    wanted: Document = (
+        {"$or": [{"$and": [{"open": True}, each]} for each in choices]} if all(choices) else {"open": True}
+    )
+    shown = {*subject.NAMES, "maintenance", *(name for name in fields if name in Alarm.__struct_fields__)}
+    with store_errors("reading alarms"):
+        return list(db[COLLECTION].find(wanted, sorted(shown), batch_size=_MOST_AT_ONCE))
+
+
+_MOST_AT_ONCE = 10_000
+
+
+def _stored_field(name: str) -> str | None:
+    first, *rest = name.split(".")
+    is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
+    return name if is_info or name in (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents") else None
 
 
 def perhaps_mistimed(db: Store, limit: int = 1000) -> list[Alarm]:

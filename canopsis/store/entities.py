@@ -8,7 +8,7 @@ entity also sets ``deleted``, and that beat removes the document.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from sys import intern
 from typing import Annotated, get_args
 
@@ -135,6 +135,11 @@ def _shared(value: object) -> object:
 def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:
     """Return what is known of an entity; ``documents`` has it and its host, as far as they are stored."""
     return inherited(own_facts(documents.get(entity_id)), own_facts(documents.get(host_of(entity_id) or "")))
+
+
+def and_hosts(entity_ids: Iterable[str]) -> list[str]:
+    """Return these ids, and those of the hosts of the services among them."""
+    return sorted({each for own in entity_ids for each in (own, host_of(own)) if each is not None})
 
 
 def with_hosts(db: Store, documents: Sequence[Document]) -> dict[str, Document]:

@@ -21,6 +21,9 @@ A = TypeVar("A")
 LOOK_SECONDS = 1.0
 """How often the database is asked whether there are others: a change is in force two seconds later at most."""
 
+_LATELY = 3600.0
+"""Seconds for which an expired rule is still loaded: a clock may be set back."""
+
 _LOG = logging.getLogger(__name__)
 
 
@@ -47,11 +50,11 @@ class LiveRules(Generic[R, A]):
         self._looked: float | None = None
         self._lock = threading.Lock()
 
-    def current(self, asking: Asking) -> RuleSet[R, A]:
-        """Return the rules that are in force. Raises StoreError."""
-        if self._is_due(asking.now) and self._lock.acquire(blocking=self._looked is None):
+    def current(self, asking: Asking, *, fresh: bool = False) -> RuleSet[R, A]:
+        """Return the rules that are in force, if ``fresh`` with every change up to now. Raises StoreError."""
+        if (fresh or self._is_due(asking.now)) and self._lock.acquire(blocking=fresh or self._looked is None):
             try:
-                if self._is_due(asking.now):
+                if fresh or self._is_due(asking.now):
                     self._look(asking)
             finally:
                 self._lock.release()
@@ -62,9 +65,12 @@ class LiveRules(Generic[R, A]):
 
     def _look(self, asking: Asking) -> None:
         name, tables = self._kind.name, table.KIND.name
-        found = asking.ask(rules.changed, (name, tables), self._versions)
+        kinds = (name, tables) if self._kind.uses_tables else (name,)
+        since = [asking.now - _LATELY] if self._kind.expires else []
+        found = asking.ask(rules.changed, kinds, self._versions, *since)
         if found is not None:
-            self._rules = make(self._kind, found.of_kind[name], table.tables_of(found.of_kind[tables]))
+            before = self._rules if found.versions.get(tables) == self._versions.get(tables) else None
+            self._rules = make(self._kind, found.of_kind[name], table.tables_of(found.of_kind.get(tables, ())), before)
             self._versions = dict(found.versions)
             _LOG.info("%s: %s rules are in force", name, len(self._rules.rules))
             for error in self._rules.refused:

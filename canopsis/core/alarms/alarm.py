@@ -21,6 +21,7 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
     A ``statecounter`` stands for the steps before it, which are kept beside the alarm: ``value`` says how
     many there are, ``counts`` how many of each type and of each state (``state0`` to ``state3``).
+    A ``muted`` step notifies nobody.
     """
 
     type: str
@@ -30,6 +31,7 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     value: int
     e: str
     counts: dict[str, int] = msgspec.field(default_factory=dict)
+    muted: bool = False
 
 
 class Mark(msgspec.Struct, frozen=True):
@@ -102,9 +104,10 @@ class Swings(msgspec.Struct, frozen=True):
 
 
 class Muted(msgspec.Struct, frozen=True):
-    """The alarm notifies nobody. ``state`` is the last one that people could be told of, null if there was none."""
+    """The alarm notifies nobody. People last heard of this ``state`` (null: of nothing) and unstable ``status``."""
 
     state: int | None
+    status: int = 0
 
 
 class Alarm(msgspec.Struct, kw_only=True, gc=False):

@@ -79,6 +79,24 @@ class Draft:
         self.t = max([min(event.timestamp, now), *(t for t in before if t <= now)])
         self.fields: dict[str, Any] = {}
         self.steps: list[Step] = []
+        self._earlier: tuple[frozenset[str], list[Step]] = _NO_FIELDS, alarm.steps
+
+    @classmethod
+    def going_on(cls, event: Event, change: Change, now: float) -> Draft:
+        """Return a draft that adds to the ``change`` of ``event``, and may replace its steps."""
+        alarm = change.alarm
+        draft = cls(event, alarm, now)
+        draft.steps = list(change.steps)
+        draft._earlier = change.fields, alarm.steps[: len(alarm.steps) - len(change.steps)]
+        return draft
+
+    def now_has(self, name: str) -> Any:  # noqa: ANN401 - of that field
+        """Return a field of the alarm as the draft has it."""
+        return self.fields[name] if name in self.fields else getattr(self.alarm, name)
+
+    def current(self) -> Alarm:
+        """Return the alarm with the fields of the draft."""
+        return structs.replace(self.alarm, **self.fields) if self.fields else self.alarm
 
     def set(self, **fields: object) -> None:
         """Set those ``fields`` that differ."""
@@ -111,6 +129,12 @@ class Draft:
         kind, event = MOVES[name, value > old], self.event
         self.steps.append(Step(kind, self.t, speaker(event), shortened(event.output), value, event.event_id))
 
+    def follow_status(self) -> None:
+        """Set the status that follows from the state and the marks."""
+        alarm, get = self.alarm, self.fields.get
+        is_cancelled, is_silent = get("cancel", alarm.cancel) is not None, get("silence", alarm.silence) is not None
+        self.move("status", status_of(get("state", alarm.state), is_cancelled, is_silent, alarm.unstable))
+
     def settle(self, said: int) -> None:
         """Set the state to what its source ``said``, unless an operator set it: that holds until the source says OK."""
         alarm = self.alarm
@@ -118,7 +142,7 @@ class Draft:
         state = said if lock is None else alarm.state
         self.set(state_lock=lock)
         self.move("state", state)
-        self.move("status", status_of(state, alarm.cancel is not None))
+        self.follow_status()
         if state and not alarm.state and alarm.ack is not None:
             # It was for a problem that ended: this one nobody has seen yet.
             self.set(ack=None)
@@ -126,10 +150,46 @@ class Draft:
 
     def change(self, kind: ChangeType = "changed") -> Change:
         """Return the change."""
-        fields = self.fields
-        steps = self.alarm.steps + self.steps if self.steps else self.alarm.steps
-        alarm = structs.replace(self.alarm, steps=steps, **fields)
-        return Change(kind, alarm, tuple(self.steps), frozenset(fields))
+        fields, (changed, steps) = self.fields, self._earlier
+        alarm = structs.replace(self.alarm, steps=steps + self.steps if self.steps else steps, **fields)
+        return Change(kind, alarm, tuple(self.steps), changed.union(fields))
+
+
+def opening(event: Event, state: int, now: float, **more: Any) -> Change:  # noqa: ANN401 - fields of Alarm
+    """Return the change that opens an alarm in ``state``, with ``more`` fields."""
+    author, output, t = speaker(event), event.output, min(event.timestamp, now)
+    status = status_of(state, cancelled=False, silent="silence" in more)
+    message = shortened(output)
+    steps = [
+        Step("stateinc", t, author, message, state, event.event_id),
+        Step("statusinc", t, author, message, status, event.event_id),
+    ]
+    own_id = alarm_id(event.entity_id, event.event_id)
+    alarm = Alarm(
+        id=own_id,
+        display_name=display_name(own_id),
+        entity_id=event.entity_id,
+        source_type=event.source_type,
+        connector=event.connector,
+        connector_name=event.connector_name,
+        component=event.component,
+        resource=event.resource,
+        state=state,
+        status=status,
+        output=output,
+        long_output=event.long_output,
+        initial_output=output,
+        created=t,
+        updated=t,
+        tags=event.tags,
+        steps=steps,
+        **{"last_event": t, "events_count": 1} | more,
+    )
+    return Change("opened", alarm, tuple(steps), _ALL_FIELDS)
+
+
+_ALL_FIELDS = frozenset(Alarm.__struct_fields__) - {"steps"}
+_NO_FIELDS: frozenset[str] = frozenset()
 
 
 MOVES: dict[tuple[str, bool], str] = {

@@ -12,10 +12,11 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, is_ahead
+from canopsis.core.alarms.circumstances import NONE, Circumstances, adjusted
 from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.alarms.timers import next_wake
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.check import Check, is_same, opened
+from canopsis.core.event_types.check import Check, is_same
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
 
@@ -24,12 +25,23 @@ APPLIED = "applied"
 
 _ACTS = {each.struct: each.act for each in EVENT_TYPES.values() if each.act is not None}
 
+_OPENS = {each.struct: each.opens for each in EVENT_TYPES.values() if each.opens is not None}
+
+OPENING = frozenset(_OPENS)
+"""The structs of events that may open an alarm."""
+
 ACTING = frozenset(_ACTS)
 """The structs of events that may do something to an alarm."""
 
 
-def apply(
-    event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float, newest: float | None = None
+def apply(  # noqa: PLR0913 - all that an alarm depends on
+    event: Event,
+    alarm: Alarm | None,
+    rules: LifecycleRules,
+    now: float,
+    newest: float | None = None,
+    *,
+    around: Circumstances = NONE,
 ) -> Change | None:
     """Return what ``event`` does to the open alarm of its entity, or None when it does nothing.
 
@@ -50,17 +62,19 @@ def apply(
         if change is None and event.author == SYSTEM:
             # Woken by a delay that is another one now: else it would be woken for ever.
             change = Change("changed", alarm, (), frozenset())
-        return _timed(change, rules, exactly=event.author == SYSTEM)
-    return _timed(opened(event, now), rules) if type(event) is Check and event.state else None
+    else:
+        opens, alarm = _OPENS.get(type(event)), None
+        change = None if opens is None else opens(event, now)
+    if change is None or change.kind == "seen":
+        return change
+    return _timed(adjusted(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
 
 
-def _timed(change: Change | None, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:
+def _timed(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:
     """Return a change with the time at which the alarm is to be looked at again; None when it changes nothing.
 
     Unless ``exactly`` is asked for, one that is too early stays: to move it each time costs more than to look once.
     """
-    if change is None or change.kind == "seen":
-        return change
     wake_at, known = next_wake(change.alarm, rules), change.alarm.wake_at
     stays = change.alarm.open and not exactly and known is not None and (wake_at is None or known <= wake_at)
     if wake_at != known and not stays:
@@ -70,7 +84,7 @@ def _timed(change: Change | None, rules: LifecycleRules, *, exactly: bool = Fals
 
 
 WAKE_AT = frozenset({"wake_at"})
-UNTOLD = WAKE_AT | {"alerts", "last_event", "events_count"}
+UNTOLD = WAKE_AT | {"alerts", "last_event", "events_count", "muted", "swings", "resolve_delay"}
 """The fields of a change that nobody is told of: when the alarm is to be looked at again, and what it is the sum of."""
 
 
@@ -99,7 +113,7 @@ def is_soft(event: Check, rules: LifecycleRules) -> bool:
 def is_quiet(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float) -> bool:
     """Tell at little cost that ``event`` can change nothing but ``last_event``, and changed nothing before."""
     if type(event) is not Check:
-        return alarm is None and type(event) is not Resolve
+        return alarm is None and type(event) is not Resolve and type(event) not in OPENING
     if is_soft(event, rules):
         return True
     if alarm is None:

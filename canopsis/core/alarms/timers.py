@@ -7,14 +7,17 @@ event clears the snooze (``core/event_types/snooze.py``). An operator can send i
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any, TypeVar
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm
 from canopsis.core.alarms.change import LifecycleRules
-from canopsis.core.entities.subject import names_of, source_type_of
+from canopsis.core.entities.subject import NAMES, names_of, source_type_of
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
+
+E = TypeVar("E", bound=Event)
 
 _TIMED = [(each.struct, each.due) for each in EVENT_TYPES.values() if each.due is not None]
 
@@ -39,8 +42,14 @@ def woken(alarm: Alarm, rules: LifecycleRules, now: float) -> list[Event]:
     return [*due_events(alarm, rules, now)] or [_event(Wake, alarm, now)]
 
 
+def own_event(struct: type[E], names: Mapping[str, Any], now: float) -> E:
+    """Return an event that Canopsis sends itself; ``names`` has those of ``core/entities/subject.py``."""
+    given: dict[str, Any] = {name: names.get(name) for name in NAMES}
+    return struct(**given, source_type=source_type_of(given["resource"]), timestamp=now, author=SYSTEM)
+
+
 def _event(struct: type[Event], alarm: Alarm, now: float) -> Event:
-    event = struct(**names_of(alarm), source_type=source_type_of(alarm.resource), timestamp=now, author=SYSTEM)
+    event = own_event(struct, names_of(alarm), now)
     if isinstance(event, Action):
         event.alarm_id = alarm.id
     return event

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import msgspec
+
+from canopsis.core.entities.entity import names_in
+from canopsis.core.schedules.durations import text_of
 
 SHORTEST_PAUSE = 60.0
 FACTOR = 3
@@ -65,3 +70,23 @@ class Habit(msgspec.Struct, frozen=True):
 
     def _usual(self) -> float:
         return max(SHORTEST_PAUSE, sorted(self.pauses, reverse=True)[_FORGIVEN][0])
+
+
+def names_of_alarm(entity_id: str, connectors: Sequence[str]) -> dict[str, str | None]:
+    """Return the names of the events and the alarm of an entity; ``connectors`` are the ids of its sources.
+
+    A source has no alarm itself. It borrows the host of its name, which is usually the one that it runs on.
+    """
+    kind, first, second = names_in(entity_id)
+    if kind == "connector":
+        return {"connector": first, "connector_name": second, "component": second, "resource": f"{first} events"}
+    _, connector, name = names_in(connectors[0]) if connectors else ("", "canopsis", "entities")
+    return {"connector": connector, "connector_name": name, "component": first, "resource": second}
+
+
+def complaint(entity_id: str, watch: Watch) -> str:
+    """Return the output of the alarm of a silent entity."""
+    kind, first, second = names_in(entity_id)
+    who = f"the source {first}/{second}" if kind == "connector" else f"{first}/{second}" if second else first
+    why = f"expected by {watch.rule}" if watch.rule else f"{FACTOR} times its usual pause"
+    return f"{who} has sent nothing for more than {text_of(watch.after)} ({why})"

@@ -23,9 +23,14 @@ from canopsis.core.event_types import (
     wake,
 )
 from canopsis.core.event_types.declaration import EventType, Field, fields_of
+from canopsis.core.event_types.entities import changes, noevents
 from canopsis.core.events.event import Event
 
-_MODULES = (check, log, perf, trap, user, ack, cancel, changestate, comment, snooze, ticket, resolve, alerts, wake)
+_MODULES = (
+    *(check, log, perf, trap, user),
+    *(ack, cancel, changestate, comment, snooze, ticket),
+    *(resolve, alerts, wake, changes, noevents),
+)
 
 EVENT_TYPES: dict[str, EventType] = {each.name: each for module in _MODULES for each in module.DECLARED}
 """All of them, by ``event_type``."""

@@ -6,14 +6,12 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, shortened
+from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
 MOST = 100
 """Alerts of an entity that are told apart; of more the ones heard of last."""
-
-_WEIGHTS = (0, 1, 3, 2)
-"""How bad each state is: an unknown one is worse than a warning."""
 
 
 class AlertsEnd(Event, tag="alertsend"):
@@ -33,7 +31,7 @@ def burning(alarm: Alarm | None, heard: Alert) -> list[Alert]:
 
 def worst(alerts: list[Alert]) -> Alert | None:
     """Return the worst alert, None where none burns."""
-    return max(alerts, key=lambda each: _WEIGHTS[each.state], default=None)
+    return max(alerts, key=lambda each: WEIGHTS[each.state], default=None)
 
 
 def _due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
@@ -48,8 +46,13 @@ def _end(event: AlertsEnd, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     found = worst(left)
     text = "the alert expired: its source did not send it again" if found is None else found.output
     draft = Draft(structs.replace(event, output=text), alarm, now)
-    draft.set(alerts=left, output=text)
-    draft.settle(0 if found is None else found.state)
+    state = 0 if found is None else found.state
+    if alarm.silence is not None:
+        # Alerts expire because the source is silent: that is no recovery.
+        draft.set(alerts=left, silence=structs.replace(alarm.silence, state=state, output=text))
+    else:
+        draft.set(alerts=left, output=text)
+        draft.settle(state)
     return draft.change()
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from canopsis.core.alarms.alarm import Alarm, Mark
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
-from canopsis.core.alarms.status import status_of
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Action
 
@@ -24,7 +23,7 @@ def _cancel(event: Cancel, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     mark = Mark(speaker(event), event.output, draft.t)
     draft.set(cancel=mark)
     draft.step("cancel", mark.author, alarm.state)
-    draft.move("status", status_of(alarm.state, cancelled=True))
+    draft.follow_status()
     return draft.change()
 
 
@@ -34,7 +33,7 @@ def _uncancel(event: Uncancel, alarm: Alarm, _rules: LifecycleRules, now: float)
     draft = Draft(event, alarm, now)
     draft.set(cancel=None)
     draft.step("uncancel", speaker(event), alarm.state)
-    draft.move("status", status_of(alarm.state, cancelled=False))
+    draft.follow_status()
     return draft.change()
 
 

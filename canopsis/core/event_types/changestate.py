@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from canopsis.core.alarms.alarm import Alarm, Mark
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
-from canopsis.core.alarms.status import status_of
 from canopsis.core.event_types.check import STATE
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Action
@@ -23,7 +22,7 @@ def _changestate(event: ChangeState, alarm: Alarm, _rules: LifecycleRules, now: 
     draft = Draft(event, alarm, now)
     draft.set(state=event.state, updated=draft.t, state_lock=Mark(speaker(event), event.output, draft.t))
     draft.step("changestate", speaker(event), event.state)
-    draft.move("status", status_of(event.state, alarm.cancel is not None))
+    draft.follow_status()
     return draft.change()
 
 

@@ -4,18 +4,14 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, Alert, Step
+from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.change import (
     Change,
     Draft,
     LifecycleRules,
-    alarm_id,
-    display_name,
     is_ahead,
-    shortened,
-    speaker,
+    opening,
 )
-from canopsis.core.alarms.status import status_of
 from canopsis.core.event_types.alerts import burning, worst
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
@@ -38,6 +34,8 @@ class Check(Event, tag="check"):
 
 def is_same(event: Check, alarm: Alarm) -> bool:
     """Tell whether a check says what the alarm says already."""
+    if alarm.silence is not None:
+        return False
     if event.alert_fingerprint or alarm.alerts:
         event, alerts = _of_all_alerts(event, alarm)
         if alerts != alarm.alerts:
@@ -63,47 +61,13 @@ def _of_all_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert
     found = worst(alerts)
     if found is None or found.fingerprint == event.alert_fingerprint:
         return event, alerts
-    is_shown = alarm is not None and worst(alarm.alerts) == found
+    is_shown = alarm is not None and alarm.silence is None and worst(alarm.alerts) == found
     output, more = (alarm.output, alarm.long_output) if alarm is not None and is_shown else (found.output, "")
     return structs.replace(event, state=found.state, output=output, long_output=more), alerts
 
 
-def opened(event: Check, now: float) -> Change:
-    """Return the change that opens an alarm."""
-    author, output, t, state = speaker(event), event.output, min(event.timestamp, now), event.state
-    status = status_of(state, cancelled=False)
-    message = shortened(output)
-    steps = [
-        Step("stateinc", t, author, message, state, event.event_id),
-        Step("statusinc", t, author, message, status, event.event_id),
-    ]
-    own_id = alarm_id(event.entity_id, event.event_id)
-    alarm = Alarm(
-        id=own_id,
-        display_name=display_name(own_id),
-        entity_id=event.entity_id,
-        source_type=event.source_type,
-        connector=event.connector,
-        connector_name=event.connector_name,
-        component=event.component,
-        resource=event.resource,
-        state=state,
-        status=status,
-        output=output,
-        long_output=event.long_output,
-        initial_output=output,
-        created=t,
-        updated=t,
-        last_event=t,
-        events_count=1,
-        alerts=_of_all_alerts(event, None)[1],
-        tags=event.tags,
-        steps=steps,
-    )
-    return Change("opened", alarm, tuple(steps), _ALL_FIELDS)
-
-
-_ALL_FIELDS = frozenset(Alarm.__struct_fields__) - {"steps"}
+def _opens(event: Check, now: float) -> Change | None:
+    return opening(event, event.state, now, alerts=_of_all_alerts(event, None)[1]) if event.state else None
 
 
 def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
@@ -112,7 +76,7 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
         return _seen(at, alarm)
     said, alerts = _of_all_alerts(event, alarm)
     draft = Draft(said, alarm, now)
-    draft.set(output=said.output, long_output=said.long_output, alerts=alerts)
+    draft.set(output=said.output, long_output=said.long_output, alerts=alerts, silence=None)
     draft.set(last_event=at, events_count=alarm.events_count + 1)
     draft.put_right()
     draft.settle(said.state)
@@ -156,5 +120,6 @@ DECLARED = (
         {"state": STATE, "state_type": _STATE_TYPE, "alert_fingerprint": _FINGERPRINT, "alert_ends": _ENDS},
         required=("state",),
         act=_check,
+        opens=_opens,
     ),
 )

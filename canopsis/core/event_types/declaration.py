@@ -14,6 +14,9 @@ from canopsis.core.events.fields import FieldCheck
 Act = Callable[[Any, Alarm, LifecycleRules, float], Change | None]
 """What an event does to the open alarm of its entity, at ``now``; None for nothing. It changes no alarm in place."""
 
+Opens = Callable[[Any, float], Change | None]
+"""The alarm that an event opens at ``now``, where its entity has none; None for no alarm."""
+
 Objection = Callable[[Alarm], str]
 """Why an action makes no sense for an alarm as it is, an empty text when it does."""
 
@@ -42,9 +45,9 @@ class EventType:
 
     ``required`` are fields beside connector, connector_name and component. ``from_sources``: whether it may come
     from outside; engines alone publish the others. ``kept``: whether the event log has it. ``act`` changes the open
-    alarm of the entity. One with an ``objection`` is an action of operators: the API offers it, on one alarm and on
-    many, and so does ``canopsis act``. One that is ``due`` happens by itself: the alarm has its time in ``wake_at``,
-    and the alarm engine publishes it when that has come.
+    alarm of the entity; ``opens`` makes one where there is none. One with an ``objection`` is an action of operators:
+    the API offers it, on one alarm and on many, and so does ``canopsis act``. One that is ``due`` happens by itself:
+    the alarm has its time in ``wake_at``, and the alarm engine publishes it when that has come.
     """
 
     struct: type[Event]
@@ -56,6 +59,7 @@ class EventType:
     act: Act | None = None
     objection: Objection | None = None
     due: Due | None = None
+    opens: Opens | None = None
 
     @property
     def name(self) -> str:

@@ -1,4 +1,4 @@
-"""Wake: the alarm engine resets a timer that fired when nothing was due."""
+"""Wake: the alarm engine looks at an alarm again, because a timer fired or its circumstances changed."""
 
 from __future__ import annotations
 
@@ -9,13 +9,21 @@ from canopsis.core.events.event import Event
 
 
 class Wake(Event, tag="wake"):
-    """The alarm engine's own: an alarm is given the time at which it is to be looked at next."""
+    """The engines' own. It changes nothing itself: ``circumstances.py`` does what is due, and the timer is reset."""
 
 
 def _wake(_event: Wake, alarm: Alarm, _rules: LifecycleRules, _now: float) -> Change:
     return Change("changed", alarm, (), frozenset())
 
 
-_SUMMARY = "The timer of an alarm fired early and is reset."
+def _due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
+    due = alarm.pending_until
+    for mark in (alarm.maintenance, alarm.unstable):
+        if mark is not None and mark.until is not None and (due is None or mark.until < due):
+            due = mark.until
+    return due
 
-DECLARED = (EventType(Wake, _SUMMARY, from_sources=False, kept=False, act=_wake),)
+
+_SUMMARY = "An alarm is looked at again: a mark ends, a window begins, or its entity has changed."
+
+DECLARED = (EventType(Wake, _SUMMARY, from_sources=False, kept=False, act=_wake, due=_due),)

@@ -36,6 +36,17 @@ def compile(pattern: object) -> Matcher:
     return _pattern(pattern, "pattern", 1)
 
 
+def fields_in(pattern: Mapping[str, Any]) -> set[str]:
+    """Return the fields that a valid pattern names, each up to its first dot."""
+    found: set[str] = set()
+    for key, value in pattern.items():
+        if key[0] != "$":
+            found.add(key.partition(".")[0])
+        else:
+            found.update(*map(fields_in, [value] if key == "$not" else value))
+    return found
+
+
 def _pattern(pattern: object, path: str, depth: int) -> Matcher:
     if type(pattern) is not dict or depth > MAX_DEPTH:
         raise InvalidPattern(path, pattern, f"an object of fields and operators, nested at most {MAX_DEPTH} deep")
@@ -145,14 +156,15 @@ def _reader_of(kind: type, name: str) -> Reader:
 
 
 def _field(subject: object, name: str) -> object:
-    if isinstance(subject, Mapping):
+    # The test for a Mapping alone takes longer than all the rest.
+    if type(subject) is dict or (not isinstance(subject, msgspec.Struct) and isinstance(subject, Mapping)):
         found, extra = subject.get(name, ABSENT), subject.get("extra")
     elif isinstance(subject, msgspec.Struct):
         found = getattr(subject, name) if name in subject.__struct_fields__ else ABSENT
         extra = getattr(subject, "extra", None)
     else:
         return ABSENT
-    if found is ABSENT and isinstance(extra, Mapping):
+    if found is ABSENT and extra and isinstance(extra, Mapping):
         return extra.get(name, ABSENT)
     return found
 

@@ -7,13 +7,11 @@ from typing import Any
 
 import msgspec
 
+from canopsis.core.entities.facts import INFO_VALUES, INFOS, info_of
 from canopsis.core.entities.subject import NAMES
 from canopsis.core.events.event import COMPUTED, Event, event_type
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import InputError, InvalidEvent, RuleFailure
-
-INFOS = "infos"
-"""Of the entity: ``infos.<name>``; a text, an integer, true or false, or a list of texts."""
 
 _MADE = COMPUTED | {"source_type", "late"}
 """Fields that follow from the others."""
@@ -21,7 +19,6 @@ _MADE = COMPUTED | {"source_type", "late"}
 _OURS = _MADE | {"event_id", "event_type", "timestamp", "state_scale", "extra", INFOS}
 
 _FIELDS = "a field such as output, tags, extra.name or infos.name"
-_INFOS = "a text, an integer, true, false or a list of texts"
 _MAX_PATH = 255
 
 
@@ -115,8 +112,7 @@ class EventDraft:
 
 
 def _info(target: Target, value: object) -> object:
-    if type(value) in {str, int, bool}:
-        return value
-    if type(value) is list and all(type(item) is str for item in value):
-        return sorted(value)
-    raise RuleFailure(f"{target.path}: {value!r:.80} is refused; allowed: {_INFOS}")
+    found = info_of(value)
+    if found is None:
+        raise RuleFailure(f"{target.path}: {value!r:.80} is refused; allowed: {INFO_VALUES}")
+    return found

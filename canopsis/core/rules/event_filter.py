@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from canopsis.core.entities.facts import INFOS, UNKNOWN, KnownEntity, fields_of
 from canopsis.core.entities.subject import NAMES
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.events.event import Event, event_type, to_document
@@ -146,13 +147,13 @@ class Verdict:
     reason: str = ""
 
 
-def judge(filters: Filters, event: Event, now: float) -> Verdict | None:
+def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> Verdict | None:
     """Have ``event`` meet the rules that it matches, in order; None when it matches none.
 
-    A rule sees the event as the rules before it left it. What moved here from another entity's partition has met them
-    already, and what an engine says to itself is nobody's to drop.
+    A rule sees the event as the rules before it left it, with what is ``known`` of the entity that it came for. What
+    moved here from another partition has met them already, and what an engine says to itself is nobody's to drop.
     """
-    matching = filters.matching(event, now)
+    matching = filters.matching(_with_facts(event, known), now)
     rule = next(matching, None)
     if rule is None or event.moved_by or event_type(event) not in SENT_BY_SOURCES:
         return None
@@ -167,9 +168,19 @@ def judge(filters: Filters, event: Event, now: float) -> Verdict | None:
             verdict.reason = (did.failure or rule.rule.description or f"type {did.type}") if verdict.dropped else ""
             return verdict
         if did.event is not before:
-            matching = filters.matching(did.event, now, rule.place)
+            matching = filters.matching(_with_facts(did.event, known), now, rule.place)
         rule = next(matching, None)
     return verdict
+
+
+def _with_facts(event: Event, known: KnownEntity) -> Event:
+    """Return an event as patterns see it; what it says itself wins."""
+    if known is UNKNOWN:
+        return event
+    extra, said = fields_of(known) | event.extra, event.extra.get(INFOS)
+    if isinstance(said, dict):
+        extra[INFOS] = known.infos | said
+    return msgspec.structs.replace(event, tags=[*event.tags, *known.tags], extra=extra)
 
 
 def _apply(ready: Ready[FilterRule, Act], event: Event, now: float) -> Did:
@@ -182,9 +193,9 @@ def _apply(ready: Ready[FilterRule, Act], event: Event, now: float) -> Did:
         return Did(rule.id, rule.type, rule.on_failure, event, bounded(str(error)))
 
 
-def explain(filters: Filters, event: Event, now: float) -> dict[str, Any]:
+def explain(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> dict[str, Any]:
     """Return what the rules would do with ``event``, as JSON: what becomes of it, and what each rule did."""
-    verdict = judge(filters, event, now) or Verdict(event, [])
+    verdict = judge(filters, event, now, known) or Verdict(event, [])
     trail, before = [], event
     for did in verdict.trail:
         step: dict[str, Any] = {"rule": did.rule, "type": did.type, "outcome": did.outcome}

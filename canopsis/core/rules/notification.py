@@ -8,7 +8,9 @@ from typing import Annotated, Any
 
 import msgspec
 
+from canopsis.core.alarms import status
 from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.muting import ACTIVATE, ENTER, FLAPS, LEAVE, OPENED, RESUME
 from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.subject import ALL as SUBJECT_FIELDS
 from canopsis.core.event_types import EVENT_TYPES
@@ -19,12 +21,13 @@ from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError
 
-OPENED, RESOLVED = "opened", "resolve"
+RESOLVED, NO_EVENTS = "resolve", "noevents"
 
 HAPPENINGS = (
     OPENED,
     *MOVES.values(),
     *sorted(each.name for each in EVENT_TYPES.values() if each.act is not None and each.struct is not Check),
+    *(FLAPS, ENTER, LEAVE),
 )
 """What a rule may tell of: that an alarm opened, and the types of its steps."""
 
@@ -95,7 +98,7 @@ def _lines(message: Message) -> Iterator[str]:
     yield from (message.subject, "")
     yield from (str(alert[name]) for name in ("output", "long_output") if alert.get(name))
     yield ""
-    for name in ("display_name", *SUBJECT_FIELDS):
+    for name in dict.fromkeys(("display_name", *SUBJECT_FIELDS, "team", "owner")):
         found = alert.get(name)
         if found:
             yield f"{name}: {', '.join(found) if isinstance(found, list) else found}"
@@ -127,14 +130,20 @@ class Telling:
 
 
 def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return what happened to an alarm, in words."""
-    words = [OPENED] if alert["kind"] == OPENED else []
-    return tuple(dict.fromkeys([*words, *(step["type"] for step in alert["steps"])]))
+    """Return what happened to an alarm, in words; nothing of what is muted."""
+    steps = [step for step in alert["steps"] if not step.get("muted")]
+    words = [OPENED] if alert["kind"] == OPENED and (steps or not alert["steps"]) else []
+    for step in steps:
+        words += step["counts"] if step["type"] in (ACTIVATE, RESUME) else [step["type"]]
+    is_new = any(word in words for word in (OPENED, MOVES["status", True]))
+    return tuple(dict.fromkeys([*words, NO_EVENTS] if is_new and alert.get("status") == status.NO_EVENTS else words))
 
 
 def _ready(rule: NotificationRule, _tables: Tables) -> Telling:
     body = None if rule.body is None else Template(rule.body, "body")
-    return Telling(rule, frozenset(rule.on), Template(rule.subject, "subject"), body)
+    # Flapping mutes the changes that the rule is for, so it says that once.
+    on = frozenset(rule.on) | ({FLAPS} if set(rule.on) & set(MOVES.values()) else set())
+    return Telling(rule, on, Template(rule.subject, "subject"), body)
 
 
 KIND: Kind[NotificationRule, Telling] = Kind(

@@ -6,7 +6,7 @@ A kind of rule is a ``Kind``: its struct and what makes one ready to act. Everyt
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Generic, TypeVar
 
 from canopsis.core.matching import pattern as patterns
@@ -31,6 +31,7 @@ class Kind(DeclaredKind[R], Generic[R, A]):
 
     ready: Callable[[R, Tables], A]
     prove: Callable[[R, A], None] | None = field(default=None, kw_only=True)
+    uses_tables: bool = field(default=True, kw_only=True)
 
     def demand_good(self, rule: R, *, proven: bool = True) -> None:
         """Raise InvalidRule for what cannot be made ready; if ``proven``, for what does not prove itself too."""
@@ -51,6 +52,7 @@ class Ready(Generic[R, A]):
     matches: Matcher
     place: int
     schedule: Schedule
+    document: object
 
     def is_active(self, now: float) -> bool:
         """Tell whether the rule is in force at ``now``."""
@@ -64,29 +66,44 @@ class RuleSet(Generic[R, A]):
     rules: tuple[Ready[R, A], ...] = ()
     refused: tuple[InvalidRule, ...] = ()
     _index: Index = field(default_factory=lambda: Index(()))
+    fields: frozenset[str] = frozenset()
+    """The fields that their patterns name, each up to its first dot."""
 
     def matching(self, subject: object, now: float, after: int = -1) -> Iterator[Ready[R, A]]:
         """Yield the rules in force at ``now`` that ``subject`` matches, in order, behind the place ``after``."""
-        for place in self._index.places(subject):
+        for place in self._index.places(subject) if self.rules else ():
             rule = self.rules[place]
             if place > after and rule.is_active(now) and rule.matches(subject):
                 yield rule
 
 
-def make(kind: Kind[R, A], documents: Sequence[object], tables: Tables) -> RuleSet[R, A]:
-    """Return the rules of ``documents``: those enabled, ready; one that cannot be used is among ``refused``."""
-    good: list[tuple[R, A]] = []
+def make(
+    kind: Kind[R, A], documents: Sequence[object], tables: Tables, before: RuleSet[R, A] | None = None
+) -> RuleSet[R, A]:
+    """Return the rules of ``documents``: those enabled, ready; one that cannot be used is among ``refused``.
+
+    Rules that are the same as ``before``, which had the same tables, are not compiled again.
+    """
+    known = {each.rule.id: each for each in before.rules} if before is not None else {}
+    good: list[Ready[R, A]] = []
     refused: list[InvalidRule] = []
     for place, document in enumerate(documents):
+        old = known.get(document.get("id", "")) if known and isinstance(document, dict) else None
         try:
-            rule = parse(kind.struct, document, f"[{place}]")
-            if rule.enabled:
-                good.append((rule, ready(kind, rule, tables)))
+            good += [old] if old is not None and old.document == document else _compiled(kind, document, tables, place)
         except InvalidRule as error:
             refused.append(error)
-    good.sort(key=lambda pair: (pair[0].priority, pair[0].id))
-    rules = tuple(_made(rule, act, place) for place, (rule, act) in enumerate(good))
-    return RuleSet(rules, tuple(refused), Index([rule.selector() for rule, _ in good]))
+    good.sort(key=lambda each: (each.rule.priority, each.rule.id))
+    rules = tuple(each if each.place == place else replace(each, place=place) for place, each in enumerate(good))
+    selectors = [each.rule.selector() for each in rules]
+    return RuleSet(rules, tuple(refused), Index(selectors), frozenset().union(*map(patterns.fields_in, selectors)))
+
+
+def _compiled(kind: Kind[R, A], document: object, tables: Tables, place: int) -> list[Ready[R, A]]:
+    rule = parse(kind.struct, document, f"[{place}]")
+    if not rule.enabled:
+        return []
+    return [Ready(rule, ready(kind, rule, tables), patterns.compile(rule.selector()), place, rule.schedule(), document)]
 
 
 def ready(kind: Kind[R, A], rule: R, tables: Tables) -> A:
@@ -95,7 +112,3 @@ def ready(kind: Kind[R, A], rule: R, tables: Tables) -> A:
         return kind.ready(rule, tables)
     except InputError as error:
         raise InvalidRule.of(rule.id, error) from None
-
-
-def _made(rule: R, act: A, place: int) -> Ready[R, A]:
-    return Ready(rule, act, patterns.compile(rule.selector()), place, rule.schedule())

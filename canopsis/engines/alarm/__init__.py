@@ -8,30 +8,33 @@ from math import inf
 from typing import Annotated
 
 import msgspec
-from msgspec import structs
+from msgspec import UNSET, UnsetType, structs
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, Swings
 from canopsis.core.alarms.alert import alert_body, alert_routing_key
 from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.alarms.circumstances import NONE, Circumstances, TimingRules
 from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.alarms.lifecycle import ACTING, UNTOLD, apply, is_quiet, outcome_of
-from canopsis.core.alarms.timers import next_wake, woken
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
-from canopsis.core.events.event import Action, Event, routing_key
+from canopsis.core.event_types.wake import Wake
+from canopsis.core.events.envelope import Envelope, Suppression
+from canopsis.core.events.event import Action, Event
+from canopsis.core.rules.timing import delay, flapping, maintenance_window
 from canopsis.engines.alarm.history import Past
+from canopsis.engines.alarm.timers import Timers
+from canopsis.engines.alarm.window_sweep import WindowSweep
 from canopsis.engines.alarm.writes import Writing
-from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, encode
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, to_the_chain
 from canopsis.runtime.manifest import Manifest, Options, Place, about, seconds
 from canopsis.runtime.monitoring.source_counters import source_of
 from canopsis.store import alarms
 from canopsis.store.history import event_log
-from canopsis.transport.topology import ALERTS, EVENTS
+from canopsis.store.live_rules import LiveRules
+from canopsis.transport.topology import ALERTS
 
 _LONGEST_DELAY = 3.2e7
-
-MOST_DUE = 10_000
-"""Alarms that one beat wakes."""
 
 MOST_REMEMBERED = 1_000_000
 """Entities in memory; beyond that all are forgotten and read again."""
@@ -57,12 +60,14 @@ class _Known:
 
     Checks that came before ``since`` are missing in ``newest``, but none of them counts as later than ``since``, which
     is 0 once the event log was asked for them. ``unwritten`` is how many checks came since the alarm changed.
+    ``swings`` are those of the last alarm that ended, UNSET until the database was asked.
     """
 
     alarm: Alarm | None
     newest: float | None
     since: float
     unwritten: int = 0
+    swings: Swings | UnsetType | None = UNSET
 
     def see(self, timestamp: float | None, now: float) -> None:
         """Take note of the time of a check; one that is yet to come (a clock was ahead) is none."""
@@ -88,6 +93,8 @@ class _Work:
     effects: Effects
     writing: Writing
     now: float
+    rules: TimingRules
+    envelope: Envelope
 
 
 class AlarmEngine(Engine):
@@ -98,9 +105,10 @@ class AlarmEngine(Engine):
         self._memory: dict[str, _Known] = {}
         self._since = inf
         """Whoever is not remembered had no check since then."""
-        self._checked = False
-        """Whether the beat has looked for alarms that were timed by other delays."""
         self._rules = LifecycleRules(**structs.asdict(options))
+        self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping.KIND)
+        self._delays = LiveRules(delay.KIND)
+        self._timers, self._sweep = Timers(self._rules), WindowSweep()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event; write and tell what it changes. Raises StoreError before anything is remembered."""
@@ -110,10 +118,11 @@ class AlarmEngine(Engine):
         self._recall(events, ctx)
         memory, now = self._memory, ctx.now
         moving = {event.entity_id for event in events if not is_quiet(event, *self._where(event), now)}
+        rules = self._timing(events, moving, ctx)
         past = self._past([event for event in events if event.entity_id in moving], moving, ctx)
         if past is not None:
             effects.envelope.logged = past.logged
-        work = _Work(effects, Writing(ctx.new_id), now)
+        work = _Work(effects, Writing(ctx.new_id), now, rules, batch.envelope)
         for place, event in zip(acting, events, strict=True):
             if past is not None and event.entity_id in moving:
                 effects.forward[place] = self._act(event, work, past)
@@ -125,15 +134,7 @@ class AlarmEngine(Engine):
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Publish an event for each thing that is due to happen to an alarm by itself. Raises StoreError."""
-        rules = self._rules
-        due = ctx.ask(alarms.due, now, MOST_DUE)
-        if not self._checked:
-            perhaps = ctx.ask(alarms.perhaps_mistimed, MOST_DUE)
-            seen = {alarm.id for alarm in due}
-            due += [each for each in perhaps if each.id not in seen and next_wake(each, rules) != each.wake_at]
-            self._checked = True
-        events = [event for alarm in due for event in woken(alarm, rules, now)]
-        return Effects(publish=[Outgoing(EVENTS, routing_key(event), encode(event)) for event in events])
+        return Effects(publish=to_the_chain([*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]))
 
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Forget the alarms of ``partitions``."""
@@ -146,6 +147,20 @@ class AlarmEngine(Engine):
 
     def _where(self, event: Event) -> tuple[Alarm | None, LifecycleRules]:
         return self._memory[event.entity_id].alarm, self._rules
+
+    def _timing(self, events: Sequence[Event], moving: Collection[str], ctx: Context) -> TimingRules:
+        """Return the rules for the alarms that may change: quiet events meet none."""
+        if not moving:
+            return NONE.rules
+        # The beat may have woken an alarm for a window that it knows and we do not yet.
+        windows = self._windows.current(ctx, fresh=Wake in map(type, events))
+        rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx))
+        known = {entity: self._memory[entity] for entity in moving} if rules.flapping.rules else {}
+        if unknown := sorted(name for name, each in known.items() if each.alarm is None and each.swings is UNSET):
+            found = ctx.ask(alarms.last_swings, unknown)
+            for entity in unknown:
+                known[entity].swings = found.get(entity)
+        return rules
 
     def _past(self, events: Sequence[Event], moving: Collection[str], ctx: Context) -> Past | None:
         """Ask for the past of ``events``, all those on the entities that may change: quiet ones cost nothing."""
@@ -178,10 +193,12 @@ class AlarmEngine(Engine):
             if again is not None:
                 _tell(again, own, effects)
             return _with_outcome(own, alarm, again)
-        change = apply(own, alarm, self._rules, now, known.newest)
+        around = Circumstances(work.rules, work.envelope.entity(own.entity_id), known.swings or None)
+        change = apply(own, alarm, self._rules, now, known.newest, around=around)
         own = _see(own, known, effects, now) if type(own) is Check else own
         if change is not None:
             known.alarm, known.unwritten = _take(change, alarm, own, work), 0
+            known.swings = change.alarm.swings if known.alarm is None else None
         return _with_outcome(own, alarm, change)
 
     def _recall(self, events: Sequence[Event], ctx: Context) -> None:
@@ -238,7 +255,13 @@ def _tell(change: Change, event: Event, effects: Effects) -> None:
     """Tell subscribers and the engines to come what became of an alarm."""
     body = alert_body(change, event)
     effects.envelope.alerts[event.event_id] = body
+    if (mark := change.alarm.maintenance) is not None:
+        effects.envelope.suppressed[event.entity_id] = (
+            Suppression("maintenance", mark.window, mark.reason, mark.until),
+        )
     effects.publish.append(Outgoing(ALERTS, alert_routing_key(change, event), _ENCODER.encode(body)))
 
 
-MANIFEST = Manifest("alarm", AlarmEngine, options=AlarmOptions, place=Place(after=("context",)), beats=True)
+MANIFEST = Manifest(
+    "alarm", AlarmEngine, options=AlarmOptions, place=Place(after=("context",)), beats=True, timers=True
+)

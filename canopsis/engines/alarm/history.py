@@ -12,8 +12,8 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
-from canopsis.core.alarms.lifecycle import made_by
-from canopsis.core.event_types.check import Check
+from canopsis.core.alarms.lifecycle import OPENING, made_by
+from canopsis.core.event_types import KEPT
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
 from canopsis.core.events.event import Event
@@ -96,8 +96,9 @@ class Past:
 
 def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
     """Return what the event log has under the ids of ``events``, and under those derived where theirs are others'."""
+    events = [event for event in events if type(event) in KEPT]
     named = [(event.event_id, event.timestamp) for event in events]
-    log = ctx.ask(event_log.contents, named)
+    log = ctx.ask(event_log.contents, named) if named else {}
     seen = dict(log)
     derived: set[tuple[str, float]] = set()
     for event in events:
@@ -132,7 +133,7 @@ def _ended(
     resolved = {event.entity_id for event in resolving}
     again = {event.entity_id for event in resolving if _is_new_to(alarms[event.entity_id], event)}
     without = {entity for entity, alarm in alarms.items() if alarm is None}
-    checks = [event for event in events if type(event) is Check and event.state]
+    checks = [event for event in events if type(event) in OPENING and getattr(event, "state", True)]
     opening = {
         alarm_id(event.entity_id, one)
         for event in checks

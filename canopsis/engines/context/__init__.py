@@ -1,130 +1,172 @@
-"""The context engine: stores the components, resources and connectors of events, and their relations."""
+"""The context engine: stores entities and their facts, hands them on with each event, and notices silence."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import msgspec
 from msgspec import structs
 
-from canopsis.core.entities.entity import EntityFacts, entities_of, partition_of
-from canopsis.core.entities.facts import KnownEntity
-from canopsis.core.events.event import Event
-from canopsis.runtime.contract import Batch, Context, Effects, Engine
+from canopsis.core.entities import learning
+from canopsis.core.entities.entity import entities_of, partition_of
+from canopsis.core.entities.facts import INFOS, UNKNOWN
+from canopsis.core.entities.silence import Watch, complaint
+from canopsis.core.event_types import EVENT_TYPES
+from canopsis.core.event_types.entities.changes import EntityDeleted, EntityUpdated
+from canopsis.core.event_types.entities.noevents import HEARD, WATCHED, NoEvents
+from canopsis.core.event_types.resolve import Resolve
+from canopsis.core.event_types.wake import Wake
+from canopsis.core.events.envelope import Decision
+from canopsis.core.events.event import Action, Event
+from canopsis.engines.context.hearing import Hearing
+from canopsis.engines.context.memory import MOST_REMEMBERED, NEWS, KnownEntities
+from canopsis.engines.context.timers import EntityTimers
+from canopsis.engines.context.writes import EntityWrites
+from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
-from canopsis.store import entities
-from canopsis.store.mongo.field_names import escaped, unescaped
-from canopsis.store.mongo.operations import Document, Upsert
+from canopsis.store import entities, entity_timers
+from canopsis.store.mongo.operations import Document
 
-MOST_REMEMBERED = 500_000
-"""Entities in memory; beyond that all are forgotten and read again."""
+DISABLED, DELETED = "the entity is disabled", "the entity was deleted"
 
 Seen = tuple[str, str, str]
 """Entity id, connector, connector_name."""
 
-_NEW = KnownEntity()
+_OWN = frozenset(each.struct for each in EVENT_TYPES.values() if not each.from_sources)
+_WORDS = frozenset(each.struct for each in EVENT_TYPES.values() if not issubclass(each.struct, Action)) - _OWN
+"""The events that show that their source and their entity are alive."""
 
 
 class ContextEngine(Engine):
-    """Writes an entity when it is new, or when another connector speaks of it."""
+    """Writes an entity when it is new, when another connector speaks of it, or when its facts change."""
 
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._seen: set[Seen] = set()
-        self._special: dict[str, KnownEntity] = {}
-        """Entities of which there is more to know than what every new one has."""
+        self._entities = KnownEntities(partitions)
+        self._hearing = Hearing()
+        self._timers = EntityTimers()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward every event, with what is known of its entity.
-
-        Raises StoreError, and remembers nothing of the batch then.
-        """
-        effects = Effects(forward=list(batch.events))
-        new: dict[Seen, Event] = {}
-        seen = self._seen
-        for event in batch.events:
-            key = (event.entity_id, event.connector, event.connector_name)
-            if key not in seen:
-                new[key] = event
-        upserts: dict[str, Upsert] = {}
-        if new:
-            facts = _merged(fact for event in new.values() for fact in entities_of(event))
-            known = ctx.ask(entities.known, list(facts))
-            adding = {name: said for name, said in facts.items() if _adds(said, known.get(name))}
-            upserts = {name: _upsert(said, ctx.now, is_new=name not in known) for name, said in adding.items()}
-            self._remember(new, known)
-        self._tell(batch, effects, upserts)
-        if upserts:
-            effects.write[entities.COLLECTION] = [*upserts.values()]
+        """Forward events with what is known of their entities; drop those of disabled ones. Raises StoreError."""
+        if max(len(self._seen), len(self._entities.facts)) >= MOST_REMEMBERED:
+            self.forget(None)
+        events, now = batch.events, ctx.now
+        effects, writes = Effects(), EntityWrites(now)
+        words = [event for event in events if type(event) in _WORDS]
+        news = [event for event in events if type(event) in NEWS] if len(words) < len(events) else []
+        sources = self._hearing.sources_due(words, now)
+        stored = self._recall(events, news, sources, writes, ctx)
+        self._learn(batch, words, writes, effects)
+        heard = self._hearing.of_entities(words, self._entities.watched, now)
+        self._hand_on(events, {name: stored[name] for name in stored.keys() - heard - sources.keys()}, effects)
+        operations = writes.operations() + self._hearing.of_sources(sources, stored, now)
+        operations += [entity_timers.heard(heard, now)] if heard else []
+        if operations:
+            effects.write[entities.COLLECTION] = operations
         return effects
+
+    def beat(self, now: float, ctx: Context) -> Effects:
+        """Tell the engines of entities that changed or went silent. Raises StoreError."""
+        return self._timers.beat(now, ctx)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Forget the entities of ``partitions``."""
-        if partitions is None:
-            self._seen.clear()
-            self._special.clear()
-        else:
-            self._seen = {key for key in self._seen if partition_of(key[0], self._partitions) not in partitions}
-            gone = [name for name in self._special if partition_of(name, self._partitions) in partitions]
-            for name in gone:
-                del self._special[name]
+        self._entities.forget(partitions)
+        self._hearing = Hearing()
+        kept = () if partitions is None else self._seen
+        self._seen = {key for key in kept if partition_of(key[0], self._partitions) not in (partitions or ())}
 
-    def _remember(self, new: Iterable[Seen], known: Mapping[str, Document]) -> None:
-        if len(self._seen) >= MOST_REMEMBERED:
-            self.forget(None)
-        self._seen.update(new)
-        for name in {seen[0] for seen in new}:
-            entity = msgspec.convert(known.get(name, {}), KnownEntity)
-            if entity != _NEW:
-                self._special[name] = structs.replace(entity, infos=unescaped(entity.infos))
+    def _recall(
+        self,
+        events: Sequence[Event],
+        news: Sequence[Event],
+        sources: Mapping[str, Event],
+        writes: EntityWrites,
+        ctx: Context,
+    ) -> dict[str, Document]:
+        """Read what is unknown or out of date, in one query, and have what is new written. Return what was read."""
+        seen, facts = self._seen, self._entities.facts
+        unseen = {
+            key: event
+            for event in events
+            if (key := (event.entity_id, event.connector, event.connector_name)) not in seen
+        }
+        new = {key: event for key, event in unseen.items() if _registers(event)}
+        stale = {key[0] for key in unseen if key in new or key[0] not in facts} | {each.entity_id for each in news}
+        said = [fact for event in new.values() for fact in entities_of(event)]
+        said += [fact for event in sources.values() for fact in entities_of(event) if fact.type == "connector"]
+        watched = {str(event.extra.get(WATCHED)) for event in news if type(event) is NoEvents}
+        wanted = {*entities.and_hosts(stale), *(fact.id for fact in said), *watched}
+        stored = ctx.ask(entities.known, sorted(wanted)) if wanted else {}
+        self._entities.take(stale, stored)
+        writes.register(said, stored)
+        seen.update(new)
+        if gone := {event.entity_id for event in news if type(event) is EntityDeleted}:
+            self._seen = {key for key in seen if key[0] not in gone}
+        return stored
 
-    def _tell(self, batch: Batch, effects: Effects, upserts: dict[str, Upsert]) -> None:
-        """Say what is known of the entities of ``batch``; write infos that rules noted and that are not stored."""
-        special, told = self._special, effects.envelope.entities
-        for name, said in batch.envelope.entities.items():
-            known = special.get(name, _NEW)
-            infos = known.infos | said.infos
-            if infos != known.infos:
-                special[name] = structs.replace(known, infos=infos)
-                upserts[name] = _with_infos(name, upserts.get(name), infos)
-        if special:
-            told.update({e.entity_id: special[e.entity_id] for e in batch.events if e.entity_id in special})
+    def _learn(self, batch: Batch, words: Sequence[Event], writes: EntityWrites, effects: Effects) -> None:
+        """Take in the facts that events carry, and the infos that earlier engines noted in the envelope."""
+        noted = batch.envelope.entities
+        for event in words:
+            if event.extra and not learning.KEYS.isdisjoint(event.extra):
+                self._take(event, event.extra, writes, effects)
+            if noted and event.entity_id in noted:
+                self._take(event, {INFOS: noted[event.entity_id].infos}, writes, effects)
+
+    def _take(self, event: Event, said: Mapping[str, Any], writes: EntityWrites, effects: Effects) -> None:
+        memory, name = self._entities, event.entity_id
+        if not memory.facts[name].enabled:
+            return
+        own = memory.own.get(name, UNKNOWN)
+        news = learning.news_of(said, own, memory.pinned[name])
+        for reason in news.refused:
+            effects.envelope.note(event, Decision(MANIFEST.name, "refused a fact", reason=reason))
+        if (news.infos or news.fields) and writes.learn(name, news):
+            memory.set(name, news.added_to(own))
+
+    def _hand_on(self, events: Sequence[Event], unheard: Mapping[str, Document], effects: Effects) -> None:
+        facts, told, forward = self._entities.facts, effects.envelope.entities, effects.forward.append
+        for event in events:
+            known = facts[event.entity_id]
+            if known is not UNKNOWN:
+                told[event.entity_id] = known
+            if type(event) in NEWS:
+                forward(_for_the_alarm(event, unheard, is_enabled=known.enabled))
+            elif known.enabled or type(event) in _OWN:
+                forward(event)
+            else:
+                effects.drop.append(Drop(event.event_id, reason=DISABLED))
 
 
-def _merged(facts: Iterable[EntityFacts]) -> dict[str, list[EntityFacts]]:
-    """Return the facts by entity id: a batch has one write an entity, whoever speaks of it."""
-    merged: dict[str, list[EntityFacts]] = {}
-    for fact in facts:
-        merged.setdefault(fact.id, []).append(fact)
-    return merged
+def _registers(event: Event) -> bool:
+    """Tell whether an event makes its entity known; what is done to a given alarm says nothing of the world."""
+    return type(event) not in _OWN and not (isinstance(event, Action) and event.alarm_id)
 
 
-def _adds(facts: list[EntityFacts], known: Document | None) -> bool:
-    """Tell whether ``facts`` say anything of an entity that is not stored."""
-    if known is None:
-        return True
-    connectors, parents = known.get("connectors", ()), known.get("parents", ())
-    return any(fact.connector not in connectors or not set(fact.parents) <= set(parents) for fact in facts)
-
-
-def _with_infos(entity_id: str, upsert: Upsert | None, infos: Mapping[str, Any]) -> Upsert:
-    return Upsert(entity_id, {**(upsert.change if upsert else {}), "$set": {"infos": escaped(dict(infos))}})
-
-
-def _upsert(facts: list[EntityFacts], now: float, *, is_new: bool) -> Upsert:
-    first = facts[0]
-    own: Document = {"type": first.type, "name": first.name, "created": now}
-    if first.component is not None:
-        own["component"] = first.component
-    said = {
-        "connectors": sorted({fact.connector for fact in facts}),
-        "parents": sorted({parent for fact in facts for parent in fact.parents}),
-    }
-    change = {"$setOnInsert": own, "$addToSet": {name: {"$each": each} for name, each in said.items()}}
-    return Upsert(first.id, change, own | said if is_new else None)
+def _for_the_alarm(event: Event, unheard: Mapping[str, Document], *, is_enabled: bool) -> Event:
+    """Return what news of an entity mean for its alarm."""
+    common = {name: getattr(event, name) for name in Event.__struct_fields__}
+    if type(event) is EntityDeleted or not is_enabled:
+        return Resolve(**common | {"output": DISABLED if type(event) is not EntityDeleted else DELETED}, at_once=True)
+    if type(event) is EntityUpdated:
+        return Wake(**common)
+    # Asked again here: the event may have waited in a queue behind the very events that were missed.
+    stored = unheard.get(str(event.extra.get(WATCHED)), {})
+    if stored.get("silent_since") is None:
+        return structs.replace(event, output=HEARD)
+    watch, since = msgspec.convert(stored["watch"], Watch), stored["silent_since"]
+    return structs.replace(
+        event, state=watch.state, since=since, rule=watch.rule, output=complaint(stored["_id"], watch)
+    )
 
 
 MANIFEST = Manifest(
-    "context", lambda _options, partitions: ContextEngine(partitions), place=Place(after=("event_filter",))
+    "context",
+    lambda _options, partitions: ContextEngine(partitions),
+    place=Place(after=("event_filter",)),
+    beats=True,
+    timers=True,
 )

@@ -12,7 +12,17 @@ from typing import Any
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.errors import SiteError, StoreError
-from canopsis.store import alarm_steps, alarms, dead_letters, entities, metrics, notifications, rules, views
+from canopsis.store import (
+    alarm_steps,
+    alarms,
+    dead_letters,
+    entities,
+    entity_timers,
+    metrics,
+    notifications,
+    rules,
+    views,
+)
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
 from canopsis.store.coordination import fences, idempotency_keys, leases, poison_messages, tasks
 from canopsis.store.history import event_log
@@ -51,6 +61,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     metrics.HOURLY: (),
     metrics.NAMES: (),
     event_log.PROGRESS: (),
+    entity_timers.PROGRESS: (),
 }
 
 STEPS: tuple[tuple[int, str, Migration], ...] = (
@@ -60,6 +71,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (6, "users have several roles", users.adopt_roles),
     (7, "alarms of renamed alerts expire in a day", alarms.end_renamed),
     (8, "rules are listed in their order", rules.fill_in_order),
+    (9, "open alarms get the infos of their entities", entity_timers.announce_infos),
 )
 """Changes of stored documents: version, what it does, the function. A step may run twice."""
 

@@ -46,10 +46,19 @@ class Upsert:
 
 
 @dataclass(frozen=True, slots=True)
+class Update:
+    """Change all documents that meet ``where``, if any; ``change`` must give the same result when repeated."""
+
+    where: Document
+    change: Document | list[Document]
+
+
+@dataclass(frozen=True, slots=True)
 class Delete:
-    """Delete the document ``_id``; gone already is as good."""
+    """Delete the document ``_id``, if it still meets ``where``; gone already is as good."""
 
     id: Any
+    where: Document | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +72,7 @@ class Merge:
     document: Document
 
 
-Operation = Insert | Guarded | Upsert | Delete | Merge
+Operation = Insert | Guarded | Upsert | Update | Delete | Merge
 
 
 def is_guarded(operation: Operation) -> bool:
@@ -72,8 +81,8 @@ def is_guarded(operation: Operation) -> bool:
 
 
 Writes = dict[str, list[Operation]]
-"""Operations by collection name. Collections are written in this order; within one, updates come
-first, then inserts, then deletes, each unordered: give one operation a document."""
+"""Operations by collection name. Collections are written in this order; within one, upserts come
+first, then inserts, updates and deletes, each unordered: give one operation a document."""
 
 
 def no_writes() -> Writes:

@@ -9,7 +9,7 @@ from typing import Any
 
 import bson
 from bson.errors import BSONError
-from pymongo import DeleteOne, UpdateOne
+from pymongo import DeleteOne, UpdateMany, UpdateOne
 from pymongo.client_session import ClientSession
 from pymongo.errors import BulkWriteError
 
@@ -24,6 +24,7 @@ from canopsis.store.mongo.operations import (
     Insert,
     Merge,
     Operation,
+    Update,
     Upsert,
     Writes,
     is_guarded,
@@ -149,13 +150,16 @@ def _apply_collection(db: Store, collection: str, operations: Sequence[Operation
     upserts = [operation for operation in operations if isinstance(operation, Upsert)]
     updates = _insert_new(db, collection, upserts, done)
     inserts = [operation.document for operation in operations if isinstance(operation, Insert)]
-    deletes = [DeleteOne({"_id": operation.id}) for operation in operations if isinstance(operation, Delete)]
+    rest: list[UpdateMany | DeleteOne] = [
+        UpdateMany(each.where, each.change) for each in operations if isinstance(each, Update)
+    ]
+    rest += [DeleteOne({"_id": each.id, **(each.where or {})}) for each in operations if isinstance(each, Delete)]
     if updates:
         _update(db, collection, updates, done)
     if inserts:
         done.repeated += len(_insert(db, collection, inserts, done))
-    if deletes:
-        _delete(db, collection, deletes, done)
+    if rest:
+        _change_existing(db, collection, rest, done)
     for operation in operations:
         if isinstance(operation, Merge):
             _merge(db, collection, operation)
@@ -170,9 +174,11 @@ def _merge(db: Store, collection: str, operation: Merge) -> None:
             session.abort_transaction()
 
 
-def _delete(db: Store, collection: str, deletes: list[DeleteOne], done: Written) -> None:
+def _change_existing(db: Store, collection: str, requests: list[UpdateMany | DeleteOne], done: Written) -> None:
     try:
-        done.deleted += db[collection].bulk_write(deletes, ordered=False).deleted_count
+        result = db[collection].bulk_write(requests, ordered=False)
+        done.updated += result.matched_count
+        done.deleted += result.deleted_count
     except BulkWriteError as error:
         _check_duplicates(collection, error)
 

@@ -6,6 +6,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+import msgspec
+
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.steps import Segment
 from canopsis.core.event_types.check import Check
@@ -26,6 +28,8 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarms.latest: "latest_alarms",
     alarms.by_ids: "alarms_of_ids",
     alarms.due: "due_alarms",
+    alarms.coverable: "coverable_alarms",
+    alarms.last_swings: "last_swings",
     alarms.perhaps_mistimed: "mistimed_alarms",
     alarm_steps.made_by: "older_steps",
     event_log.contents: "stored_events",
@@ -119,9 +123,16 @@ class FakeContext:
         checks = sorted((each for each in checks if each.entity_id in entity_ids), key=lambda each: each.timestamp)
         return {each.entity_id: each.timestamp for each in checks}
 
-    def due_alarms(self, now: float, _limit: int) -> list[Alarm]:
+    def coverable_alarms(self, _patterns, _windows, _fields) -> list[Document]:
+        return [msgspec.to_builtins(each) for each in self.alarms.values()]
+
+    def last_swings(self, entity_ids: Sequence[str]) -> dict[str, Any]:
+        self._read("last_swings", *entity_ids)
+        return {each.entity_id: each.swings for each in self.resolved if each.entity_id in entity_ids}
+
+    def due_alarms(self, now: float, _limit: int, but: Collection[tuple[str, float]]) -> list[Alarm]:
         self._read("due_alarms", now)
-        return list(self.due)
+        return [each for each in self.due if (each.id, each.wake_at or 0.0) not in but]
 
     def mistimed_alarms(self, _limit: int) -> list[Alarm]:
         self._read("mistimed_alarms")
@@ -131,7 +142,7 @@ class FakeContext:
         self._read("known_entities", *sorted(entity_ids))
         return {entity: self.entities[entity] for entity in entity_ids if entity in self.entities}
 
-    def changed_rules(self, kinds: Collection[str], known: Mapping[str, int]) -> rules.Rules | None:
+    def changed_rules(self, kinds: Collection[str], known: Mapping[str, int], _since=0.0) -> rules.Rules | None:
         self._read("rules", *kinds)
         if known == dict.fromkeys(kinds, self.version):
             return None

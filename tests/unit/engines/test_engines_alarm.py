@@ -251,7 +251,7 @@ def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
     database.apply(engine().process(Batch([check(2, 0), disk, check(0, 1), cured]), database.context()))
     ctx = FakeContext(due=list(database.context().alarms.values()))
     effects = engine(resolve_delay=30, cancel_resolve_delay=90).beat(NOW, ctx)
-    assert ctx.reads == [("due_alarms", NOW), ("mistimed_alarms",)]
+    assert ctx.reads == [("due_alarms", NOW), ("mistimed_alarms",), ("rules", "maintenance-window")]
     assert effects.more is False
     events = [normalise(decode(message.body)[0], NOW) for message in effects.publish]
     assert all(isinstance(resolve, Resolve) for resolve in events)
@@ -273,7 +273,7 @@ def test_a_beat_times_alarms_anew_once_after_a_start():
     untimed = structs.replace(known["component:db"], wake_at=None)
     ctx = FakeContext(alarms={each.entity_id: each for each in (right, untimed, known["component:disk"])})
     worker = engine(resolve_delay=9000)
-    woken = [normalise(decode(message.body)[0], NOW) for message in worker.beat(NOW, ctx).publish]
+    woken = [normalise(raw, NOW) for message in worker.beat(NOW, ctx).publish for raw in decode(message.body)]
     assert {each.component for each in woken} == {"db", "disk"}
     assert worker.beat(NOW, ctx).publish == []
     effects = worker.process(Batch([each for each in woken if each.component == "disk"]), ctx)
@@ -546,7 +546,7 @@ def test_b9_soft_states_are_an_option():
 def test_quiet_entities_of_a_batch_that_moves_are_not_looked_up():
     ctx = FakeContext()
     engine().process(Batch([check(0, 0, component="quiet"), check(2, 0, component="loud")]), ctx)
-    assert ctx.reads[1:] == [
+    assert [read for read in ctx.reads[1:] if read[0] != "rules"] == [
         ("stored_events", "loud-0"),
         ("alarms_of_ids", alarm_id("component:loud", "loud-0")),
         ("newest_checks", "component:loud"),

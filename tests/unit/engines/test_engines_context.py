@@ -8,12 +8,14 @@ import pytest
 from engines_fakes import NOW, FakeContext, event
 
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.events.envelope import Envelope, KnownEntity
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import Envelope
 from canopsis.engines import context
 from canopsis.engines.context import ContextEngine
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects
-from canopsis.store.mongo.operations import Upsert
+from canopsis.store.entities import AT_ONCE, CHANGED
+from canopsis.store.mongo.operations import Update, Upsert
 
 PARTITIONS = 8
 
@@ -23,9 +25,8 @@ def disk(**fields: Any) -> Any:
 
 
 def upserts(effects: Effects) -> dict[str, Any]:
-    found = effects.write.get("entities", [])
-    assert all(isinstance(operation, Upsert) for operation in found)
-    changes = {operation.id: operation.change for operation in found if isinstance(operation, Upsert)}
+    found = [each for each in effects.write.get("entities", []) if not isinstance(each, Update)]
+    changes = {operation.id: operation.change for operation in found}
     assert len(changes) == len(found), "one write an entity"
     return changes
 
@@ -37,6 +38,8 @@ def test_new_entities_are_written_with_their_parents():
     assert set(changes) == {"resource:web/disk", "component:web", "connector:nagios/central"}
     assert changes["resource:web/disk"] == {
         "$setOnInsert": {"type": "resource", "name": "disk", "created": NOW, "component": "web"},
+        "$set": {"wake_at": AT_ONCE},
+        "$inc": {"rev": 1},
         "$addToSet": {
             "connectors": {"$each": ["connector:nagios/central"]},
             "parents": {"$each": ["component:web"]},
@@ -60,7 +63,7 @@ def test_stored_entities_are_not_written():
         name: {"_id": name, "connectors": ["connector:nagios/central"], "parents": ["component:web"]}
         for name in ("resource:web/disk", "component:web", "connector:nagios/central")
     }
-    assert ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored)).write == {}
+    assert upserts(ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored))) == {}
 
 
 def test_another_connector_is_added_to_its_entities_only():
@@ -86,6 +89,8 @@ def test_only_what_is_not_stored_is_written_as_new():
         "created": NOW,
         "connectors": ["connector:nagios/central"],
         "parents": ["component:web"],
+        "wake_at": AT_ONCE,
+        "rev": 1,
     }
 
 
@@ -137,7 +142,6 @@ def test_memory_is_bounded(monkeypatch):
     ctx.reads.clear()
     engine.process(Batch([event("c0")]), ctx)
     assert len(ctx.reads) == 1
-    assert engine.beat(NOW, ctx) == Effects()
 
 
 def test_what_is_known_of_an_entity_goes_on_with_its_events():
@@ -159,7 +163,7 @@ def test_infos_that_rules_noted_are_stored_once_and_go_on():
     engine, ctx = ContextEngine(PARTITIONS), FakeContext(entities=stored)
     batch = Batch([one], envelope=Envelope({one.entity_id: KnownEntity({"app.name": "shop"})}))
     first = engine.process(batch, ctx)
-    assert upserts(first)[one.entity_id]["$set"] == {"infos": {"site": "Lyon", "app%2Ename": "shop"}}
+    assert upserts(first)[one.entity_id]["$set"] == {"infos.app%2Ename": "shop"} | CHANGED
     assert "$addToSet" in upserts(first)[one.entity_id]
     assert first.envelope.entities == {one.entity_id: KnownEntity({"site": "Lyon", "app.name": "shop"})}
     assert engine.process(batch, ctx).write == {}

@@ -10,7 +10,8 @@ import msgspec
 import pytest
 from engines_fakes import NOW, FakeContext, event
 
-from canopsis.core.events.envelope import Envelope, KnownEntity
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import Envelope
 from canopsis.core.rules.notification import Message
 from canopsis.engines import notification_sender
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions

@@ -9,7 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from runtime_fakes import NOW, FakeContext, FakeEngine, check, forward, message
 
-from canopsis.core.events.envelope import Decision, Envelope, KnownEntity, decode_batch
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import Decision, Envelope, decode_batch
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Context, Dead, Drop, Effects, Outgoing
 from canopsis.runtime.pipeline import Outcome, Pipeline, Stage, stages_of

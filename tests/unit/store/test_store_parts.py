@@ -207,7 +207,7 @@ def test_a_delete_on_a_server_that_goes_is_a_store_error():
             raise failed({"code": 11602, "errmsg": "going"})
 
     with pytest.raises(StoreError, match="going"):
-        write._delete(Going(), "alarms", [], write.Written())
+        write._change_existing(Going(), "alarms", [], write.Written())
 
 
 def test_errors_that_pass():

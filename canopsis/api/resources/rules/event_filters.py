@@ -10,10 +10,12 @@ from canopsis.api.handlers.rule_trials import MOST_TRIED, Few, TrialBody, TrialR
 from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
+from canopsis.core.entities.facts import FACTS
 from canopsis.core.events.event import COMPUTED, Event
 from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.event_filter import KIND, Filters, explain
 from canopsis.errors import InputError, InvalidEvent
+from canopsis.store import entities
 from canopsis.store.history import event_log
 from canopsis.store.mongo.operations import Document
 
@@ -64,7 +66,9 @@ def _try(call: Call, filters: Filters) -> list[Document]:
     now = call.now
     subjects = [_event(raw, f"events[{place}]", now) for place, raw in enumerate(trial.events)]
     subjects += [_event(_sent(call, name), f"event_ids: {name}", now) for name in trial.event_ids]
-    return [explain(filters, subject, now) for subject in subjects]
+    ids = [each.entity_id for each in subjects]
+    stored = call.ask(entities.known, entities.and_hosts(ids)) if filters.fields.intersection(FACTS) else {}
+    return [explain(filters, each, now, entities.facts_of(each.entity_id, stored)) for each in subjects]
 
 
 TrialRoute(KIND, Trial, Tried, _try).declare(resource, "Show what rules would do to events; nothing is changed.")

@@ -34,7 +34,7 @@ def _ready(rule: DelayRule, _tables: Tables) -> Delays:
 
 
 KIND: Kind[DelayRule, Delays] = Kind(
-    "delay-rule", DelayRule, _ready, noun="delay rule", columns=("problem_delay", "resolve_delay")
+    "delay-rule", DelayRule, _ready, noun="delay rule", columns=("problem_delay", "resolve_delay"), uses_tables=False
 )
 
 

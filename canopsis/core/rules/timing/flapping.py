@@ -31,5 +31,5 @@ def _ready(rule: FlappingRule, _tables: Tables) -> Limits:
 
 
 KIND: Kind[FlappingRule, Limits] = Kind(
-    "flapping-rule", FlappingRule, _ready, noun="flapping rule", columns=("changes", "within")
+    "flapping-rule", FlappingRule, _ready, noun="flapping rule", columns=("changes", "within"), uses_tables=False
 )

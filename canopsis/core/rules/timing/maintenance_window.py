@@ -90,6 +90,7 @@ KIND: Kind[MaintenanceWindow, None] = Kind(
     columns=("type", "reason"),
     filled=("start", "requested_by", "comments", "matchers"),
     expires=True,
+    uses_tables=False,
 )
 
 Window = Ready[MaintenanceWindow, None]

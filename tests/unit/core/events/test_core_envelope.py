@@ -7,7 +7,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from canopsis.core.events.envelope import MOST_DECISIONS, Decision, Envelope, KnownEntity, Suppression, decode_batch
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import MOST_DECISIONS, Decision, Envelope, Suppression, decode_batch
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import InvalidEvent

@@ -170,7 +170,7 @@ class TestBeats:
         assert (values["cps_queue_depth"], values["cps_in"]) == (7, 10)
         assert engine.beaten == 1
         assert set(leases.said) == {("alarm", WHO.id, 120.0)}
-        assert servers.write.tries == 2, "what the beat wants, and what of it could not be written"
+        assert servers.write.tries == 0, "a beat with nothing to do writes nothing"
 
     def test_what_was_counted_of_a_source_is_told_once_and_again_when_it_changes(self):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
@@ -250,6 +250,23 @@ class TestBeats:
         written = servers.write.applied[0]
         assert list(written) == ["dead_letters", "things"], "the letter first: it may be of what is deleted"
         assert publishing.published[-1] == sent
+
+    def test_work_is_marked_as_done_only_once_the_broker_has_its_messages(self, servers):
+        sent = Outgoing("canopsis.events", "k", b"{}")
+        engine = FakeEngine("alarm", beats=[Effects(publish=[sent], afterwards=dict(WRITES))])
+        publishing, now = FakePublishing(), time.monotonic() + 100
+        made, publish = beats(publishing, engine), publishing.publish
+
+        def refuse(_messages):
+            raise TransportError("away")
+
+        publishing.publish = refuse
+        made.turn(now)
+        assert WRITES not in servers.write.applied
+        publishing.publish = publish
+        made.turn(now + 3)
+        assert publishing.published == [sent]
+        assert servers.write.applied.count(WRITES) == 1
 
     def test_a_beat_with_more_to_do_is_asked_again_at_once(self):
         engine = FakeEngine("alarm", beats=[Effects(more=True), Effects(more=True), Effects()])

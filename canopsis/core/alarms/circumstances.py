@@ -1,0 +1,119 @@
+"""What an alarm gets from around it whenever it changes: its entity's facts, maintenance, delays and flapping.
+
+Each is worked out from how things are now, so a ``wake`` event puts any alarm right, however often it comes.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from canopsis.core.alarms import flapping
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Maintenance, Swings
+from canopsis.core.alarms.change import MOVES, Change, Draft, shortened
+from canopsis.core.alarms.flapping import Limits
+from canopsis.core.alarms.muting import ENTER, LEAVE, mute
+from canopsis.core.alarms.status import status_of
+from canopsis.core.entities.facts import UNKNOWN, KnownEntity, fields_of
+from canopsis.core.events.event import Action, Event
+from canopsis.core.rules.rule_set import RuleSet
+from canopsis.core.rules.timing.delay import DelayRule, Delays, delays_of
+from canopsis.core.rules.timing.flapping import FlappingRule
+from canopsis.core.rules.timing.maintenance_window import Windows, covering
+
+_STATUS_STEPS = (MOVES["status", True], MOVES["status", False])
+
+
+@dataclass(frozen=True, slots=True)
+class TimingRules:
+    """The rules that an alarm meets when it changes."""
+
+    windows: Windows = field(default_factory=RuleSet)
+    flapping: RuleSet[FlappingRule, Limits] = field(default_factory=RuleSet)
+    delays: RuleSet[DelayRule, Delays] = field(default_factory=RuleSet)
+
+
+class Circumstances(NamedTuple):
+    """Those of one entity. ``swings`` are those of its last alarm that ended: flapping goes on across alarms."""
+
+    rules: TimingRules = TimingRules()
+    known: KnownEntity = UNKNOWN
+    swings: Swings | None = None
+
+
+NONE = Circumstances()
+
+
+def adjusted(change: Change, before: Alarm | None, event: Event, around: Circumstances, now: float) -> Change:
+    """Return ``change`` with what follows from the circumstances. ``before`` is None if it opens the alarm."""
+    alarm = change.alarm
+    if _is_plain(alarm, around):
+        return change
+    draft = Draft.going_on(event, change, now)
+    if alarm.open:
+        _take_facts(draft, around.known)
+        subject = draft.current()
+        _time(draft, subject, 0 if before is None else before.state, around)
+        _restate(draft, 0 if before is None else before.status)
+        _cover(draft, covering(around.rules.windows, subject, now))
+    mute(draft, draft.current(), before)
+    return draft.change(change.kind)
+
+
+def _is_plain(alarm: Alarm, around: Circumstances) -> bool:
+    """Tell at little cost that there are no circumstances, and were none."""
+    rules = around.rules
+    if around.known is not UNKNOWN or rules.windows.rules or rules.flapping.rules or rules.delays.rules:
+        return False
+    has_facts = alarm.infos or alarm.team or alarm.owner or alarm.parents or alarm.entity_tags
+    return not (has_facts or alarm.muted or alarm.unstable or alarm.swings or alarm.resolve_delay is not None)
+
+
+def _take_facts(draft: Draft, known: KnownEntity) -> None:
+    alarm = draft.alarm
+    own = [tag for tag in alarm.tags if tag not in alarm.entity_tags] if alarm.entity_tags else alarm.tags
+    added = [tag for tag in known.tags if tag not in own]
+    draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added})
+
+
+def _time(draft: Draft, alarm: Alarm, state_before: int, around: Circumstances) -> None:
+    """Go by the time of the event, not by the present: a backlog then gives the same alarms as a live stream."""
+    t = draft.t
+    mark = alarm.unstable if alarm.unstable is not None and t < alarm.unstable.until else None
+    pending = alarm.pending_until if alarm.state and t < (alarm.pending_until or 0.0) else None
+    if alarm.state != state_before:
+        delays = delays_of(around.rules.delays, alarm, draft.now)
+        draft.set(resolve_delay=delays.resolve)
+        if delays.problem and not state_before:
+            pending = t + delays.problem
+    if alarm.state != state_before and not isinstance(draft.event, Action):
+        rule, swings = next(around.rules.flapping.matching(alarm, draft.now), None), None
+        if rule is not None:
+            swings = flapping.swung(alarm.swings or around.swings, state_before, alarm.state, t, rule.act)
+            mark = flapping.mark_of(mark, swings, alarm.state, t, rule.act)
+        draft.set(swings=swings)
+    draft.set(unstable=mark, pending_until=pending)
+
+
+def _restate(draft: Draft, status_before: int) -> None:
+    """Give the alarm the status of its marks, in one step from the status before the event."""
+    alarm = draft.alarm
+    if draft.now_has("unstable") == alarm.unstable:
+        return
+    status = status_of(alarm.state, alarm.cancel is not None, alarm.silence is not None, draft.now_has("unstable"))
+    if status != alarm.status:
+        draft.steps = [step for step in draft.steps if step.type not in _STATUS_STEPS]
+        draft.set(status=status, updated=draft.t)
+        if status != status_before:
+            draft.step(MOVES["status", status > status_before], SYSTEM, status, shortened(draft.event.output))
+
+
+def _cover(draft: Draft, mark: Maintenance | None) -> None:
+    old = draft.alarm.maintenance
+    draft.set(maintenance=mark)
+    if (old and old.window) == (mark and mark.window):
+        return
+    for kind, each in ((LEAVE, old), (ENTER, mark)):
+        if each is not None:
+            message = ": ".join(filter(None, (each.window, each.reason)))
+            draft.step(kind, each.author or SYSTEM, draft.alarm.state, shortened(message))

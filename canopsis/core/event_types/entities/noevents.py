@@ -1,0 +1,58 @@
+"""No events: an entity has been silent for too long, or sends again."""
+
+from __future__ import annotations
+
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Silence
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, opening
+from canopsis.core.alarms.status import WEIGHTS
+from canopsis.core.event_types.declaration import EventType
+from canopsis.core.events.event import Event
+
+WATCHED = "watched"
+"""The extra field with the id of the silent entity, which for a source is not the entity of the alarm."""
+
+HEARD = "events arrive again"
+
+
+class NoEvents(Event, tag="noevents"):
+    """The context engine's own, which also sets the fields: silent ``since``, by ``rule``; state 0 ends the silence."""
+
+    state: int = 0
+    since: float = 0.0
+    rule: str = ""
+
+
+def _opens(event: NoEvents, now: float) -> Change | None:
+    if not event.state:
+        return None
+    silence = Silence(event.since, event.rule, 0, HEARD)
+    return opening(event, event.state, now, silence=silence, last_event=event.since, events_count=0)
+
+
+def _act(event: NoEvents, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+    draft = Draft(event, alarm, now)
+    if event.state and alarm.silence is None:
+        _begin(draft, event)
+    elif not event.state and alarm.silence is not None:
+        draft.set(silence=None, output=alarm.silence.output)
+        draft.settle(alarm.silence.state)
+    else:
+        return None
+    return draft.change()
+
+
+def _begin(draft: Draft, event: NoEvents) -> None:
+    alarm = draft.alarm
+    silence = Silence(event.since, event.rule, alarm.state, alarm.output)
+    # What operators did was about another problem: nobody has seen this one.
+    draft.set(silence=silence, output=event.output, state_lock=None, ack=None, cancel=None)
+    draft.move("state", max(alarm.state, event.state, key=WEIGHTS.__getitem__))
+    draft.follow_status()
+    for kind, mark in (("ackremove", alarm.ack), ("uncancel", alarm.cancel)):
+        if mark is not None:
+            draft.step(kind, SYSTEM, draft.now_has("state"), "")
+
+
+_SUMMARY = "An entity has sent nothing for too long, or sends again."
+
+DECLARED = (EventType(NoEvents, _SUMMARY, from_sources=False, act=_act, opens=_opens),)

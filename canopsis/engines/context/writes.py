@@ -1,0 +1,75 @@
+"""Combines what a batch says of each entity into one write."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from canopsis.core.entities.entity import EntityFacts, id_of
+from canopsis.core.entities.facts import FACTS, INFOS, host_of
+from canopsis.core.entities.learning import News
+from canopsis.store.entities import AT_ONCE, CHANGED
+from canopsis.store.mongo.field_names import escape
+from canopsis.store.mongo.operations import Document, Operation, Upsert
+
+_OF_A_FORMER_LIFE = ("deleted", "enabled", "pinned", "comments", *(name for name in FACTS if name != "parents"))
+
+
+class EntityWrites:
+    """The writes of one batch."""
+
+    def __init__(self, now: float) -> None:
+        self._now = now
+        self._upserts: dict[str, Upsert] = {}
+
+    def register(self, facts: Iterable[EntityFacts], stored: Mapping[str, Document]) -> None:
+        """Write the entities that are not ``stored`` yet, or not with these connectors and parents."""
+        merged: dict[str, list[EntityFacts]] = {}
+        for fact in facts:
+            merged.setdefault(fact.id, []).append(fact)
+        for name, said in merged.items():
+            if _adds(said, stored.get(name)):
+                self._upserts[name] = _upsert(said, stored.get(name), self._now)
+
+    def learn(self, entity_id: str, news: News) -> bool:
+        """Write new facts. False for an entity that comes back after it was deleted: its next event will do."""
+        known = self._upserts.get(entity_id)
+        change: Document = {"$inc": {"rev": 1}} if known is None else known.change
+        if "$unset" in change:
+            return False
+        fields = {f"{INFOS}.{escape(name)}": value for name, value in news.infos.items()} | news.fields
+        if "parents" in fields:
+            fields["parents"] = [*filter(None, [host_of(entity_id)]), *map(id_of, fields["parents"])]
+            change.get("$addToSet", {}).pop("parents", None)
+        change["$set"] = change.get("$set", {}) | fields | CHANGED
+        self._upserts[entity_id] = Upsert(entity_id, change)
+        return True
+
+    def operations(self) -> list[Operation]:
+        """Return the writes."""
+        return [*self._upserts.values()]
+
+
+def _adds(facts: list[EntityFacts], stored: Document | None) -> bool:
+    """Tell whether ``facts`` say anything of an entity that is not stored."""
+    if stored is None or stored.get("deleted"):
+        return True
+    connectors, parents = stored.get("connectors", ()), stored.get("parents", ())
+    return any(fact.connector not in connectors or not set(fact.parents) <= set(parents) for fact in facts)
+
+
+def _upsert(facts: list[EntityFacts], stored: Document | None, now: float) -> Upsert:
+    first = facts[0]
+    own: Document = {"type": first.type, "name": first.name, "created": now}
+    if first.component is not None:
+        own["component"] = first.component
+    said = {
+        "connectors": sorted({fact.connector for fact in facts}),
+        "parents": sorted({parent for fact in facts for parent in fact.parents}),
+    }
+    # The beat looks at it once: a silence rule may be about it.
+    woken = {"wake_at": AT_ONCE}
+    change: Document = {"$setOnInsert": own, "$set": woken, "$inc": {"rev": 1}}
+    if stored is not None and stored.get("deleted"):
+        return Upsert(first.id, change | {"$set": said | CHANGED, "$unset": dict.fromkeys(_OF_A_FORMER_LIFE, "")})
+    change["$addToSet"] = {name: {"$each": each} for name, each in said.items()}
+    return Upsert(first.id, change, own | said | woken | {"rev": 1} if stored is None else None)

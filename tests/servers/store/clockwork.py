@@ -1,0 +1,113 @@
+"""The worker's engines over a real database, with a clock that the test moves and a list in place of the broker."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from canopsis.core.entities.entity import id_of
+from canopsis.core.events.normalise import decode, normalise
+from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.rule import parse
+from canopsis.engines.registry import registry
+from canopsis.ids import new_id
+from canopsis.runtime.context import StoreContext
+from canopsis.runtime.contract import Batch
+from canopsis.runtime.pipeline import Pipeline, Stage
+from canopsis.store import alarms, entities, notifications, rules
+from canopsis.store.mongo import write
+from canopsis.store.mongo.client import Store
+
+START = 2_139_948_000.0
+"""Saturday 24 October 2037, midnight in Paris: clocks go back the next night, and MongoDB expires nothing."""
+
+ORDER = ("event_filter", "context", "alarm", "notification", "eventstore")
+TELL = {"pattern": {"connector": {"$exists": True}}, "notifier": "webhook", "settings": {"url": "http://127.0.0.1/"}}
+
+
+class Clockwork:
+    """``dropped`` has the reason of each drop; ``woken`` counts the events of beats."""
+
+    def __init__(self, db: Store):
+        self.db, self.now = db, START
+        self.dropped: list[str] = []
+        self.woken = 0
+        self.restart()
+
+    def restart(self):
+        """Begin with engines that remember nothing."""
+        self._engines = {name: registry()[name].engine({}, 1) for name in ORDER}
+        stages = [Stage(self._engines[name], "events", ORDER[at + 1 : at + 2]) for at, name in enumerate(ORDER)]
+        self._pipeline = Pipeline(stages)
+
+    def save(self, kind: str, name: str, **fields: Any):
+        """Store a rule, and wait until it is in force."""
+        rules.Stored(kind).put(self.db, parse(kinds()[kind].struct, {"id": name} | fields), "ann", None)
+        self.wait(1)
+
+    def notify_on(self, *on: str, **fields: Any):
+        self.save("notification-rule", "-".join(on), on=list(on), **TELL | fields)
+
+    def delete(self, kind: str, name: str):
+        assert rules.delete(self.db, kind, name)
+        self.wait(1)
+
+    def change(self, entity_id: str, **fields: Any):
+        """Change an entity as the API does."""
+        change = {"$set": fields | entities.CHANGED, "$inc": {"rev": 1}}
+        assert self.db[entities.COLLECTION].update_one({"_id": entity_id}, change).matched_count
+        self.wait(0)
+
+    def check(self, state: int, name: str = "web/disk", **fields: Any):
+        self.send(self.event(name, state=state, **fields))
+
+    def act(self, kind: str, name: str = "web/disk", **fields: Any):
+        self.send(self.event(name, event_type=kind, author="ann", **fields))
+
+    def event(self, name: str, **fields: Any) -> dict[str, Any]:
+        component, _, resource = name.partition("/")
+        source = {"connector": "icinga", "connector_name": "poller1"}
+        return source | {"component": component, "resource": resource} | fields
+
+    def send(self, *raws: dict[str, Any]):
+        events = [normalise({"event_id": new_id(self.now)} | raw, self.now) for raw in raws]
+        outcome = self._pipeline.run({ORDER[0]: Batch(events)}, StoreContext(self.db, self.now))
+        assert outcome.dead == []
+        self.dropped += [drop.reason for _, drop in outcome.drop]
+        write.apply(self.db, outcome.write)
+
+    def wait(self, seconds: float):
+        """Move the clock, and beat until nothing is left to do."""
+        self.now += seconds
+        for _ in range(10):
+            if not sum(map(self.beat, ("context", "alarm"))):
+                return
+        raise AssertionError("the beats do not come to rest")
+
+    def beat(self, engine: str) -> bool:
+        effects = self._engines[engine].beat(self.now, StoreContext(self.db, self.now))
+        write.apply(self.db, effects.write)
+        raws = [raw for message in effects.publish for raw in decode(message.body)]
+        write.apply(self.db, effects.afterwards)
+        self.woken += len(raws)
+        if raws:
+            self.send(*raws)
+        return bool(raws or effects.write or effects.afterwards)
+
+    def alarms(self, name: str = "web/disk") -> list[dict[str, Any]]:
+        """Return the alarms of an entity with all their steps, the oldest first."""
+        found = self.db[alarms.COLLECTION].find({"entity_id": id_of(*name.split("/"))}, sort=[("created", 1)])
+        return [alarms.whole(self.db, each["_id"]) for each in found]
+
+    def alarm(self, name: str = "web/disk") -> dict[str, Any]:
+        return self.alarms(name)[-1]
+
+    def steps(self, name: str = "web/disk") -> list[str]:
+        return [f"{step['type']} {step['value']}" for step in self.alarm(name)["steps"]]
+
+    def entity(self, entity_id: str) -> dict[str, Any] | None:
+        return entities.known(self.db, [entity_id]).get(entity_id)
+
+    def told(self) -> list[str]:
+        """Return the words of each notification, but for those about the source."""
+        found = self.db[notifications.COLLECTION].find({"entity_id": {"$not": {"$regex": "poller1"}}})
+        return [" ".join(each["happened"]) for each in found]

@@ -1,0 +1,126 @@
+"""What is known of an entity reaches its alarms and the rules. Numbers are those of Canopsis 4's acceptance cases."""
+
+import pytest
+from clockwork import Clockwork
+
+from canopsis.store import entities, entity_timers
+
+HOST, DISK = "component:web", "resource:web/disk"
+
+
+@pytest.fixture
+def site(store):
+    return Clockwork(store)
+
+
+def facts(alarm):
+    return {name: alarm[name] for name in ("infos", "tags", "team", "owner", "parents")}
+
+
+def test_an_alarm_that_was_open_before_follows_its_host(site):
+    site.check(2, tags=["own"], infos={"mount": "/", "site": "attic"})
+    site.change(HOST, infos={"site": "paris", "a%2Eb": 1}, tags=["own", "prod"], team="net", parents=["component:sw"])
+    inherited = {"infos": {"site": "attic", "a.b": 1, "mount": "/"}, "team": "net", "owner": None, "parents": ["sw"]}
+    assert facts(site.alarm()) == inherited | {"tags": ["own", "prod"]}
+    site.change(HOST, infos={}, tags=[], team="", parents=[])
+    own = {"infos": {"mount": "/", "site": "attic"}, "tags": ["own"], "team": None, "owner": None, "parents": []}
+    assert facts(site.alarm()) == own
+    assert site.steps() == ["stateinc 2", "statusinc 1"]
+
+
+def test_what_an_event_says_of_a_host_reaches_its_services(site):
+    site.check(2)
+    site.check(0, "web", team="net", parents="sw1, sw2")
+    site.wait(0)
+    assert (site.alarm()["team"], site.alarm()["parents"]) == ("net", ["sw1", "sw2"])
+    assert site.entity(HOST)["parents"] == ["component:sw1", "component:sw2"]
+
+
+def test_a_service_with_parents_stays_with_its_host(site):
+    site.check(2, parents=["db"])
+    assert (site.entity(DISK)["parents"], site.alarm()["parents"]) == ([HOST, "component:db"], ["db"])
+
+
+def test_events_leave_alone_what_a_person_set(site):
+    site.check(0, "web")
+    site.change(HOST, team="net", infos={"site": "paris"}, pinned=["team", "infos.site"])
+    site.check(2, "web", team="other", infos={"site": "lyon", "rack": 7})
+    assert (site.alarm("web")["team"], site.alarm("web")["infos"]) == ("net", {"site": "paris", "rack": 7})
+
+
+def test_case_46_a_rule_stores_whole_numbers_and_sorted_lists(site):
+    values = {"since": 1592215337, "apps": ["b", "a"]}
+    actions = [{"type": "set", "field": f"infos.{name}", "value": value} for name, value in values.items()]
+    site.save("event-filter", "enrich", type="enrich", pattern={"component": "web"}, actions=actions)
+    site.check(0, infos={"deep": {"an": "object"}})
+    assert site.entity(DISK)["infos"] == {"since": 1592215337, "apps": ["a", "b"]}
+
+
+def test_cases_40_and_41_a_check_makes_its_entities_once(site):
+    site.check(0, "web")
+    created = site.entity(HOST)["created"]
+    site.wait(5)
+    site.check(0)
+    assert set(site.db[entities.COLLECTION].distinct("_id")) == {HOST, DISK, "connector:icinga/poller1"}
+    assert (site.entity(HOST)["created"], site.entity(DISK)["parents"], site.alarms()) == (created, [HOST], [])
+
+
+def test_cases_43_and_44_a_dropped_event_makes_no_entity_and_break_comes_first(site):
+    site.save("event-filter", "drop", type="drop", pattern={"connector": "icinga"}, priority=2)
+    site.save("event-filter", "keep", type="break", pattern={"component": "db"}, priority=1)
+    site.check(2)
+    site.check(2, "db")
+    assert (site.entity(HOST), len(site.alarms("db"))) == (None, 1)
+
+
+def test_filter_and_notification_rules_can_ask_for_facts(site):
+    site.save("event-filter", "lab", type="drop", pattern={"infos.site": "lab", "state": 1})
+    site.notify_on("opened", pattern={"team": "net", "tags": "prod"})
+    site.check(0)
+    site.check(2, "db")
+    site.change(HOST, infos={"site": "lab"}, team="net", tags=["prod"])
+    site.check(1)
+    assert (len(site.dropped), site.told()) == (1, [])
+    site.check(2)
+    assert site.told() == ["opened"]
+
+
+def test_case_47_a_disabled_host_has_no_alarms_until_it_is_enabled(site):
+    site.notify_on("opened", "resolve")
+    site.check(2)
+    site.change(HOST, enabled=False)
+    assert (site.alarm()["open"], site.alarm()["steps"][-1]["message"]) == (False, "the entity is disabled")
+    site.check(2, infos={"a": "b"})
+    assert (site.dropped, len(site.alarms())) == (["the entity is disabled"], 1)
+    assert "infos" not in site.entity(DISK)
+    site.wait(1)
+    site.change(HOST, enabled=True)
+    site.check(2)
+    assert site.told() == ["opened", "resolve", "opened"]
+
+
+def test_a_deleted_entity_ends_its_alarm_and_comes_back_with_its_next_event(site):
+    site.check(2, team="net")
+    site.change(DISK, deleted=True)
+    assert (site.entity(DISK), site.alarm()["steps"][-1]["message"]) == (None, "the entity was deleted")
+    site.wait(1)
+    site.check(2)
+    assert (site.entity(DISK)["name"], site.alarm()["open"], site.alarm()["team"]) == ("disk", True, None)
+
+
+def test_an_event_that_comes_before_the_beat_brings_a_deleted_entity_back_blank(site):
+    site.check(0, team="net")
+    site.db[entities.COLLECTION].update_one({"_id": DISK}, {"$set": {"deleted": True} | entities.CHANGED})
+    site.restart()
+    site.check(0, owner="bob")
+    site.wait(0)
+    assert site.entity(DISK).keys().isdisjoint({"deleted", "team", "wake_at"})
+
+
+def test_the_migration_gives_open_alarms_the_infos_of_an_earlier_release(site):
+    site.check(2)
+    site.wait(0)
+    site.db[entities.COLLECTION].update_one({"_id": DISK}, {"$set": {"infos": {"site": "lyon"}}, "$unset": {"rev": ""}})
+    entity_timers.announce_infos(site.db)
+    site.wait(0)
+    assert site.alarm()["infos"] == {"site": "lyon"}

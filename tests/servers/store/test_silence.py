@@ -1,0 +1,168 @@
+"""Hosts, services, sources and heartbeats that send nothing. Numbers are those of Canopsis 4's acceptance cases."""
+
+from datetime import UTC, datetime
+
+import pytest
+from clockwork import Clockwork
+
+from canopsis.store import entities
+
+SOURCE, OF_SOURCE = "connector:icinga/poller1", "poller1/icinga events"
+WEB = {"component": "web"}
+
+
+@pytest.fixture
+def site(store):
+    return Clockwork(store)
+
+
+def poll(site, times, pause=60, **fields):
+    for _ in range(times):
+        site.wait(pause)
+        site.check(0, **fields)
+    site.wait(0)
+
+
+def test_case_31_a_silent_host_opens_an_alarm_and_its_next_check_ends_it(site):
+    site.notify_on("noevents")
+    site.save("silence-rule", "hosts", pattern=WEB, after="5m")
+    site.check(0, "web")
+    site.wait(0)
+    site.wait(299)
+    assert site.alarms("web") == []
+    site.wait(31)
+    assert site.alarm("web")["output"] == "web has sent nothing for more than 5m (expected by hosts)"
+    site.check(0, "web")
+    site.wait(0)
+    assert site.steps("web") == ["stateinc 2", "statusinc 5", "statedec 0", "statusdec 0"]
+    assert site.told() == ["noevents"]
+
+
+def test_case_35_an_open_alarm_goes_silent_and_comes_back(site):
+    site.save("silence-rule", "services", watch="service", pattern=WEB, after="5m")
+    site.check(1)
+    site.wait(0)
+    site.wait(330)
+    site.check(1)
+    assert site.steps() == ["stateinc 1", "statusinc 1", "stateinc 2", "statusinc 5", "statedec 1", "statusdec 1"]
+
+
+def test_a_service_speaks_for_its_host_whose_alarm_is_then_as_before(site):
+    site.check(1, "web", output="slow")
+    site.save("silence-rule", "hosts", pattern=WEB, after="5m")
+    poll(site, 10)
+    assert site.alarm("web")["status"] == 1
+    site.wait(330)
+    assert site.alarm("web")["status"] == 5
+    poll(site, 1)
+    assert [site.alarm("web")[name] for name in ("state", "status", "output")] == [1, 1, "slow"]
+
+
+def test_case_34_the_first_rule_fires_once_and_again_after_the_next_silence(site):
+    site.save("silence-rule", "late", pattern=WEB, after="5m", priority=48)
+    site.save("silence-rule", "early", pattern=WEB, after="5m", priority=47, state=1)
+    site.check(0, "web")
+    for _ in range(3):
+        site.wait(330)
+    assert (site.steps("web"), site.alarm("web")["silence"]["rule"]) == (["stateinc 1", "statusinc 5"], "early")
+    site.check(0, "web")
+    site.wait(61)
+    site.wait(330)
+    assert [(each["open"], each["status"]) for each in site.alarms("web")] == [(False, 0), (True, 5)]
+
+
+def test_case_32_any_event_of_a_source_ends_its_alarm(site):
+    site.save("silence-rule", "pollers", watch="source", pattern={"connector": "icinga"}, after="2m")
+    poll(site, 3)
+    site.wait(133)
+    assert site.entity(SOURCE)["silent_since"] == site.now - 133
+    site.check(0, "db")
+    site.wait(0)
+    assert site.steps(OF_SOURCE) == ["stateinc 2", "statusinc 5", "statedec 0", "statusdec 0"]
+
+
+@pytest.mark.parametrize(("pause", "limit"), [(30, 180), (300, 900), (86_400, 259_200)])
+def test_a_source_is_silent_after_three_usual_pauses_or_three_minutes(site, pause, limit):
+    poll(site, 22, pause)
+    site.wait(limit)
+    assert site.alarms(OF_SOURCE) == []
+    site.wait(60)
+    assert "the source icinga/poller1 has sent nothing" in site.alarm(OF_SOURCE)["output"]
+
+
+@pytest.mark.parametrize("fields", [{"alert_fingerprint": "f"}, {"connector": "Engine"}])
+def test_sources_without_a_pace_are_not_watched_by_themselves(site, fields):
+    poll(site, 12, **fields)
+    site.wait(3600)
+    assert site.db["alarms"].count_documents({}) == 0
+
+
+def test_a_rule_can_turn_off_the_watch_of_a_source(site):
+    poll(site, 12)
+    site.wait(200)
+    assert site.alarm(OF_SOURCE)["state"] == 2
+    site.save("silence-rule", "retired", watch="source", pattern={"connector_name": "poller1"}, after="never")
+    assert site.alarm(OF_SOURCE)["state"] == 0
+
+
+def test_the_alarm_of_a_source_has_the_facts_and_windows_of_the_host_of_its_name(site):
+    site.check(0, "poller1")
+    poll(site, 12)
+    site.wait(200)
+    site.change("component:poller1", team="monitoring")
+    site.save("maintenance-window", "reboot", hosts=["poller1"], type="pause")
+    assert (site.alarm(OF_SOURCE)["team"], site.alarm(OF_SOURCE)["maintenance"]["window"]) == ("monitoring", "reboot")
+
+
+def test_an_outage_of_the_site_itself_is_not_the_silence_of_its_sources(site):
+    poll(site, 12)
+    site.db["entity_timers"].update_one({"_id": "silence"}, {"$set": {"beat": datetime(2000, 1, 1, tzinfo=UTC)}})
+    site.restart()
+    site.wait(3600)
+    assert site.alarms(OF_SOURCE) == []
+    site.wait(180)
+    assert site.alarm(OF_SOURCE)["status"] == 5
+
+
+def test_events_that_waited_in_a_queue_come_before_the_word_that_they_are_missing(site):
+    poll(site, 12)
+    site.now += 600
+    site.beat("context")
+    assert site.entity(SOURCE)["announce"]
+    site.send(site.event("web", state=0), site.event(OF_SOURCE, event_type="noevents", watched=SOURCE))
+    site.wait(0)
+    assert site.alarms(OF_SOURCE) == []
+
+
+def test_a_heartbeat_is_expected_from_the_start_and_no_longer_once_it_is_deleted(site):
+    site.save("heartbeat", "backup", every="1d", grace="1h")
+    site.wait(25 * 3600 + 61)
+    assert site.alarm("heartbeats/backup")["status"] == 5
+    site.check(0, "heartbeats/backup", connector="canopsis", connector_name="heartbeat")
+    site.wait(25 * 3600)
+    assert site.alarm("heartbeats/backup")["state"] == 0
+    site.wait(61)
+    assert site.alarm("heartbeats/backup")["status"] == 5
+    site.delete("heartbeat", "backup")
+    assert site.alarm("heartbeats/backup")["state"] == 0
+
+
+def test_a_new_rule_reaches_all_entities_part_by_part_and_their_facts_count(site, monkeypatch):
+    monkeypatch.setattr("canopsis.engines.context.timers.MOST_LOOKED", 3)
+    site.send(*(site.event(f"h{number}", state=0, team="ab"[number % 2]) for number in range(8)))
+    site.wait(0)
+    site.save("silence-rule", "team", pattern={"team": "a"}, after="5m")
+    site.change("component:h0", enabled=False)
+    site.wait(331)
+    assert site.db["alarms"].distinct("component") == ["h2", "h4", "h6"]
+
+
+def test_a_watched_entity_is_written_once_in_its_slack(site):
+    site.save("silence-rule", "hosts", pattern=WEB, after="5m")
+    poll(site, 2, 1)
+    first = site.entity("component:web")["heard"]
+    poll(site, 4, 7)
+    assert site.entity("component:web")["heard"] == first
+    poll(site, 1, 7)
+    assert site.entity("component:web")["heard"] == site.now
+    assert site.db[entities.COLLECTION].count_documents({"heard": {"$exists": True}}) == 2, "and the source"
