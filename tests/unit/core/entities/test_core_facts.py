@@ -1,0 +1,96 @@
+"""Facts from events, their inheritance, and the usual pause of a source."""
+
+import pytest
+
+from canopsis.core.entities import facts
+from canopsis.core.entities.facts import UNKNOWN, KnownEntity, inherited, subject_of
+from canopsis.core.entities.learning import news_of
+from canopsis.core.entities.silence import Habit, Watch, complaint, names_of_alarm
+
+OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("sw",))
+
+
+def test_a_service_inherits_what_it_does_not_say_itself():
+    host = KnownEntity({"site": "lyon", "rack": 1}, enabled=False, tags=("prod",), team="other", owner="ann")
+    infos = {"site": "paris", "rack": 1, "apps": ["a", "b"]}
+    assert inherited(OWN, host) == KnownEntity(infos, False, "", 1, ("prod",), "net", "ann", ("sw",))
+    assert (inherited(OWN, UNKNOWN), inherited(UNKNOWN, host)) == (OWN, host)
+
+
+def test_patterns_see_an_entity_like_its_alarm():
+    found = subject_of("resource:a%2Fb/disk", OWN, ["connector:icinga/p1"])
+    assert found.items() >= {"component": "a/b", "resource": "disk", "connector_name": ["p1"], "team": "net"}.items()
+    assert subject_of("connector:icinga/p1", UNKNOWN)["connector"] == ["icinga"]
+
+
+def test_what_is_known_or_pinned_is_no_news():
+    said = {"team": " net", "owner": "bob", "parents": ["sw"], "infos": {"apps": ["b", "a"], "rack": 1, "none": None}}
+    news = news_of(said, OWN, {"owner", "infos.rack"})
+    assert (news.infos, news.fields, news.refused) == ({}, {}, [])
+
+
+def test_news_are_added():
+    news = news_of({"team": "", "parents": "a, b,", "infos": {"site": "lyon", "up": True}}, OWN, ())
+    assert news.added_to(OWN) == KnownEntity({"site": "lyon", "apps": ["a", "b"], "up": True}, parents=("a", "b"))
+
+
+@pytest.mark.parametrize(
+    ("said", "field"),
+    [
+        ({"team": 5}, "team"),
+        ({"owner": "a\nb"}, "owner"),
+        ({"parents": [1]}, "parents"),
+        ({"infos": "text"}, "infos"),
+        ({"infos": {"$where": "x"}}, "infos"),
+        ({"infos": {"load": 0.5}}, "infos.load"),
+        ({"infos": {"long": "x" * 5000}}, "infos.long"),
+        ({"infos": {"list": [1]}}, "infos.list"),
+    ],
+)
+def test_what_can_be_no_fact_is_named(said, field):
+    news = news_of(said, OWN, ())
+    assert ([each.partition(":")[0] for each in news.refused], news.infos, news.fields) == ([field], {}, {})
+
+
+def test_an_entity_has_a_bounded_number_of_infos():
+    news = news_of({"infos": {f"n{each}": each for each in range(facts.MOST_INFOS)} | {"site": "lyon"}}, OWN, ())
+    assert (len(news.added_to(OWN).infos), len(news.refused), news.infos["site"]) == (facts.MOST_INFOS, 2, "lyon")
+
+
+def after(pauses, habit=None):
+    habit = habit or Habit(0.0, 0.0)
+    for pause in pauses:
+        habit = habit.after(habit.last + pause, 0.0)
+    return habit
+
+
+def test_a_source_is_not_watched_on_little_evidence():
+    assert [after(pauses).watch() for pauses in ([600] * 9, [20] * 29, [20] * 30)] == [None, None, Watch(180)]
+
+
+def test_two_outages_are_forgiven_and_a_third_is_a_habit_for_a_week():
+    habit = after([300] * 300 + [7200, 300, 7200, 300])
+    assert habit.watch() == Watch(900)
+    habit = after([7200, 300], habit)
+    assert habit.watch() == Watch(21_600)
+    assert after([300] * (8 * 288), habit).watch() == Watch(900)
+
+
+def test_old_pauses_go_one_at_a_time():
+    assert after([300] * 20 + [30 * 86_400, 300]).watch() == Watch(900)
+
+
+def test_an_outage_of_the_site_teaches_nothing():
+    habit = after([60] * 10)
+    assert habit.after(9000.0, awake_since=8000.0) == Habit(0.0, 9000.0, habit.pauses)
+
+
+def test_the_alarm_of_a_silent_entity():
+    names = {"connector": "icinga", "connector_name": "p1", "component": "p1", "resource": "icinga events"}
+    assert names_of_alarm("connector:icinga/p1", ()) == names
+    assert names_of_alarm("component:web", ())["connector"] == "canopsis"
+    assert (
+        complaint("resource:db/dump", Watch(5400, rule="r"))
+        == "db/dump has sent nothing for more than 1h30m (expected by r)"
+    )
+    assert Watch(300).deadline(1000) == 1330

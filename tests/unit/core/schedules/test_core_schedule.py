@@ -1,0 +1,158 @@
+"""Periods in named zones, above all on the two days of a clock change."""
+
+from datetime import UTC, datetime, timedelta
+from itertools import islice
+from math import inf
+from zoneinfo import ZoneInfo
+
+import pytest
+from dateutil.rrule import rrulestr
+from hypothesis import given
+from hypothesis import strategies as st
+
+from canopsis.core.rules.rule import parse
+from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow
+from canopsis.core.schedules.durations import seconds_of, text_of
+from canopsis.core.schedules.schedule import Schedule
+from canopsis.errors import InputError, InvalidRule
+
+PARIS = "Europe/Paris"
+CHANGES = {
+    PARIS: ("2026-03-29", "2026-10-25"),
+    "America/New_York": ("2026-03-08", "2026-11-01"),
+    "Australia/Lord_Howe": ("2026-04-05", "2026-10-04"),
+    "America/Santiago": ("2026-04-05", "2026-09-06"),
+    "Africa/Cairo": ("2026-04-24", "2026-10-30"),
+}
+
+
+def schedule(start, stop, rrule="", timezone=PARIS, **more):
+    window = {"id": "w", "hosts": ["h"], "start": start, "stop": stop, "rrule": rrule, "timezone": timezone}
+    return parse(MaintenanceWindow, window | more).schedule()
+
+
+def at(text, zone=PARIS):
+    return datetime.fromisoformat(text).replace(tzinfo=ZoneInfo(zone)).timestamp()
+
+
+def shown(period):
+    return " to ".join(datetime.fromtimestamp(each, ZoneInfo(PARIS)).strftime("%H:%M%z")[:8] for each in period)
+
+
+def days(found, count=4):
+    return [datetime.fromtimestamp(each.start, ZoneInfo(PARIS)).day for each in islice(found.periods(0), count)]
+
+
+@pytest.mark.parametrize(
+    ("start", "stop", "spring", "autumn"),
+    [
+        ("00:30", "06:00", "00:30+01 to 06:00+02", "00:30+02 to 06:00+01"),
+        ("02:30", "06:00", "03:00+02 to 06:00+02", "02:30+02 to 06:00+01"),
+        ("01:00", "02:30", "01:00+01 to 03:30+02", "01:00+02 to 02:30+01"),
+        ("02:00", "03:00", "03:00+02 to 04:00+02", "02:00+02 to 03:00+01"),
+        ("02:15", "02:45", "03:00+02 to 03:30+02", "02:15+02 to 02:45+01"),
+    ],
+)
+def test_a_night_of_a_clock_change(start, stop, spring, autumn):
+    found = schedule(f"2025-01-05T{start}", f"2025-01-05T{stop}", "FREQ=WEEKLY")
+    assert [shown(found.next(at(day))) for day in CHANGES[PARIS]] == [spring, autumn]
+
+
+@given(st.sampled_from(sorted(CHANGES)), st.integers(0, 1), st.integers(0, 95), st.integers(1, 60))
+def test_whenever_the_wall_clock_is_within_the_times_a_daily_period_applies(zone, change, begin, length):
+    first, quarter = datetime(2020, 1, 15), timedelta(minutes=15)
+    times = first + begin * quarter, first + (begin + length) * quarter
+    found = schedule(*(each.isoformat() for each in times), "FREQ=DAILY", zone)
+    since = at(CHANGES[zone][change], zone) - 86_400
+    for now in (since + 900 * step for step in range(3 * 96)):
+        wall = datetime.fromtimestamp(now, ZoneInfo(zone))
+        quarters = (wall.hour * 4 + wall.minute // 15 - begin) % 96
+        if quarters < length:
+            assert found.at(now)
+        elif length + 4 <= quarters < 92:
+            assert not found.at(now)
+
+
+@pytest.mark.parametrize(
+    "rule",
+    [
+        *("FREQ=HOURLY;INTERVAL=7", "FREQ=DAILY;INTERVAL=3", "FREQ=WEEKLY;INTERVAL=2;BYDAY=SU,TU;WKST=SU"),
+        *("FREQ=MONTHLY;INTERVAL=5;BYDAY=2TU", "FREQ=MONTHLY;BYDAY=MO,FR;BYSETPOS=-1", "FREQ=YEARLY;INTERVAL=2"),
+        "FREQ=MONTHLY;COUNT=200",
+    ],
+)
+@pytest.mark.parametrize("first", [datetime(2019, 3, 31, 22), datetime(2020, 2, 29, 22)])
+def test_skipping_the_past_changes_no_period(rule, first):
+    start = first.replace(tzinfo=UTC)
+    since = datetime(2027, 5, 5, 0, 30, tzinfo=UTC)
+    expected = [each.timestamp() for each in rrulestr(rule, dtstart=start).xafter(since, 5)]
+    found = Schedule(start, start + timedelta(minutes=10), rule).periods(since.timestamp())
+    assert [each.start for each in islice(found, 5)] == expected
+
+
+def test_exceptions_are_days_ranges_or_single_starts():
+    skipped = ["2026-12-21", "2026-12-23/2026-12-25", "2026-12-27T22:00", "2026-12-28T21:00:00Z", "2026-12-29T09:00"]
+    found = schedule("2026-12-20T22:00", "2026-12-21T02:00", "FREQ=DAILY", exceptions=skipped)
+    assert days(found) == [20, 22, 26, 29]
+
+
+@pytest.mark.parametrize("end", ["COUNT=3", "UNTIL=20261222", "UNTIL=20261222T210000Z", "UNTIL=20261222T220000"])
+def test_a_rule_ends(end):
+    found = schedule("2026-12-20T22:00", "2026-12-20T23:00", f"rrule:freq=daily;{end}")
+    assert days(found) == [20, 21, 22]
+    assert at("2026-12-22T23:00") <= found.end() <= at("2026-12-23T01:00")
+    assert found.next(found.end()) is None
+
+
+def test_a_single_period_and_one_without_an_end():
+    once = schedule("2026-10-25T02:30", "2026-10-25T02:30")
+    assert [shown(each) for each in once.periods(0)] == ["02:30+02 to 02:30+01"]
+    assert (list(once.periods(once.end())), once.next(once.end())) == ([], None)
+    endless = schedule("2026-10-25T02:30:00+02:00", "2026-10-25T02:10:00+01:00", "FREQ=DAILY")
+    assert (endless.end(), endless.next(1e12)) == (inf, None)
+    assert shown(endless.next(at("2026-11-01"))) == "02:30+01 to 03:10+01", "and an earlier time after a later one"
+
+
+@pytest.mark.parametrize(
+    ("changes", "field", "cure"),
+    [
+        ({"timezone": "Paris"}, "timezone", "Europe/Paris"),
+        ({"timezone": "../x"}, "timezone", "Europe/Paris"),
+        ({"rrule": "weekly"}, "rrule", "FREQ=WEEKLY"),
+        ({"rrule": "BYDAY=SU"}, "rrule", "with FREQ"),
+        ({"rrule": "FREQ=SECONDLY"}, "rrule", "HOURLY"),
+        ({"rrule": "FREQ=HOURLY;BYSETPOS=2"}, "rrule", "only with DAILY"),
+        ({"rrule": "FREQ=DAILY;BYMONTH=2;BYMONTHDAY=30"}, "rrule", "at least one day"),
+        ({"rrule": "FREQ=DAILY;UNTIL=20200101"}, "rrule", "at least one day"),
+        ({"rrule": "FREQ=DAILY;UNTIL=20271341"}, "rrule", "a recurrence rule"),
+        ({"rrule": "FREQ=DAILY", "start": None}, "start", "first period"),
+        ({"rrule": "FREQ=DAILY", "start": "2026-03-29T02:30"}, "start", "another day"),
+        ({"start": "tonight"}, "start", "3339"),
+        ({"exceptions": ["2026-12-25"]}, "exceptions", "without an rrule"),
+        ({"rrule": "FREQ=DAILY", "exceptions": ["25.12."]}, "exceptions[0]", "2026-12-25"),
+        ({"rrule": "FREQ=DAILY", "exceptions": ["2026-12-25/2026-12-24"]}, "exceptions[0]", "earlier day first"),
+        ({"stop": None}, "stop", "pause"),
+        ({"hosts": []}, "hosts", "cover nothing"),
+        ({"hosts": [" "]}, "hosts[0]", "visible"),
+        ({"hosts": ["web*"]}, "hosts[0]", "$like"),
+        ({"entities": ["component:a", "web1"]}, "entities[1]", "component:web1"),
+    ],
+)
+def test_what_cannot_work_is_refused_with_the_cure(changes, field, cure):
+    with pytest.raises(InvalidRule) as refused:
+        schedule(**{"start": "2026-12-20T22:00", "stop": "2026-12-20T23:00"} | changes)
+    assert (refused.value.field, cure in refused.value.allowed) == (field, True)
+
+
+@pytest.mark.parametrize(
+    ("typed", "seconds", "text"),
+    [(90, 90, "1m30s"), ("90", 90, "1m30s"), ("1H 30 min", 5400, "1h30m"), ("1w1s", 604_801, "7d"), ("0s", 0, "0s")],
+)
+def test_durations(typed, seconds, text):
+    assert (seconds_of(typed, "after"), text_of(seconds)) == (seconds, text)
+
+
+@pytest.mark.parametrize("typed", ["soon", "", -1, "400d", "5 months", float("nan")])
+def test_what_is_no_duration_is_refused(typed):
+    with pytest.raises(InputError, match=r"after: .* such as 90s"):
+        seconds_of(typed, "after")
