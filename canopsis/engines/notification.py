@@ -48,7 +48,8 @@ class NotificationEngine(Engine):
 def _told(rules: Rules, alerts: Sequence[Alert], ctx: Context) -> set[tuple[str, str]]:
     """Return which alarms that end now which rules have told of."""
     ended = {alert["alarm_id"] for alert in alerts if RESOLVED in happened(alert)}
-    if not ended or not any(RESOLVED in each.act.on for each in rules.rules):
+    words = {word for alert in alerts if alert["alarm_id"] in ended for word in happened(alert)}
+    if not ended or not any(words & each.act.on for each in rules.rules):
         return set()
     return ctx.ask(notifications.told, ended)
 
@@ -82,7 +83,7 @@ class _Outbox:
         """
         words = set(happened(alert))
         if RESOLVED in words:
-            ours = (each for each in self._rules.rules if each.act.on > {RESOLVED})
+            ours = (each for each in self._rules.rules if words & each.act.on and each.act.on != {RESOLVED})
             yield from (each for each in ours if (alert["alarm_id"], each.rule.id) in self._told)
             if alert.get("maintenance") is not None:
                 return

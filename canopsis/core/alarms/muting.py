@@ -25,6 +25,10 @@ def mute(draft: Draft, alarm: Alarm, before: Alarm | None) -> None:
     """Mark the steps of ``draft`` that notify nobody, and add those that catch up. ``alarm`` is as the draft has it."""
     was = None if before is None else before.muted
     known = was or Muted(None if before is None else before.state)
+    if not alarm.open and known.state is not None:
+        # Whoever heard of an alarm hears of its end, or an incident stays open somewhere for ever.
+        draft.steps = [*_catching_up(draft, alarm, known), *draft.steps]
+        return
     if _stays_muted(alarm, known):
         draft.set(muted=known)
         draft.steps = [_muted(step) if _is_muted(step, alarm, known) else step for step in draft.steps]
@@ -51,8 +55,7 @@ def _stays_muted(alarm: Alarm, known: Muted) -> bool:
 def _is_muted(step: Step, alarm: Alarm, known: Muted) -> bool:
     if known.state is None:
         return True
-    # Whoever heard of an alarm hears of its end, or an incident stays open somewhere for ever.
-    return step.type not in (ENTER, "resolve") if alarm.maintenance is not None else step.type in _MOVES
+    return step.type != ENTER if alarm.maintenance is not None else step.type in _MOVES
 
 
 def _muted(step: Step) -> Step:
