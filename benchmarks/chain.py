@@ -21,10 +21,11 @@ from typing import Any
 
 import raw_kombu
 from figures import cpu_seconds, percentile, table
-from load import MIXES, Mix, Sender, bodies, endless, warm_up
+from load import ENTITIES, MIXES, REPEATING, Mix, Sender, bodies, endless, warm_up
 from site_of_benchmark import Site, filled, grouped_alone, own_engines, own_servers, running_site
 
 from canopsis.ops import wait
+from canopsis.store import entity_timers
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
@@ -52,6 +53,7 @@ class Case:
     seconds: float
     rate: int = 0
     grouping: str = "two hops"
+    entities: int = ENTITIES
 
     def title(self) -> str:
         kind = "single" if self.size == 1 else f"arrays of {self.size}"
@@ -64,7 +66,7 @@ class Run:
     def __init__(self, site: Site, db: Store, case: Case) -> None:
         self.site, self.db, self.case = site, db, case
         self.name = f"bench{uuid.uuid4().hex[:8]}"
-        self.mix = Mix(case.mix, bodies(self.name), MIXES[case.mix])
+        self.mix = Mix(case.mix, bodies(self.name, case.entities), MIXES[case.mix])
         self.connection = connect(site.amqp, "benchmark")
         self.begin = self.settled = segments.position(time.time() - 1.0)
         self.counted = 0
@@ -79,13 +81,26 @@ class Run:
             self.settled = until
         return self.counted + event_log.count(self.db, self.settled, segments.position(time.time() + 60))
 
-    def measure(self) -> dict[str, Any]:
-        """Warm up, load, wait for the end, and return all figures."""
+    def warm(self, alarms: int = REPEATING) -> int:
+        """Send one event of each entity, so many of which open an alarm; return their number once all is calm."""
         sender = Sender(ConfirmingPublisher(self.connection, window=4000), self.name, 50)
-        sender.send(warm_up(self.mix), len(self.mix.bodies))
+        sender.send(warm_up(self.mix, alarms), len(self.mix.bodies))
         sender.flush()
         self._await_stored(sender.sent)
-        warm = sender.sent
+        wait.until(self._is_calm, DRAIN_SECONDS)
+        return sender.sent
+
+    def _is_calm(self) -> bool:
+        """Tell whether the context engine's beat has looked at all new entities."""
+        self.connection.serve()
+        return (
+            not entity_timers.due(self.db, time.time(), 1)
+            and entity_timers.progress(self.db, time.time(), renew=False).after is None
+        )
+
+    def measure(self) -> dict[str, Any]:
+        """Warm up, load, wait for the end, and return all figures."""
+        warm = self.warm()
         sender = Sender(ConfirmingPublisher(self.connection, window=4000), self.name + "b", self.case.size)
         cpu, began = self._cpu(), time.monotonic()
         probes = Probes(self) if self.case.rate else None

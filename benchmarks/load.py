@@ -34,17 +34,22 @@ class Mix:
 
     name: str
     bodies: list[Body]
-    order: Callable[[random.Random], Iterator[tuple[int, int]]]
+    order: Callable[[random.Random, int], Iterator[tuple[int, int]]]
     states: list[int] = field(default_factory=lambda: [0] * ENTITIES)
 
 
-def bodies(connector: str) -> list[Body]:
+def bodies(connector: str, count: int = ENTITIES) -> list[Body]:
     """Return the bodies of all entities; each names ``connector``."""
-    return [_body(connector, number) for number in range(ENTITIES)]
+    return [_body(connector, number) for number in range(count)]
+
+
+def names(number: int) -> tuple[str, str]:
+    """Return the component and the resource of an entity."""
+    return f"host{number // RESOURCES:04d}.example.org", f"service{number % RESOURCES}"
 
 
 def _body(connector: str, number: int) -> Body:
-    component, resource = f"host{number // RESOURCES:04d}.example.org", f"service{number % RESOURCES}"
+    component, resource = names(number)
 
     def encoded(state: int) -> bytes:
         event = {
@@ -67,16 +72,16 @@ def _body(connector: str, number: int) -> Body:
     return Body(key, (encoded(0), encoded(2)))
 
 
-def warm_up(mix: Mix) -> Iterator[tuple[str, bytes]]:
+def warm_up(mix: Mix, repeating: int = REPEATING) -> Iterator[tuple[str, bytes]]:
     """Yield one event of each entity: it makes the entities, and opens the alarms that are repeated."""
-    for number in range(ENTITIES):
-        state = 1 if number < REPEATING else 0
+    for number in range(len(mix.bodies)):
+        state = 1 if number < repeating else 0
         yield _event(mix.bodies[number], state)
 
 
 def endless(mix: Mix, seed: int = 1) -> Iterator[tuple[str, bytes]]:
     """Yield routing key and body of event after event."""
-    for number, state in mix.order(random.Random(seed)):
+    for number, state in mix.order(random.Random(seed), len(mix.bodies)):
         yield _event(mix.bodies[number], state)
 
 
@@ -84,10 +89,10 @@ def _event(body: Body, state: int) -> tuple[str, bytes]:
     return body.routing_key, body.by_state[state] + b"%.3f}" % time.time()
 
 
-def normal(generator: random.Random) -> Iterator[tuple[int, int]]:
+def normal(generator: random.Random, count: int = ENTITIES) -> Iterator[tuple[int, int]]:
     """90 % quiet checks, 9 % repeats of open alarms, 1 % changes."""
-    quiet = range(REPEATING + CHANGING, ENTITIES)
-    states = [0] * ENTITIES
+    quiet = range(REPEATING + CHANGING, count)
+    states = [0] * count
     while True:
         dice = [0] * 90 + [1] * 9 + [2]
         generator.shuffle(dice)
@@ -102,10 +107,10 @@ def normal(generator: random.Random) -> Iterator[tuple[int, int]]:
                 yield number, states[number]
 
 
-def flips(generator: random.Random) -> Iterator[tuple[int, int]]:
+def flips(generator: random.Random, count: int = ENTITIES) -> Iterator[tuple[int, int]]:
     """Every event flips the alarm of its entity."""
-    states = [0] * ENTITIES
-    order = list(range(REPEATING, ENTITIES))
+    states = [0] * count
+    order = list(range(REPEATING, count))
     while True:
         generator.shuffle(order)
         for number in order:
@@ -113,7 +118,7 @@ def flips(generator: random.Random) -> Iterator[tuple[int, int]]:
             yield number, states[number]
 
 
-MIXES: dict[str, Callable[[random.Random], Iterator[tuple[int, int]]]] = {"normal": normal, "flips": flips}
+MIXES: dict[str, Callable[[random.Random, int], Iterator[tuple[int, int]]]] = {"normal": normal, "flips": flips}
 
 
 class Sender:

@@ -13,9 +13,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+import load
 from chain import Case, Run
 from figures import table
-from load import ENTITIES, RESOURCES
 from site_of_benchmark import Site, own_engines, own_servers
 
 from canopsis.core.rules.event_filter import KIND
@@ -48,12 +48,12 @@ def drop(number: int, pattern: Document) -> Document:
 
 def acquaintances() -> list[Document]:
     """Return 1,000 rules, each of which enriches the events of one entity."""
-    step = ENTITIES // 1000
-    return [enrich(number) for number in range(0, ENTITIES, step)]
+    step = load.ENTITIES // 1000
+    return [enrich(number) for number in range(0, load.ENTITIES, step)]
 
 
 def enrich(number: int) -> Document:
-    component, resource = f"host{number // RESOURCES:04d}.example.org", f"service{number % RESOURCES}"
+    component, resource = load.names(number)
     actions = [
         {"type": "tags", "add": ["known"]},
         {"type": "template", "field": "infos.where", "template": "{{ component }}"},
@@ -69,12 +69,12 @@ RUNS: dict[str, Rules] = {
 }
 
 
-def save(db: Store, documents: list[Document]) -> None:
+def save(db: Store, documents: list[Document], kind: str = NAME) -> None:
     """Store rules at once, and have them in force."""
     if documents:
-        made = [{"_id": f"{NAME}/{each['id']}", "kind": NAME, "id": each["id"], "rule": each} for each in documents]
+        made = [{"_id": f"{kind}/{each['id']}", "kind": kind, "id": each["id"], "rule": each} for each in documents]
         db[rules.COLLECTION].insert_many(made)
-        db[rules.VERSIONS].update_one({"_id": NAME}, {"$inc": {"version": 1}}, upsert=True)
+        db[rules.VERSIONS].update_one({"_id": kind}, {"$inc": {"version": 1}}, upsert=True)
 
 
 def measure(site: Site, make: Rules, seconds: float) -> dict[str, Any]:
@@ -96,20 +96,20 @@ def main() -> int:
         for _ in range(arguments.rounds):
             for name, make in RUNS.items():
                 found[name].append(measure(site, make, arguments.seconds))
-                print(table([{"rules": name, **_shown(found[name][-1])}]), flush=True)
+                print(table([{"rules": name, **shown(found[name][-1])}]), flush=True)
     print()
-    print(table(_ratios(found)))
+    print(table(ratios(found)))
     return 0 if all(row["lost"] == 0 and row["balanced"] for rows in found.values() for row in rows) else 1
 
 
-def _shown(row: dict[str, Any]) -> dict[str, Any]:
+def shown(row: dict[str, Any]) -> dict[str, Any]:
     return {
         name: row[name] for name in ("events/s", "rabbitmq µs", "mongodb µs", "worker µs", "all µs", "lost", "balanced")
     }
 
 
-def _ratios(found: dict[str, list[dict[str, Any]]]) -> list[dict[str, Any]]:
-    """Return the medians of each, and what they are beside the chain without rules.
+def ratios(found: dict[str, list[dict[str, Any]]]) -> list[dict[str, Any]]:
+    """Return the medians of each, and what they are beside the first.
 
     Each run is compared with that of its own round, for the machine is not as fast at all times.
     """
@@ -117,7 +117,7 @@ def _ratios(found: dict[str, list[dict[str, Any]]]) -> list[dict[str, Any]]:
     return [
         {"rules": run}
         | {name: statistics.median(row[name] for row in rows) for name in names}
-        | {f"{name} ÷": f"{_beside(rows, found['no rules'], name):.3f}" for name in names}
+        | {f"{name} ÷": f"{_beside(rows, next(iter(found.values())), name):.3f}" for name in names}
         for run, rows in found.items()
     ]
 
