@@ -141,6 +141,7 @@ class Process:
     def _facts(self) -> Document:
         return {
             "pid": os.getpid(),
+            "schema": migrations.VERSION,
             "engines": list(self._engines),
             "partitions": sorted(self._runner.partitions),
             "counters": self.counters.documents(),

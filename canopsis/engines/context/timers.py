@@ -19,8 +19,11 @@ from canopsis.core.rules.timing import heartbeat
 from canopsis.engines.context.watching import Watching
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.runtime.contract import Context, Effects, to_the_chain
+from canopsis.runtime.partitions.assignment import LIFE_SECONDS
 from canopsis.store import entities, entity_timers
+from canopsis.store.coordination import leases
 from canopsis.store.entity_timers import Progress
+from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document, Operation
 
 MOST_LOOKED = 3000
@@ -40,6 +43,8 @@ class EntityTimers:
         """Return the events that are due, and the writes that follow them. Raises StoreError."""
         renew = not 0 <= now - self._renewed < RENEW_SECONDS
         progress = ctx.ask(entity_timers.progress, now, renew=renew)
+        if renew and self._is_upgrading(ctx):
+            return Effects()
         self._renewed = now if renew else self._renewed
         self._watching.refresh(ctx)
         swept, advance = self._swept(progress, now, ctx)
@@ -51,6 +56,10 @@ class EntityTimers:
             effects.write = {entities.COLLECTION: self._of_heartbeats(now, ctx)}
         effects.afterwards = ({entities.COLLECTION: operations} if operations else {}) | entity_timers.advanced(advance)
         return effects
+
+    def _is_upgrading(self, ctx: Context) -> bool:
+        """Tell whether an older engine runs: it would refuse our events, and all that travel with them."""
+        return any(each.get("schema", 0) < migrations.VERSION for each in ctx.ask(leases.instances, LIFE_SECONDS))
 
     def _swept(self, progress: Progress, now: float, ctx: Context) -> tuple[list[Document], Document]:
         """Return the next entities that have not met the silence rules as they are now, and the progress then."""

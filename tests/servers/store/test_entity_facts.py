@@ -4,6 +4,7 @@ import pytest
 from clockwork import Clockwork
 
 from canopsis.store import entities, entity_timers
+from canopsis.store.coordination import leases
 
 HOST, DISK = "component:web", "resource:web/disk"
 
@@ -124,3 +125,14 @@ def test_the_migration_gives_open_alarms_the_infos_of_an_earlier_release(site):
     entity_timers.announce_infos(site.db)
     site.wait(0)
     assert site.alarm()["infos"] == {"site": "lyon"}
+
+
+def test_no_event_of_a_new_type_is_sent_while_an_engine_of_an_earlier_release_runs(site):
+    leases.announce(site.db, "worker", "old-host", 1, {"state": "running"})
+    site.wait(5)
+    site.check(2)
+    site.change(HOST, team="net")
+    assert site.woken == 0
+    leases.withdraw(site.db, "worker", "old-host", 1)
+    site.wait(0)
+    assert site.alarm()["team"] == "net"
