@@ -57,4 +57,6 @@ def check_sender(sender: str) -> None:
         raise InputError("sender", sender, "an address such as ops@example.org, or Ops <ops@example.org>")
 
 
-KIND: DeclaredKind[MailServer] = DeclaredKind("mail-server", MailServer, noun="mail server", columns=("host", "sender"))
+KIND: DeclaredKind[MailServer] = DeclaredKind(
+    "mail-server", MailServer, noun="mail server", columns=("host", "sender"), secrets=("password",)
+)

@@ -147,5 +147,10 @@ def _ready(rule: NotificationRule, _tables: Tables) -> Telling:
 
 
 KIND: Kind[NotificationRule, Telling] = Kind(
-    "notification-rule", NotificationRule, _ready, noun="notification rule", columns=("on", "notifier")
+    "notification-rule",
+    NotificationRule,
+    _ready,
+    noun="notification rule",
+    columns=("on", "notifier"),
+    secrets=("settings",),
 )

@@ -107,7 +107,8 @@ class DeclaredKind(Generic[D]):
 
     ``columns`` are the fields that a list of them shows beside those that all have; ``tried_on`` is what they can be
     tried on before they are saved, such as ``event``. The site fills in the ``filled`` fields where they are left out.
-    Those of a kind that ``expires`` pile up: engines do not load them after their last period.
+    Those of a kind that ``expires`` pile up: engines do not load them after their last period. ``secrets`` are the
+    fields that may hold one: there, a file may refer to a variable or to another file.
     """
 
     name: str
@@ -117,6 +118,7 @@ class DeclaredKind(Generic[D]):
     tried_on: str = field(default="", kw_only=True)
     filled: tuple[str, ...] = field(default=(), kw_only=True)
     expires: bool = field(default=False, kw_only=True)
+    secrets: tuple[str, ...] = field(default=(), kw_only=True)
 
     def __post_init__(self) -> None:
         prepare(self.struct)

@@ -13,6 +13,8 @@ from typing import Any
 
 import yaml
 
+from canopsis.core.config.yaml_text import INTEGER_TAG
+
 try:
     from yaml import CBaseLoader as _Base
 except ImportError:  # built without libyaml, which is ten times as quick
@@ -22,6 +24,7 @@ _WORDS = {"": None, "~": None, "null": None, "Null": None, "NULL": None} | {
     word: word.lower() == "true" for word in ("true", "True", "TRUE", "false", "False", "FALSE")
 }
 _INTEGER = re.compile(r"-?(?:0|[1-9][0-9]{0,17})")
+_LONG_INTEGER = re.compile(r"-?[0-9]{1,19}")
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?")
 _AS_TYPED = ("table",)
 """Kinds of documents whose numbers stay texts where they would be written otherwise: 1.10 is no 1.1 there."""
@@ -88,6 +91,8 @@ class _Reader:
 
     def _scalar(self, node: yaml.ScalarNode) -> object:
         text: str = node.value
+        if node.tag == INTEGER_TAG and _LONG_INTEGER.fullmatch(text):
+            return int(text)
         if node.style or node.tag != _PLAIN:
             return text
         if text in _WORDS:

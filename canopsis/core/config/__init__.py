@@ -1,0 +1,1 @@
+"""Configuration as code: its items, their text and their differences."""

@@ -1,0 +1,69 @@
+"""The differences between two versions of an item, field by field."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import msgspec
+from msgspec import UNSET
+
+_SHORT = 5
+"""Lists up to this length are shown whole."""
+
+
+class Difference(msgspec.Struct, omit_defaults=True):
+    """A field that differs; ``before`` or ``after`` is missing where it is not set.
+
+    Of a long list, only ``added`` and ``removed`` are given. Of a ``secret``, no value is given.
+    """
+
+    field: str
+    before: Any = UNSET
+    after: Any = UNSET
+    added: list[Any] = []
+    removed: list[Any] = []
+    secret: bool = False
+
+
+def is_same(one: object, other: object) -> bool:
+    """Tell whether two JSON values are equal; unlike in Python, true is not 1."""
+    if one != other:
+        return False
+    if isinstance(one, dict) and isinstance(other, dict):
+        return all(is_same(value, other[name]) for name, value in one.items())
+    if isinstance(one, list) and isinstance(other, list):
+        return all(map(is_same, one, other))
+    return isinstance(one, bool) == isinstance(other, bool)
+
+
+def differences(before: Mapping[str, Any], after: Mapping[str, Any], path: str = "") -> Iterator[Difference]:
+    """Yield the fields that differ, in the order of ``after``; ``path`` goes before their names."""
+    for name in {**after, **before}:
+        yield from _of_values(before.get(name, UNSET), after.get(name, UNSET), f"{path}{name}")
+
+
+def _of_values(before: object, after: object, field: str) -> Iterator[Difference]:
+    if is_same(before, after):
+        return
+    if isinstance(before, dict) and isinstance(after, dict):
+        yield from differences(before, after, f"{field}.")
+    elif isinstance(before, list) and isinstance(after, list):
+        yield from _of_lists(before, after, field)
+    else:
+        yield Difference(field, before, after)
+
+
+def _of_lists(before: list[Any], after: list[Any], field: str) -> Iterator[Difference]:
+    if len(before) == len(after) and all(isinstance(each, dict) for each in before):
+        for place, pair in enumerate(zip(before, after, strict=True)):
+            yield from _of_values(*pair, f"{field}[{place}]")
+        return
+    added, removed = _missing(after, before), _missing(before, after)
+    is_brief = (added or removed) and max(len(before), len(after)) > _SHORT
+    yield Difference(field, added=added, removed=removed) if is_brief else Difference(field, before, after)
+
+
+def _missing(values: list[Any], among: list[Any]) -> list[Any]:
+    known = set(map(repr, among))
+    return [each for each in values if repr(each) not in known]

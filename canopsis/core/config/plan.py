@@ -1,0 +1,73 @@
+"""A plan: what applying some items changes on a site, and its text for people."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator
+from typing import Annotated, Literal
+
+import msgspec
+from msgspec import UNSET, Meta
+
+from canopsis.core.config.differences import Difference
+from canopsis.errors import bounded
+
+Action = Literal["create", "change", "delete", "refuse"]
+
+_SIGNS: dict[Action, str] = {"create": "+", "change": "~", "delete": "-"}
+_LONGEST_VALUE = 400
+
+
+class ItemChange(msgspec.Struct, omit_defaults=True):
+    """What happens to one item; ``reason`` says why it is refused."""
+
+    kind: str
+    id: str
+    action: Action
+    fields: list[Difference] = []
+    reason: str = ""
+
+
+class Plan(msgspec.Struct):
+    """The items that differ from the site, in the order of writing."""
+
+    changes: list[ItemChange]
+    unchanged: Annotated[int, Meta(description="The number of items that the site already has.")]
+    spared: Annotated[int, Meta(description="The number of windows that pruning keeps, because others made them.")]
+    fingerprint: Annotated[str, Meta(description="Send it as `expect` to apply exactly this plan.")]
+    applied: Annotated[bool, Meta(description="Whether the changes were written.")] = False
+
+    @property
+    def refused(self) -> list[ItemChange]:
+        """The items that cannot be applied."""
+        return [each for each in self.changes if each.action == "refuse"]
+
+    def lines(self) -> Iterator[str]:
+        """Yield a line for each item that can be applied, and one for each of its fields."""
+        for change in self.changes:
+            if change.action != "refuse":
+                yield f"{_SIGNS[change.action]} {change.kind} {change.id}"
+                yield from (f"    {each.field}: {_told(each, change.action)}" for each in change.fields)
+
+    def summary(self) -> str:
+        """Return the counts in one line."""
+        counts = Counter(each.action for each in self.changes)
+        parts = [f"{counts[each]} {each}d" if self.applied else f"{counts[each]} to {each}" for each in _SIGNS]
+        others = {"refused": counts["refuse"], "kept because others made them": self.spared}
+        parts += [f"{self.unchanged} unchanged", *(f"{count} {word}" for word, count in others.items() if count)]
+        return ", ".join(parts)
+
+
+def _told(difference: Difference, action: Action) -> str:
+    if difference.secret:
+        return "(the secret changes)"
+    if difference.added or difference.removed:
+        parts = {"adds": difference.added, "removes": difference.removed}
+        return "; ".join(f"{word} {_value(values)}" for word, values in parts.items() if values)
+    after = _value(difference.after)
+    return after if action == "create" else f"{_value(difference.before)} → {after}"
+
+
+def _value(value: object) -> str:
+    return "(not set)" if value is UNSET else bounded(json.dumps(value, ensure_ascii=False), _LONGEST_VALUE)

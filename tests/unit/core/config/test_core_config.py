@@ -1,0 +1,157 @@
+"""Items of the configuration: their one form, their YAML, their differences and their references."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+import pytest
+import yaml
+from hypothesis import example, given
+from hypothesis import strategies as st
+
+from canopsis.core.config.differences import Difference, differences, is_same
+from canopsis.core.config.items import Item, form_of, item_of, kind_names
+from canopsis.core.config.plan import ItemChange, Plan
+from canopsis.core.config.references import demand_resolved, resolved
+from canopsis.core.config.yaml_text import yaml_of
+from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError
+from canopsis.ops.formats import yaml12
+
+DROP = {"id": "r", "type": "drop", "pattern": {"component": "web"}}
+
+
+def form(document: dict[str, Any], kind: str = "event-filter") -> dict[str, Any]:
+    return form_of(parse(kinds()[kind].struct, document))
+
+
+def test_what_rules_refer_to_is_written_first():
+    order = kind_names()
+    assert order.index("table") < order.index("event-filter")
+    assert order.index("mail-server") < order.index("notification-rule") < order.index("view")
+
+
+def test_an_item_loses_what_the_site_adds_and_what_has_no_value():
+    item = item_of(DROP | {"rev": 3, "stop": None}, "a.yml")
+    assert (item.id, item.document) == ("r", {"kind": "event-filter"} | DROP)
+
+
+@pytest.mark.parametrize(
+    ("document", "words"),
+    [
+        ("text", "a.yml: 'text' is refused"),
+        ({"id": 7, "password": "s3cret"}, "a.yml: id: 7 is refused.*in quotes"),
+        ({"id": "a", "kind": ["table"]}, "a.yml: item a: kind.*view"),
+    ],
+)
+def test_what_is_no_item_is_refused(document, words):
+    with pytest.raises(InputError, match=words):
+        item_of(document, "a.yml")
+
+
+def test_defaults_are_left_out_at_every_level():
+    action = {"type": "lookup", "table": "t", "key": "k", "fields": {"a": "b"}}
+    rule = DROP | {"type": "enrich", "actions": [action]}
+    assert form(rule | {"timezone": "utc".upper(), "exceptions": [], "actions": [action | {"optional": False}]}) == rule
+    server = {"id": "m", "host": "h", "sender": "a@b"}
+    assert form(server | {"timeout": 20}, "mail-server") == server
+
+
+@pytest.mark.parametrize(
+    ("zone", "field", "given_as", "written"),
+    [
+        ("UTC", "start", "2026-07-01T12:00:00+02:00", "2026-07-01T10:00:00Z"),
+        ("Europe/Paris", "start", "2026-07-01T10:00:00Z", "2026-07-01T12:00"),
+        ("Europe/Paris", "start", "2026-07-01T10:00:07.123456Z", "2026-07-01T12:00:07.123"),
+        ("Europe/Paris", "start", "2026-10-25T00:30:00Z", "2026-10-25T02:30"),
+        ("Europe/Paris", "start", "2026-10-25T01:30:00Z", "2026-10-25T02:30:00+01:00"),
+        ("Europe/Paris", "stop", "2026-10-25T00:30:00Z", "2026-10-25T02:30:00+02:00"),
+        ("Europe/Paris", "stop", "2026-10-25T01:30:00Z", "2026-10-25T02:30"),
+        ("Europe/Paris", "stop", "2300-01-01T00:00:00Z", "2300-01-01T01:00:00+01:00"),
+        ("Europe/Paris", "stop", "9999-12-31T23:59:59Z", "9999-12-31T23:59:59+00:00"),
+    ],
+)
+def test_a_time_is_local_unless_that_would_be_another_moment(zone, field, given_as, written):
+    found = form(DROP | {"timezone": zone, field: given_as})
+    assert found[field] == written
+    assert form(found) == found
+
+
+TEXTS = st.text(st.characters(codec="utf-8")) | st.text("0123456789eExo.:_-+ \n#~<=TZ", max_size=8)
+SCALARS = st.none() | st.booleans() | st.integers(-(2**63), 2**63 - 1) | TEXTS
+VALUES = st.recursive(SCALARS, lambda inner: st.lists(inner, max_size=3) | st.dictionaries(TEXTS, inner, max_size=3))
+
+
+@given(st.dictionaries(TEXTS, VALUES, max_size=4))
+@example(
+    {"on": ["NO", "1e3", "1.10", "007", "12:30", "2026-12-25", "", "null", ".5"], "<<": "a\n b \n", "x": [1.5, 10**18]}
+)
+def test_yaml_of_both_versions_reads_what_was_written(document):
+    documents = [{"kind": "table", "rows": document}, {"rows": document}]
+    text = yaml_of(documents)
+    assert is_same(list(yaml12.documents(text)), documents)
+    assert is_same(list(yaml.safe_load_all(text)), documents)
+
+
+def test_yaml_has_a_line_for_each_value():
+    long = "word " * 40 + "end"
+    text = yaml_of([{"id": "é", "hosts": ["a"], "body": "one\ntwo\n", "reason": long}])
+    assert text == f"---\nid: é\nhosts:\n- a\nbody: |\n  one\n  two\nreason: {long}\n"
+
+
+MANY = list("abcdef")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ({"a": 1, "b": [1.0]}, {"b": [1], "a": 1}, []),
+        ({"a": [1]}, {"a": [True]}, [Difference("f.a", [1], [True])]),
+        ({"a": None}, {"b": 2}, [Difference("f.b", after=2), Difference("f.a", before=None)]),
+        ([{"a": 1}, {"a": 2}], [{"a": 1}, {"a": 3}], [Difference("f[1].a", 2, 3)]),
+        (MANY, [*MANY[1:], "g"], [Difference("f", added=["g"], removed=["a"])]),
+        (MANY, MANY[::-1], [Difference("f", MANY, MANY[::-1])]),
+    ],
+)
+def test_differences(before, after, expected):
+    assert list(differences({"f": before}, {"f": after})) == expected
+
+
+def test_a_plan_reads_as_lines_and_survives_json():
+    fields = [Difference("a", None, 1), Difference("b", added=["x"]), Difference("c", secret=True), Difference("d", 1)]
+    changes = [
+        ItemChange("table", "new", "create", [Difference("rows", after={"é": {}})]),
+        ItemChange("table", "old", "change", fields),
+        ItemChange("table", "bad", "refuse", reason="no"),
+        ItemChange("view", "gone", "delete"),
+    ]
+    plan = msgspec.json.decode(msgspec.json.encode(Plan(changes, 2, 3, "f")), type=Plan)
+    assert list(plan.lines()) == [
+        "+ table new",
+        '    rows: {"é": {}}',
+        "~ table old",
+        "    a: null → 1",
+        '    b: adds ["x"]',
+        "    c: (the secret changes)",
+        "    d: 1 → (not set)",
+        "- view gone",
+    ]
+    assert plan.refused == [changes[2]]
+    assert plan.summary() == (
+        "1 to create, 1 to change, 1 to delete, 2 unchanged, 1 refused, 3 kept because others made them"
+    )
+    assert Plan([], 0, 0, "f", applied=True).summary() == "0 created, 0 changed, 0 deleted, 0 unchanged"
+
+
+def test_references_count_only_where_secrets_may_be():
+    reference = {"$file": "key"}
+    rule = Item("notification-rule", {"pattern": reference, "settings": {"headers": {"Key": reference}, "timeout": 1}})
+    assert resolved(rule, lambda *named: " ".join(named)).fields == {
+        "pattern": reference,
+        "settings": {"headers": {"Key": "settings.headers.Key $file key"}, "timeout": 1},
+    }
+    demand_resolved(Item("view", {"layout": reference, "settings": reference, "password": reference}))
+    with pytest.raises(InputError, match=r"settings\.headers\.Key"):
+        demand_resolved(rule)
