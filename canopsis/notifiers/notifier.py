@@ -109,9 +109,13 @@ class Notifier:
 
     def _secrets(self) -> dict[str, bool]:
         """Return which settings are secrets, and whether each is an address."""
-        hints = get_type_hints(self.settings, include_extras=True)
-        extras = {name: _extra_of(hint) for name, hint in hints.items()}
-        return {name: "url" in extra for name, extra in extras.items() if extra.get("secret")}
+        return _secrets_of(self.settings)
+
+
+@cache
+def _secrets_of(settings: type[Settings]) -> dict[str, bool]:
+    extras = {name: _extra_of(hint) for name, hint in get_type_hints(settings, include_extras=True).items()}
+    return {name: "url" in extra for name, extra in extras.items() if extra.get("secret")}
 
 
 def _extra_of(hint: object) -> Mapping[str, Any]:

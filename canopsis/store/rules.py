@@ -2,6 +2,7 @@
 
 ``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates;
 ``ends`` is when a maintenance window is over for good, in seconds since the epoch, infinite for never.
+``origin`` says what made it, where that matters; it outlasts changes.
 ``unusable`` says why this release cannot use a rule that an earlier one stored.
 ``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change: a worker asks for it once
 a second, and reads the rules when it is another. ``rule_counts``: what rules did, under the same ids as ``rules``.
@@ -146,8 +147,35 @@ def get(db: Store, kind: str, rule_id: str) -> Document | None:
 def get_all(db: Store, kind: str, rule_ids: Collection[str]) -> dict[str, Document]:
     """Return the stored rules among ``rule_ids``, by id, without their counts. Raises StoreError."""
     with store_errors("reading rules"):
-        found = db[COLLECTION].find({"_id": {"$in": [_key(kind, each) for each in rule_ids]}})
+        found = db[COLLECTION].find(_among(kind, rule_ids))
         return {each["id"]: _shown(each, None) for each in found}
+
+
+def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> dict[str, Document]:
+    """Return all rules of ``kind`` by id, without their counts. Raises StoreError.
+
+    Those that expired before ``since``, in seconds since the epoch, are left out unless they are ``named``.
+    """
+    with store_errors("reading rules"):
+        wanted = {"kind": kind, "ends": {"$not": {"$lt": since}}}
+        found = {each["id"]: _shown(each, None) for each in db[COLLECTION].find(wanted)}
+    return found | get_all(db, kind, [each for each in named if each not in found])
+
+
+def note_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> None:
+    """Note what made some rules. Raises StoreError."""
+    with store_errors("writing rules"):
+        db[COLLECTION].update_many(_among(kind, rule_ids), {"$set": {"origin": origin}})
+
+
+def of_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> set[str]:
+    """Return those of ``rule_ids`` that ``origin`` made. Raises StoreError."""
+    with store_errors("reading rules"):
+        return {each["id"] for each in db[COLLECTION].find(_among(kind, rule_ids) | {"origin": origin}, ["id"])}
+
+
+def _among(kind: str, rule_ids: Collection[str]) -> Document:
+    return {"_id": {"$in": [_key(kind, each) for each in rule_ids]}}
 
 
 def _shown(stored: Document, counts: Document | None) -> Document:
@@ -214,6 +242,7 @@ def _after(change: RuleUpdate, old: Document | None) -> Document:
     dates = {"created": old["created"] if old else change.at, "updated": change.at}
     rev = old["rev"] + 1 if old else 1
     facts |= {} if change.ends is None else {"ends": change.ends}
+    facts |= {"origin": old["origin"]} if old and "origin" in old else {}
     return facts | {"rule": change.document, "rev": rev, "author": change.author} | dates
 
 
@@ -229,6 +258,17 @@ def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
         return found
 
     return _in_force(db, kind, remove) is not None
+
+
+def delete_all(db: Store, kind: str, rule_ids: Collection[str]) -> None:
+    """Delete rules of one kind and their counts, all or none of them. Raises StoreError."""
+
+    def remove(session: ClientSession) -> Document | None:
+        for name in (COLLECTION, COUNTS):
+            db[name].delete_many(_among(kind, rule_ids), session=session)
+        return {}
+
+    _in_force(db, kind, remove)
 
 
 def _in_force(db: Store, kind: str, change: Callable[[ClientSession], Document | None]) -> Document | None:
@@ -286,6 +326,10 @@ class Stored(Generic[D]):
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:
         """See ``delete``."""
         return delete(db, self.kind, rule_id, rev)
+
+    def delete_all(self, db: Store, rule_ids: Collection[str]) -> None:
+        """See ``delete_all``."""
+        delete_all(db, self.kind, rule_ids)
 
 
 def count(db: Store, counts: Counts) -> None:

@@ -6,6 +6,7 @@ owner's alone: nobody else finds it.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Annotated, Any
@@ -70,6 +71,21 @@ def get(db: Store, view_id: str, user: str) -> Document | None:
     return _shown(found) if found else None
 
 
+def shared(db: Store) -> dict[str, Document]:
+    """Return the shared views by id. Raises StoreError."""
+    with store_errors("reading views"):
+        return {each["_id"]: _shown(each) for each in db[COLLECTION].find({"shared": True})}
+
+
+def obstacles(db: Store, view_ids: Sequence[str], author: str) -> dict[str, InputError]:
+    """Return what ``put`` would raise for each of these new shared views, stored in this order. Raises StoreError."""
+    with store_errors("reading views"):
+        owners = {each["_id"]: each["owner"] for each in db[COLLECTION].find({"_id": {"$in": view_ids}}, ["owner"])}
+        room = max(0, MOST_VIEWS - db[COLLECTION].count_documents({"owner": author}))
+    taken = {key: _taken(key) for key, owner in owners.items() if owner != author}
+    return taken | {key: _no_room() for key in [key for key in view_ids if key not in owners][room:]}
+
+
 def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
     """Store a view, a new one or in place of another; ``rev`` is the revision that is replaced, 0 for none.
 
@@ -86,7 +102,7 @@ def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
         if old is None:
             _demand_room(db, author, session)
         elif not old["shared"] and old["owner"] != author:
-            raise InputError("id", key, "an id that no other view has")
+            raise _taken(key)
         now = datetime.now(UTC)
         kept = {"owner": old["owner"], "created": old["created"]} if old else {"owner": author, "created": now}
         document = {"_id": key} | facts | kept | {"updated": now, "rev": old["rev"] + 1 if old else 1}
@@ -112,7 +128,15 @@ def delete_of(db: Store, user: str) -> None:
 
 def _demand_room(db: Store, owner: str, session: ClientSession) -> None:
     if db[COLLECTION].count_documents({"owner": owner}, limit=MOST_VIEWS, session=session) >= MOST_VIEWS:
-        raise InputError("id", "one more", f"at most {MOST_VIEWS} views per user: delete one first")
+        raise _no_room()
+
+
+def _no_room() -> InputError:
+    return InputError("id", "one more", f"at most {MOST_VIEWS} views per user: delete one first")
+
+
+def _taken(view_id: str) -> InputError:
+    return InputError("id", view_id, "an id that no other view has")
 
 
 def _seen_by(user: str) -> Document:

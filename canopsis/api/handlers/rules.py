@@ -14,6 +14,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import Thing
 from canopsis.core.rules.rule import Declared, DeclaredKind, demand_storable, parse
+from canopsis.notifiers.notifier import MASK
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
@@ -60,37 +61,39 @@ class Masked(Stored[D]):
 
     def __init__(self, kind: str, shown: Callable[[Document], Document], restored: Callable[[D, Document], D]) -> None:
         super().__init__(kind)
-        self._shown = shown
-        self._restored = restored
+        self.shown = shown
+        self.restored = restored
 
     def listing(self, db: Store, query: RuleQuery) -> Page:
         """Return a page without secrets."""
         page = super().listing(db, query)
-        return replace(page, data=[self._shown(each) for each in page.data])
+        return replace(page, data=[self.shown(each) for each in page.data])
 
     def get(self, db: Store, rule_id: str) -> Document | None:
         """Return a rule without its secrets."""
         found = super().get(db, rule_id)
-        return None if found is None else self._shown(found)
+        return None if found is None else self.shown(found)
 
     def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
         """Store a rule; return it without its secrets."""
         stored = super().put(db, rule, author, rev)
-        return None if stored is None else self._shown(stored)
+        return None if stored is None else self.shown(stored)
 
     def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
         """Store rules; return them without their secrets."""
-        return [(old and self._shown(old), self._shown(new)) for old, new in super().put_all(db, rules, author)]
+        return [(old and self.shown(old), self.shown(new)) for old, new in super().put_all(db, rules, author)]
 
     def whole(self, db: Store, rule: D) -> D:
         """Return ``rule`` with the stored secrets where it has them as they are shown."""
-        return self._restored(rule, super().get(db, rule.id) or {})
+        if MASK.encode() not in msgspec.json.encode(rule):
+            return rule
+        return self.restored(rule, super().get(db, rule.id) or {})
 
 
 def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, RuleQuery]:
     """Return the calls for what is stored of ``kind``; what is not good is refused."""
     stored: Stored[D] = masked or Stored(kind.name)
-    return Crud(
+    crud = Crud(
         f"/{kind.path}",
         Thing(kind.noun or kind.name, "rule_id", stored.get),
         kind.struct,
@@ -103,7 +106,9 @@ def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, R
         written=written,
         parse=partial(parsed, kind),
         limit=LARGEST,
+        delete_all=stored.delete_all,
     )
+    return crud if masked is None else replace(crud, masked=masked.shown, restored=masked.restored)
 
 
 def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
@@ -118,7 +123,14 @@ def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
     return rule
 
 
+def stored_rule(call: Call, kind: str, rule_id: str) -> Document | None:
+    """Return a stored rule, or None; within a plan, as it will be. Raises StoreError."""
+    return call.ask(rules.get, kind, rule_id) if call.foreseen is None else call.foreseen(kind).get(rule_id)
+
+
 def stored_rules(call: Call, *kinds: str) -> dict[str, Sequence[Document]]:
-    """Return the stored rules of ``kinds``, by kind. Raises StoreError."""
+    """Return the stored rules of ``kinds``, by kind; within a plan, as they will be. Raises StoreError."""
+    if call.foreseen is not None:
+        return {kind: list(call.foreseen(kind).values()) for kind in kinds}
     found = call.ask(rules.changed, kinds, {})
     return {kind: found.of_kind.get(kind, ()) if found is not None else () for kind in kinds}

@@ -101,6 +101,8 @@ class Call:
     scope: Scope | None = None
     changes: dict[str, Any] = field(default_factory=dict)
     """What the audit trail shall tell: ``before`` and ``after``, of a call that changes something."""
+    foreseen: Callable[[str], Mapping[str, dict[str, Any]]] | None = None
+    """Within a plan: returns the rules of a kind by id, as they will be when this call's change is written."""
 
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Return what ``function`` of ``store`` answers. Raises what it raises, StoreError."""

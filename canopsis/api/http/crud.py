@@ -65,6 +65,10 @@ def _anybody(_call: Call, _sent: msgspec.Struct | None, _found: Document | None)
     """Let it be done."""
 
 
+def _itself(sent: S, _found: Document | None = None) -> S:
+    return sent
+
+
 def _as_sent(_call: Call, sent: Mapping[str, Any], _found: Document | None) -> Mapping[str, Any]:
     return sent
 
@@ -85,6 +89,10 @@ class Crud(Generic[S, Q]):
     (403) where rights alone do not tell who may do it. ``fill`` is told the same before anything is parsed, and adds
     what was left out, even the id. For both, ``get_all`` finds what is there by its ids, even beyond the scope of who
     asks. ``shown`` adds to an answer what is not stored.
+
+    Configuration as code also uses ``delete_all``; ``masked``, which hides the secrets of a document; ``restored``,
+    which puts the stored ones in place of masks (raises InputError); and ``normal``, which drops the defaults that
+    the struct does not know of.
     """
 
     path: str
@@ -106,6 +114,10 @@ class Crud(Generic[S, Q]):
     fill: Callable[[Call, Mapping[str, Any], Document | None], Mapping[str, Any]] = _as_sent
     get_all: Callable[[Store, Collection[str]], Mapping[str, Document]] | None = None
     shown: Shown = as_stored
+    delete_all: Callable[[Store, Collection[str]], None] | None = None
+    masked: Callable[[Document], Document] = dict
+    restored: Callable[[S, Document], S] = _itself
+    normal: Callable[[S], S] = _itself
 
     def declare(self, resource: Resource) -> None:
         """Add the list and the calls on one to ``resource``."""

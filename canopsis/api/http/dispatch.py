@@ -33,7 +33,7 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
     def view(**path: str) -> Response:
         site = current_site()
         if endpoint.light:
-            _demand_service(endpoint, site)
+            demand_service(endpoint, site)
             return endpoint.handler(_call(endpoint, site, (None, None), path, None))
         address = client_address(request, site.settings.trusted_proxies)
         with site.slots.held(address):
@@ -63,17 +63,22 @@ def _admit(endpoint: Endpoint, site: Site) -> Admitted:
     identity = scope = None
     if endpoint.role is not None:
         identity = auth.identify(site.providers, request)
-        if endpoint.right:
-            scope = site.roles.scope(identity, endpoint.right)
-        if scope is not None and not endpoint.bounded:
-            detail = f"this call covers all entities, but the roles of {identity.name} have a scope"
-            raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a scope"})
+        scope = scope_for(endpoint, site, identity)
         demand_same_site(request, identity, site.settings.trusted_proxies)
-    _demand_service(endpoint, site)
+    demand_service(endpoint, site)
     return identity, scope
 
 
-def _demand_service(endpoint: Endpoint, site: Site) -> None:
+def scope_for(endpoint: Endpoint, site: Site, identity: Identity) -> Scope | None:
+    """Return with which entities somebody may use ``endpoint``; None for all. Raises RequestError (403), StoreError."""
+    scope = site.roles.scope(identity, endpoint.right) if endpoint.right else None
+    if scope is not None and not endpoint.bounded:
+        detail = f"this call covers all entities, but the roles of {identity.name} have a scope"
+        raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a scope"})
+    return scope
+
+
+def demand_service(endpoint: Endpoint, site: Site) -> None:
     """Raise RequestError (404) when the web service of ``endpoint`` is off."""
     if endpoint.service is not None and endpoint.service not in site.settings.services:
         detail = f"the web service {endpoint.service} is turned off in etc/webserver.conf, section [webservices]"

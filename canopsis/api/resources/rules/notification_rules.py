@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Annotated, Any
 
 import msgspec
@@ -12,18 +13,19 @@ from flask import Response
 from msgspec import structs
 
 from canopsis.api.handlers.rule_trials import MOST_TRIED, TrialBody, TrialRoute
-from canopsis.api.handlers.rules import Masked, crud_of, parsed
+from canopsis.api.handlers.rules import Masked, crud_of, parsed, stored_rule
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import facts_of
+from canopsis.core.config.items import without_defaults
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.errors import InputError, InvalidRule, RuleFailure
 from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
-from canopsis.store import alarms, notifications, rules
+from canopsis.store import alarms, notifications
 from canopsis.store.mongo.operations import Document
 
 _LOG = logging.getLogger(__name__)
@@ -74,10 +76,16 @@ def _demand_settings(rule: NotificationRule) -> None:
 def _demand_complete(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
     """Raise InputError when the site lacks what ``rule`` leaves to it; a rule can always be turned off."""
     if rule is not None and rule.enabled:
-        notifier_of(rule.notifier).read(rule.settings).completed(lambda kind, name: call.ask(rules.get, kind, name))
+        notifier_of(rule.notifier).read(rule.settings).completed(partial(stored_rule, call))
 
 
-RULES = replace(crud_of(KIND, Masked(KIND.name, _shown, _restored)), parse=_parsed, allow=_demand_complete)
+def _normal(rule: NotificationRule) -> NotificationRule:
+    return structs.replace(rule, settings=without_defaults(rule.settings, notifier_of(rule.notifier).settings))
+
+
+RULES = replace(
+    crud_of(KIND, Masked(KIND.name, _shown, _restored)), parse=_parsed, allow=_demand_complete, normal=_normal
+)
 RULES.declare(resource)
 
 

@@ -1,0 +1,60 @@
+"""Exports the configuration: one file for each kind."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Any
+
+import msgspec
+from msgspec import UNSET, Meta, UnsetType
+
+from canopsis.api.config.sections import Section, sections
+from canopsis.api.http.call import Call
+from canopsis.core.config.items import Item, kind_names
+from canopsis.core.config.yaml_text import yaml_of
+from canopsis.core.parameters import choice, flag, several
+from canopsis.errors import RequestError
+
+
+class ExportQuery(msgspec.Struct, frozen=True):
+    """What to export."""
+
+    kind: Annotated[
+        Sequence[str] | None, several("Only these kinds; default: all that you may read.", kind_names())
+    ] = None
+    ended: Annotated[bool, flag("Include the maintenance windows that have ended.")] = False
+    format: Annotated[str, choice("yaml fills `content`, json fills `items`.", ("yaml", "json"))] = "yaml"
+
+
+class ExportedKind(msgspec.Struct, omit_defaults=True):
+    """The items of one kind, by id; ``name`` is a name for their file."""
+
+    kind: str
+    name: str
+    count: int
+    content: str | UnsetType = UNSET
+    items: list[dict[str, Any]] | UnsetType = UNSET
+    left_out: Annotated[str, Meta(description="Why the kind is not exported.")] = ""
+
+
+def exported(call: Call, *, secrets: bool) -> list[ExportedKind]:
+    """Return the kinds that the query asks for. Raises RequestError for one that is named and cannot be read."""
+    named = call.query.kind
+    return [_of_kind(call, each, secrets) for each in sections().values() if not named or each.name in named]
+
+
+def _of_kind(call: Call, section: Section, secrets: bool) -> ExportedKind:
+    query: ExportQuery = call.query
+    name = f"{section.crud.path.removeprefix('/')}.yml"
+    try:
+        own = section.admitted(call, "GET")
+    except RequestError as error:
+        if query.kind:
+            raise
+        return ExportedKind(section.name, name, 0, left_out=str(error))
+    stored = section.stored(call, 0.0 if query.ended else call.now)
+    forms = (section.stored_form(stored[key]) for key in sorted(stored) if section.sees(own, stored[key]))
+    items = [Item(section.name, form if secrets else section.crud.masked(form)).document for form in forms]
+    if query.format == "json":
+        return ExportedKind(section.name, name, len(items), items=items)
+    return ExportedKind(section.name, name, len(items), content=yaml_of(items))

@@ -1,0 +1,121 @@
+"""Routes to export, plan and apply the configuration. Each item takes the rights of its own routes."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from flask import Response
+from msgspec import Meta, structs, to_builtins
+
+from canopsis.api.config.exporting import ExportedKind, ExportQuery, exported
+from canopsis.api.config.planning import Planner, Wanted
+from canopsis.api.config.writing import write
+from canopsis.api.http.body import MAX_BODY, body_of
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import many, one
+from canopsis.core.config.plan import Plan
+from canopsis.errors import InputError, RequestError
+
+resource = Resource("config", service="config")
+
+_OFF = {404: "The web service of a kind that you named is off."}
+_APPLIED = {
+    200: "The site has this configuration now.",
+    207: "With `partial`: some items are refused, the others are written.",
+    409: "The plan is no longer the one in `expect`; nothing is written.",
+}
+
+
+class Applying(Wanted, kw_only=True):
+    """The configuration that the site should have, and the conditions for writing it."""
+
+    expect: Annotated[str, Meta(description="Write only if the plan has this fingerprint.", max_length=64)] = ""
+    partial: Annotated[
+        bool, Meta(description="Save the good items even if others are refused; pruning treats them as made by hand.")
+    ] = False
+
+
+@resource.get(
+    "/config",
+    "Export the configuration, with secrets masked.",
+    query=ExportQuery,
+    answer=ExportedKind,
+    answers=_OFF,
+    bounded=True,
+)
+def export(call: Call) -> Response:
+    """Return a file for each kind."""
+    return many(exported(call, secrets=False))
+
+
+@resource.post(
+    "/config/export-secrets",
+    "Export the configuration with its secrets; the audit trail records it.",
+    role="admin",
+    subject="secrets",
+    verb="read",
+    shown_once=True,
+    query=ExportQuery,
+    answer=ExportedKind,
+    answers=_OFF,
+)
+def export_secrets(call: Call) -> Response:
+    """Return a file for each kind, to an administrator."""
+    roles = call.site.roles
+    # The right alone is not enough: a custom role with *:read has it.
+    if call.identity is None or roles.rights(call.identity) != dict.fromkeys(roles.lowest):
+        members = {"field": "role", "value": call.user, "allowed": "admin"}
+        raise RequestError(403, "only an administrator may export secrets", members)
+    found = exported(call, secrets=True)
+    call.changes["after"] = {each.kind: each.count for each in found}
+    return many(found)
+
+
+@resource.post(
+    "/config/plan",
+    "Show what applying a configuration would change; nothing is written.",
+    verb="read",
+    audited=False,
+    bounded=True,
+    body=body_of(Wanted, limit=MAX_BODY),
+    answer=Plan,
+)
+def plan(call: Call) -> Response:
+    """Return the plan, with the items that would be refused."""
+    return one(Planner(call, call.body).plan())
+
+
+@resource.post(
+    "/config/apply",
+    "Apply a configuration. If an item is refused, nothing is written.",
+    verb="update",
+    own=True,
+    body=body_of(Applying, limit=MAX_BODY),
+    answer=Plan,
+    answers=_APPLIED,
+)
+def apply(call: Call) -> Response:
+    """Plan, then write."""
+    wanted: Applying = call.body
+    if wanted.partial and wanted.prune:
+        raise InputError("prune", wanted.prune, "false together with partial")
+    planner = Planner(call, wanted)
+    found = planner.plan()
+    if not wanted.partial:
+        _demand_good(found)
+    if wanted.expect not in ("", found.fingerprint):
+        members = {"field": "expect", "value": wanted.expect, "allowed": "the fingerprint of the current plan"}
+        raise RequestError(409, "the site or the items have changed since the plan: plan again", members)
+    write(call, planner.steps, claim=not wanted.partial)
+    done = structs.replace(found, applied=True)
+    call.changes["after"] = done.summary()
+    return one(done, 207 if done.refused else 200)
+
+
+def _demand_good(found: Plan) -> None:
+    """Raise RequestError (400), which lists the refused items."""
+    if refused := found.refused:
+        first = refused[0]
+        detail = f"nothing is written; refused items: {len(refused)}, first {first.kind} {first.id}: {first.reason}"
+        raise RequestError(400, detail, {"field": "items", "refused": to_builtins(refused)})
