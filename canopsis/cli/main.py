@@ -28,7 +28,7 @@ COMMANDS = {
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),
     "heartbeat": SubCommand("daily.heartbeat", "report that a cron job or a backup has run"),
     "api": SubCommand("daily.api", "call the API: METHOD PATH [--data JSON]"),
-    "config": SubCommand("admin.config", "show, check, explain or sample the configuration"),
+    "config": SubCommand("admin.config", "show, check, explain, export, plan or apply the configuration"),
     "rules": SubCommand("daily.rules", "list, show, apply, delete or try rules"),
     "dead-letters": SubCommand("daily.dead_letters", "list, show or replay events that could not be processed"),
     "user": SubCommand("access.user", "list, create, change, log out or delete users"),

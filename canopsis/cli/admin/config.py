@@ -1,4 +1,4 @@
-"""``canopsis config``: show, check and explain the configuration files."""
+"""``canopsis config``: show, check and explain the configuration files; export, plan and apply the rules."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import argparse
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
 
+from canopsis.cli.admin.config_as_code import add_verbs
 from canopsis.cli.common import DONE, USAGE, command, complain, own_prefix, parser, say, show_json, table
 from canopsis.errors import SiteError
 from canopsis.ops.configuration import check, explain, files
@@ -18,6 +19,9 @@ canopsis config show                      effective values and their origin: fil
 canopsis config show storage.conf --json
 canopsis config explain resolve_delay     also: SECTION.KEY, a section, a file
 canopsis config sample amqp2engines.conf  a sample file with every key
+canopsis config export site/              rules, windows, roles and shared views as YAML, a file for each kind
+canopsis config plan site/ --exit-code    what would change; exit code 3 if anything would
+canopsis config apply site/ --prune       make the site match the files, and delete what they lack
 """
 
 
@@ -30,8 +34,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
-    parse = parser("canopsis config", "Show or check the configuration of the site.", EXAMPLES)
-    verbs = parse.add_subparsers(dest="verb", required=True, metavar="show|check|explain|sample")
+    parse = parser("canopsis config", "Show, check, export or apply the configuration of the site.", EXAMPLES)
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
     show = verbs.add_parser("show", help="show effective values, with secrets masked")
     show.add_argument("file", nargs="?", help="one file (default: all)")
     checking = verbs.add_parser("check", help="look for problems")
@@ -43,6 +47,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     for verb, run in ((show, _show), (checking, _check), (explaining, _explain), (sample, _sample)):
         verb.set_defaults(run=run)
         verb.add_argument("--json", action="store_true", help="print JSON")
+    add_verbs(verbs.add_parser)
     return parse.parse_args(argv)
 
 

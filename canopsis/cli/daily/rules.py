@@ -5,24 +5,22 @@ from __future__ import annotations
 import argparse
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
 import msgspec
-import yaml
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json, table
 from canopsis.cli.daily.alarms import cut
+from canopsis.core.config.items import USUAL_KIND, item_of, kind_names
+from canopsis.core.config.yaml_text import yaml_of
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ADDED, DeclaredKind, Rule
-from canopsis.errors import InputError, SiteError, bounded
-from canopsis.formats import spreadsheets
-from canopsis.formats.encodings import lines_of
+from canopsis.ops.client import config
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import pages
 from canopsis.ops.configuration.files import client
-from canopsis.ops.formats import yaml12
+from canopsis.ops.formats.config_files import Located, documents_in, items_in, listed, with_secrets
 from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
@@ -39,12 +37,12 @@ canopsis rules try mapper.yml --payload payload.json   dry run of a mapper on a 
 """
 
 KINDS = kinds()
-FIRST = "event-filter"
+FIRST = USUAL_KIND
 """The kind of a rule that does not say it."""
 
-_SHEETS = (".csv", ".tsv")
+_DONE = {"create": "made", "change": "replaced"}
 _PAGE = 200
-_PART_BYTES = 1 << 19
+_PART_BYTES = 1 << 20
 _WIDTH = 140
 
 
@@ -138,7 +136,7 @@ def _show(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(rule)
         return DONE
-    say(_file(args.kind, rule).rstrip())
+    say(yaml_of([item_of(rule, args.id, args.kind).document]).removeprefix("---\n").removesuffix("\n"))
     facts = {name: rule[name] for name in ADDED if name in rule and name != "counts"} | rule["counts"]
     for name, value in facts.items():
         say(f"# {name}: {_failure(value) if name == 'failure' else value}")
@@ -150,53 +148,31 @@ def _failure(failure: Mapping[str, Any]) -> str:
     return f"{failure['reason']}{on}"
 
 
-def _file(kind: str, rule: Mapping[str, Any]) -> str:
-    """Return a rule as a file that ``apply`` takes."""
-    written = {"kind": kind} | {name: value for name, value in rule.items() if name not in ADDED}
-    text: str = yaml.safe_dump(written, sort_keys=False, allow_unicode=True, width=110)
-    return text
-
-
 def _apply(api: Api, args: argparse.Namespace) -> int:
-    # All are read before one is sent: a file that cannot be read changes nothing.
-    wanted = [(kind, document) for name in args.files for kind, document in rules_in(name, args.kind)]
+    # All are read before one is sent: a file that cannot be read changes nothing. Of two with one id, the last wins.
+    wanted = {(each.item.kind, each.item.id): each for each in with_secrets(items_in(args.files, args.kind))}
+    order = kind_names()
     results: dict[str, tuple[bool, str]] = {}
-    # What rules refer to goes first: a mail server, a table.
-    for kind in sorted(dict(wanted), key=lambda kind: issubclass(KINDS[kind].struct, Rule)):
-        for part in _parts([document for of, document in wanted if of == kind]):
-            results |= _put(api, kind, part)
+    for part in _parts(sorted(wanted.values(), key=lambda each: order.index(each.item.kind))):
+        results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
+        for change in config.send(api, "apply", part, {"partial": True}).changes:
+            results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
     return _tell(args, results)
 
 
-def _parts(documents: Sequence[Mapping[str, Any]]) -> Iterator[list[Mapping[str, Any]]]:
-    """Yield ``documents`` in parts that a request can hold, and its entry in the audit trail as well."""
-    part: list[Mapping[str, Any]] = []
+def _parts(items: Sequence[Located]) -> Iterator[list[Located]]:
+    """Yield ``items`` in parts that a request can hold."""
+    part: list[Located] = []
     size = 0
-    for document in documents:
-        weight = len(_json(document))
-        if part and (size + weight > _PART_BYTES or len(part) == _PAGE):
+    for each in items:
+        weight = len(_json(each.item.fields))
+        if part and size + weight > _PART_BYTES:
             yield part
             part, size = [], 0
-        part.append(document)
+        part.append(each)
         size += weight
     if part:
         yield part
-
-
-def _put(api: Api, kind: str, documents: Sequence[Mapping[str, Any]]) -> dict[str, tuple[bool, str]]:
-    """Make or replace rules of one kind; return by rule whether it is done, and what is to be said."""
-    names = [f"{kind} {document['id']}" for document in documents]
-    if len(documents) == 1:
-        answer = api.call("PUT", _path(kind, documents[0]["id"]), _json(documents[0]))
-        done = "made" if answer.status == 201 else "replaced"
-        return {names[0]: (answer.good, done if answer.good else answer.problem())}
-    answer = api.call("PUT", _path(kind), _json({"data": documents}))
-    if not answer.good:
-        return dict.fromkeys(names, (False, answer.problem()))
-    return {
-        f"{kind} {each['id']}": (each["outcome"] != "refused", each.get("reason") or each["outcome"])
-        for each in answer.json()["data"]
-    }
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
@@ -228,7 +204,7 @@ def _try(api: Api, args: argparse.Namespace) -> int:
     wish = {
         "rules": [document for kind, document in given if kind == tried.name],
         "tables": [document for kind, document in given if kind == "table"],
-        f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in _listed(document)],
+        f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in listed(document)],
         "event_ids": args.stored,
         "alone": args.alone,
     }
@@ -239,10 +215,6 @@ def _try(api: Api, args: argparse.Namespace) -> int:
     for each in found:
         say("\n".join(_told(each)))
     return DONE
-
-
-def _listed(document: object) -> list[Any]:
-    return document if isinstance(document, list) else [document]
 
 
 def _told(found: Mapping[str, Any]) -> Iterator[str]:
@@ -264,40 +236,7 @@ def rules_in(name: str, first: str = FIRST) -> Iterator[tuple[str, dict[str, Any
 
     Raises InputError, SiteError.
     """
-    for document in documents_in(name):
-        for rule in _listed(document):
-            if not isinstance(rule, dict) or not isinstance(rule.get("id"), str):
-                raise InputError(name, rule, "rules: objects with an id")
-            kind = rule.get("kind", first)
-            if kind not in KINDS:
-                raise InputError(f"{name}: rule {rule['id']}: kind", kind, ", ".join(KINDS))
-            # Nothing behind the name of a field is no value: it is as if it were not there.
-            given = {field: value for field, value in rule.items() if value is not None}
-            yield kind, {field: value for field, value in given.items() if field != "kind" and field not in ADDED}
-
-
-def documents_in(name: str) -> Iterator[object]:
-    """Yield the documents of a file, of each file of a folder, or of the standard input (``-``): YAML, so JSON too.
-
-    A sheet (CSV) is a table that is called as its file. Raises InputError, SiteError.
-    """
-    path = Path(name)
-    if name != "-" and path.is_dir():
-        for each in sorted(path.iterdir()):
-            if each.suffix.lower() in (".yml", ".yaml", ".json", *_SHEETS):
-                yield from documents_in(str(each))
-        return
-    try:
-        if path.suffix.lower() in _SHEETS:
-            yield {"kind": "table", "id": path.stem, "rows": spreadsheets.table(lines_of(name))}
-            return
-        yield from [document for document in yaml12.documents("".join(lines_of(name))) if document is not None]
-    except OSError as error:
-        raise SiteError(f"{name} cannot be read: {error.strerror or error}") from None
-    except yaml.YAMLError as error:
-        why = " ".join(str(error).replace('in "<unicode string>",', "at").split())
-        hint = "indent with spaces, not tabs, and put a plain space after each colon"
-        raise InputError(name, why, "YAML or JSON", f"{name} is not YAML or JSON: {bounded(why)}; {hint}") from None
+    yield from (each.item for each in with_secrets(items_in([name], first)))
 
 
 def _json(document: object) -> bytes:

@@ -39,10 +39,14 @@ rows: {web: {team: ops}}
 Capture = pytest.CaptureFixture[str]
 
 
+def applied(*changes: dict[str, str]) -> Answer:
+    plan = {"changes": changes, "unchanged": 0, "spared": 0, "fingerprint": "f", "applied": True}
+    return Answer(200, "", json.dumps({"data": [plan]}).encode())
+
+
 def taken(asked: Asked) -> Answer:
     """Take whatever is sent."""
-    data = [{"id": each["id"], "outcome": "made"} for each in asked.json.get("data", ())]
-    return Answer(201, "", json.dumps({"data": data}).encode())
+    return applied(*({"kind": each["kind"], "id": each["id"], "action": "create"} for each in asked.json["items"]))
 
 
 @pytest.fixture
@@ -86,13 +90,10 @@ def test_show_is_a_file_that_apply_takes(api, capsys, tmp_path):
 def test_apply_sends_what_several_documents_hold(api, capsys, file):
     api.respond = taken
     assert rules.main(["apply", str(file.parent)]) == 0
-    assert [(asked.method, asked.path) for asked in api.asked] == [
-        ("PUT", "/api/v1/tables/hosts"),
-        ("PUT", "/api/v1/event-filters"),
-    ]
-    first, second = api.asked[1].json["data"]
-    assert (first["start"], second["id"]) == ("2026-05-01T22:00:00Z", "listed")
-    assert "kind" not in first
+    (asked,) = api.asked
+    assert (asked.method, asked.path, asked.json["partial"]) == ("POST", "/api/v1/config/apply", True)
+    _, first, second = asked.json["items"]
+    assert (first["start"], second["id"], second["kind"]) == ("2026-05-01T22:00:00Z", "listed", "event-filter")
     assert capsys.readouterr().out.splitlines() == [
         "table hosts: made",
         "event-filter r: made",
@@ -105,38 +106,33 @@ def test_many_rules_go_in_few_requests(api, tmp_path, capsys, monkeypatch):
     path = tmp_path / "many.json"
     path.write_text(json.dumps([RULE | {"id": f"r{number}"} for number in range(450)]))
     assert rules.main(["apply", str(path)]) == 0
-    assert [len(asked.json["data"]) for asked in api.asked] == [200, 200, 50]
+    assert [len(asked.json["items"]) for asked in api.asked] == [450]
     assert len(capsys.readouterr().out.splitlines()) == 450
     path.write_text(json.dumps([RULE | {"id": f"r{number}", "description": "x" * 900} for number in range(3)]))
     monkeypatch.setattr(rules, "_PART_BYTES", 2100)
     assert rules.main(["apply", str(path)]) == 0
-    assert [asked.path for asked in api.asked[3:]] == ["/api/v1/event-filters", "/api/v1/event-filters/r2"]
+    assert [len(asked.json["items"]) for asked in api.asked[1:]] == [2, 1]
 
 
 def test_apply_from_the_standard_input(api, capsys, monkeypatch):
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(json.dumps(RULE).encode())))
-    api.answer([SHOWN])
+    api.respond = lambda _asked: applied({"kind": "event-filter", "id": "r", "action": "change"})
     assert rules.main(["apply", "-", "--json"]) == 0
     assert json.loads(capsys.readouterr().out) == [{"rule": "event-filter r", "done": True, "result": "replaced"}]
 
 
 def test_what_is_refused_is_said_and_the_rest_is_done(api, capsys, file):
-    refused = {"id": "r", "outcome": "refused", "reason": "rule r: type: no"}
-
-    def respond(asked: Asked) -> Answer:
-        if asked.path.endswith("hosts"):
-            return Answer(400, "Refused", b'{"detail": "rows: no"}')
-        return Answer(207, "", json.dumps({"data": [refused, {"id": "listed", "outcome": "replaced"}]}).encode())
-
-    api.respond = respond
+    api.respond = lambda _asked: applied(
+        {"kind": "event-filter", "id": "r", "action": "refuse", "reason": "type: no"},
+        {"kind": "event-filter", "id": "listed", "action": "change"},
+    )
     assert rules.main(["apply", str(file)]) == 1
     told = capsys.readouterr()
-    assert told.out == "event-filter listed: replaced\n"
-    assert "error: event-filter r: rule r: type: no" in told.err
-    assert "error: table hosts: 400 Refused: rows: no" in told.err
-    api.respond = lambda _asked: Answer(403, "Refused", b'{"detail": "no"}')
+    assert told.out == "table hosts: unchanged\nevent-filter listed: replaced\n"
+    assert told.err == "error: event-filter r: type: no\n"
+    api.refuse(413, "too large")
     assert rules.main(["apply", str(file)]) == 1
-    assert "event-filter listed: 403 Refused: no" in capsys.readouterr().err
+    assert "413 Refused: too large; apply one kind or one file at a time" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -233,4 +229,4 @@ def test_c1_a_file_is_sent_as_it_was_typed(api, tmp_path):
     api.respond = taken
     (tmp_path / "t.yml").write_text("kind: table\nid: t\nrows: {007: {country: NO, opens: 12:30}}")
     assert rules.main(["apply", str(tmp_path / "t.yml")]) == 0
-    assert api.asked[0].json["rows"] == {"007": {"country": "NO", "opens": "12:30"}}
+    assert api.asked[0].json["items"][0]["rows"] == {"007": {"country": "NO", "opens": "12:30"}}

@@ -1,0 +1,108 @@
+"""Reads the items of the configuration from YAML, JSON and CSV files, and the secrets that they refer to."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import yaml
+
+from canopsis.core.config.items import USUAL_KIND, Item, item_of
+from canopsis.core.config.references import ENV, resolved
+from canopsis.errors import InputError, SiteError, bounded
+from canopsis.formats import spreadsheets
+from canopsis.formats.encodings import lines_of
+from canopsis.ops.formats import yaml12
+
+_SHEETS = (".csv", ".tsv")
+SUFFIXES = (".yml", ".yaml", ".json", *_SHEETS)
+"""The files of a folder that are read."""
+
+
+class Located(NamedTuple):
+    """An item, and the name of its file."""
+
+    item: Item
+    file: str
+
+
+def items_in(names: Iterable[str], usual: str = USUAL_KIND) -> list[Located]:
+    """Return the items of files, folders or the standard input (``-``); ``usual`` is the kind of one that names none.
+
+    Raises InputError, SiteError.
+    """
+    files = [file for name in names for file in _files(name)]
+    return [each for file in files for each in items_of(file, documents_of(file, lines_of(file)), usual)]
+
+
+def items_of(file: str, documents: Iterable[object], usual: str = USUAL_KIND) -> list[Located]:
+    """Return the items of the documents of a file; a document may be a list of them. Raises InputError."""
+    return [Located(item_of(each, file, usual), file) for document in documents for each in listed(document)]
+
+
+def listed(document: object) -> list[object]:
+    """Return the members of a list, or else the document alone."""
+    return document if isinstance(document, list) else [document]
+
+
+def documents_in(name: str) -> list[object]:
+    """Return the documents of a file, a folder or the standard input (``-``). Raises InputError, SiteError."""
+    return [document for file in _files(name) for document in documents_of(file, lines_of(file))]
+
+
+def _files(name: str) -> Iterator[str]:
+    path = Path(name)
+    if name == "-" or not path.is_dir():
+        yield name
+        return
+    try:
+        found = sorted(path.iterdir())
+    except OSError as error:
+        raise _unreadable(name, error) from None
+    # Hidden files belong to other tools, as .gitlab-ci.yml does.
+    for each in found:
+        if each.suffix.lower() in SUFFIXES and not each.name.startswith("."):
+            yield from _files(str(each))
+
+
+def documents_of(file: str, lines: Iterable[str]) -> list[object]:
+    """Return the documents of a file. A sheet (CSV) is a table named after its file. Raises InputError, SiteError."""
+    path = Path(file)
+    try:
+        if path.suffix.lower() in _SHEETS:
+            return [{"kind": "table", "id": path.stem, "rows": spreadsheets.table(lines)}]
+        return [document for document in yaml12.documents("".join(lines)) if document is not None]
+    except OSError as error:
+        raise _unreadable(file, error) from None
+    except yaml.YAMLError as error:
+        why = " ".join(str(error).replace('in "<unicode string>",', "at").split())
+        hint = "indent with spaces, not tabs, and put a plain space after each colon"
+        raise InputError(file, why, "YAML or JSON", f"{file} is not YAML or JSON: {bounded(why)}; {hint}") from None
+
+
+def _unreadable(name: str, error: OSError) -> SiteError:
+    return SiteError(f"{name} cannot be read: {error.strerror or error}")
+
+
+def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.environ) -> list[Located]:
+    """Return ``items`` with the secrets that they refer to. Raises InputError."""
+    return [Located(resolved(each.item, partial(_secret, each, variables)), each.file) for each in items]
+
+
+def _secret(owner: Located, variables: Mapping[str, str], field: str, source: str, name: str) -> str:
+    where = f"{owner.file}: {owner.item.kind} {owner.item.id}: {field}"
+    if source == ENV:
+        found, allowed = variables.get(name, ""), "a variable that is set and not empty"
+    else:
+        path = Path(owner.file).parent / name
+        try:
+            found, allowed = "".join(lines_of(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
+        except OSError as error:
+            found, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
+    # Empty is what a CI system gives for a secret that it lacks.
+    if not found:
+        raise InputError(where, {source: name}, allowed)
+    return found

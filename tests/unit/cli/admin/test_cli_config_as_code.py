@@ -1,0 +1,44 @@
+"""``canopsis config export``, ``plan`` and ``apply``: what they refuse before they change anything."""
+
+from __future__ import annotations
+
+import pytest
+
+from canopsis.cli.admin import config
+
+SERVER = "kind: mail-server\nid: default\npassword: "
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        (SERVER + "{$env: NO_SUCH_SECRET}", [], "site.yml: mail-server default: password: {'$env': 'NO_SUCH_SECRET'}"),
+        (SERVER + "{$file: none}", [], "none: No such file"),
+        (SERVER + "{$file: empty}", [], "a file that is not empty"),
+        ("# nothing", ["--prune"], "files with at least one item"),
+        (SERVER + "x", ["--kind", "table"], "files with at least one item"),
+        (SERVER + "x", ["--prune-windows"], "--prune-windows needs --prune"),
+    ],
+)
+def test_bad_input_is_not_sent(api, capsys, tmp_path, case):
+    text, options, why = case
+    (tmp_path / "site.yml").write_text(text)
+    (tmp_path / "empty").write_text("\n")
+    (tmp_path / ".gitlab-ci.yml").write_text("stages: [plan]")
+    assert config.main(["apply", str(tmp_path), *options]) == 2
+    assert (why in capsys.readouterr().err, api.asked) == (True, [])
+
+
+def test_a_kind_that_is_left_out_is_named_and_its_file_is_kept(api, capsys, tmp_path):
+    (tmp_path / "roles.yml").write_text("mine")
+    api.answer([{"kind": "role", "name": "roles.yml", "count": 0, "left_out": "no right"}])
+    assert config.main(["export", str(tmp_path)]) == 0
+    assert (capsys.readouterr().err, (tmp_path / "roles.yml").read_text()) == ("role is left out: no right\n", "mine")
+
+
+def test_an_export_says_where_it_cannot_write(api, capsys, tmp_path):
+    (tmp_path / "file").touch()
+    api.answer([])
+    assert config.main(["export", str(tmp_path / "file" / "site.yml")]) == 1
+    assert "site.yml cannot be written" in capsys.readouterr().err
+    assert config.main(["export", "--json", str(tmp_path)]) == 2
