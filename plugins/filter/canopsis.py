@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import pwd
@@ -36,6 +37,7 @@ from ansible.module_utils.canopsis_secrets import names_for, needed  # noqa: E40
 # What a run itself makes of a host and no inventory gives.
 RUNTIME = ("preflight_host", "preflight_seen", "preflight_findings", "preflight_site", "rabbitmq_seen")
 ROLES = Path(__file__).resolve().parents[2] / "roles"
+CONFIG_SUFFIXES = (".yml", ".yaml", ".json", ".csv", ".tsv")
 
 
 def site_user(default: str) -> str:
@@ -122,6 +124,28 @@ def endpoint(url: str, kind: str) -> dict[str, Any]:
         variable = {"amqp": "canopsis_amqp_url", "mongodb": "canopsis_mongodb_url"}[kind]
         raise AnsibleFilterError(f"{variable} {error}") from error
     return parts
+
+
+def config_contents(paths: Iterable[str]) -> list[dict[str, str]]:
+    """Return name and content, in Base64, of the controller's files; of a folder, those that ``canopsis config`` reads.
+
+    Raises AnsibleFilterError.
+    """
+    try:
+        files = [file for path in paths for file in _config_files(Path(path).expanduser())]
+        return [{"name": str(each), "content": base64.b64encode(each.read_bytes()).decode()} for each in files]
+    except OSError as error:
+        raise AnsibleFilterError(
+            f"webserver_config_files: {error.filename} cannot be read: {error.strerror}"
+        ) from error
+
+
+def _config_files(path: Path) -> list[Path]:
+    if not path.is_absolute():
+        raise AnsibleFilterError(f"webserver_config_files: {path} is relative: begin it with {{{{ inventory_dir }}}}/")
+    if not path.is_dir():
+        return [path]
+    return sorted(each for each in path.glob("[!.]*") if each.suffix.lower() in CONFIG_SUFFIXES)
 
 
 def quoted(value: object) -> str:
@@ -324,6 +348,7 @@ class FilterModule:
             "canopsis_reach_findings": reach_findings,
             "canopsis_names": names_of,
             "canopsis_endpoint": endpoint,
+            "canopsis_config_contents": config_contents,
             "canopsis_quoted": quoted,
             "canopsis_secret_kinds": names_for,
             "canopsis_secret_names": secret_names,

@@ -22,4 +22,9 @@ webserver_commands_authkey: >-
   {{ ('commands' ~ webserver_admin_authkey) | hash('sha256')
      if groups['canopsis'] | default([]) | difference(groups['mongodb'] | default([])) | difference(groups['engines'] | default([]))
         | difference(groups['webserver'] | default([])) else '' }}
+webserver_config_files: []
+webserver_config_items: []
+webserver_config_secrets: {}
+webserver_config_kinds: []
+webserver_config_prune: false
 webserver_tls_ca: "{{ webserver_prefix ~ '/etc/ssl/ca.pem' if canopsis_tls | default(false) | bool else '' }}"

@@ -33,6 +33,12 @@ argument_specs:
       webserver_commands_name: {type: str, description: "The operator account that commands use on hosts with only a broker or collectd."}
       webserver_commands_authkey:
         {type: str, required: true, no_log: true, description: "That account's API key; empty if no host needs it."}
+      webserver_config_files:
+        {type: list, elements: str, description: "Rules, windows, roles and views to apply: files or folders on the controller."}
+      webserver_config_items: {type: list, elements: dict, description: "More items to apply, each with its kind and id."}
+      webserver_config_secrets: {type: dict, no_log: true, description: "Values for the references {$env: NAME} in these items, by name."}
+      webserver_config_kinds: {type: list, elements: str, description: "Apply only these kinds; empty: those of the items."}
+      webserver_config_prune: {type: bool, description: "Delete the other items of these kinds, except windows that others made."}
       webserver_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
       webserver_session_secret:
         {type: str, required: true, no_log: true, description: "Signs session cookies; must be the same on every web server."}

@@ -8,3 +8,7 @@
 
 - name: Start the service
   ansible.builtin.import_tasks: service.yml
+
+- name: Apply the configuration as code
+  ansible.builtin.import_tasks: apply.yml
+  tags: [webserver_config]

@@ -11,6 +11,8 @@ import pytest
 from ansible.errors import AnsibleFilterError
 from jinja2 import Undefined
 
+from canopsis.ops.formats.config_files import SUFFIXES
+
 Filters = dict[str, Callable[..., Any]]
 
 CHAIN: list[dict[str, Any]] = [
@@ -238,3 +240,14 @@ def test_parts_of_a_pem_file(filters, tmp_path):
 
 def test_a_pem_file_that_check_mode_did_not_make_is_empty(filters, tmp_path):
     assert filters["canopsis_pem"](str(tmp_path / "none.pem"), "key") == ""
+
+
+def test_the_controller_sends_the_files_that_the_command_would_read(filters, tmp_path):
+    for name in (*(f"a{suffix}" for suffix in SUFFIXES), "B.YML", ".hidden.yml", "README.md"):
+        (tmp_path / name).write_bytes(b"\xff")
+    sent = filters["canopsis_config_contents"]([str(tmp_path), str(tmp_path / "README.md")])
+    names = [*sorted(["B.YML", *(f"a{suffix}" for suffix in SUFFIXES)]), "README.md"]
+    assert sent == [{"name": str(tmp_path / name), "content": "/w=="} for name in names]
+    for path, why in (("site", "is relative"), (str(tmp_path / "none.yml"), "cannot be read")):
+        with pytest.raises(AnsibleFilterError, match=why):
+            filters["canopsis_config_contents"]([path])

@@ -25,6 +25,7 @@ EXPECTED = {
     "rabbitmq",
     "rabbitmq_cluster",
     "user",
+    "config",
     "source",
     "kernel",
     "smoke",

@@ -28,6 +28,7 @@ VERBS = {
     "boot",
     "cluster",
     "users",
+    "apply",
     "health",
     "expel",
     "recover",

@@ -1,0 +1,144 @@
+#!/usr/bin/python
+"""Apply rules, maintenance windows, roles and shared views."""
+
+from __future__ import annotations
+
+import base64
+import io
+import os
+from pathlib import Path
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+
+DOCUMENTATION = r"""
+---
+module: canopsis_config
+short_description: Rules, maintenance windows, roles and shared views by desired state
+description:
+  - Does what C(canopsis config apply) does; in check mode, what C(canopsis config plan) does.
+  - If one item is refused, nothing is written. The diff shows each changed field, but no secret.
+  - Runs with the Python of the package canopsis, set by C(ansible_python_interpreter).
+options:
+  prefix: {description: The prefix of the site; its etc/client.conf names the API., type: path, required: true}
+  files: {description: Files or folders on the host., type: list, elements: path, default: []}
+  contents:
+    description: Files of the controller, as the filter C(canopsis_config_contents) returns them.
+    type: list
+    elements: dict
+    default: []
+  items: {description: "Items, each with its kind and id.", type: list, elements: dict, default: []}
+  secrets: {description: "Values for C($env) references, before the environment.", type: dict, default: {}}
+  kinds: {description: "Only these kinds; by default, those of the items.", type: list, elements: str, default: []}
+  prune: {description: Delete the other items of these kinds., type: bool, default: false}
+  prune_windows: {description: "With prune, also delete the windows that others made.", type: bool, default: false}
+author: [Canopsis]
+"""
+
+EXAMPLES = r"""
+- name: Apply the rules of the site
+  canopsis_config:
+    prefix: /opt/canopsis
+    contents: "{{ [inventory_dir ~ '/site'] | canopsis_config_contents }}"
+    secrets:
+      SMTP_PASSWORD: "{{ vault_smtp_password }}"
+    prune: true
+  vars:
+    ansible_python_interpreter: /opt/canopsis/opt/canopsis/current/bin/python
+  run_once: true
+"""
+
+RETURN = r"""
+steps:
+  description: What was done, such as C(create table owners).
+  type: list
+  elements: str
+  returned: always
+"""
+
+try:
+    from canopsis.errors import CanopsisError, SiteAwayError
+    from canopsis.formats.encodings import text_of
+    from canopsis.ops.client import config
+    from canopsis.ops.formats.config_files import Located, documents_of, items_in, items_of, with_secrets
+    from canopsis.ops.prefix import Prefix
+
+    PROBLEM = ""
+except ImportError as error:
+    PROBLEM = f"{error}: run this module with the Python of the package canopsis (ansible_python_interpreter)"
+
+HIDDEN = ("contents", "items")
+"""Arguments with a few secrets among much that the diff must show."""
+
+ARGUMENTS: dict[str, Any] = {
+    "prefix": {"type": "path", "required": True},
+    "files": {"type": "list", "elements": "path", "default": []},
+    "contents": {"type": "list", "elements": "dict", "default": [], "no_log": True},
+    "items": {"type": "list", "elements": "dict", "default": [], "no_log": True},
+    "secrets": {"type": "dict", "default": {}, "no_log": True},
+    "kinds": {"type": "list", "elements": "str", "default": []},
+    "prune": {"type": "bool", "default": False},
+    "prune_windows": {"type": "bool", "default": False},
+}
+
+
+def take_params(module: AnsibleModule) -> dict[str, Any]:
+    """Return the arguments, and remove those with secrets from what Ansible reports.
+
+    no_log has kept them out of the host's log. From here on it would mask every id and value in the diff.
+    """
+    params = dict(module.params)
+    module.params.update(dict.fromkeys((*HIDDEN, "secrets"), "(not shown)"))
+    module.no_log_values.clear()
+    module.no_log_values.update(str(each) for each in params["secrets"].values() if each)
+    return params
+
+
+def wanted(params: dict[str, Any]) -> list[Located]:
+    """Return the items of all arguments, with their secrets. Raises InputError, SiteError."""
+    found = items_in(params["files"]) + items_of("items", params["items"])
+    for each in params["contents"]:
+        lines = text_of(io.BufferedReader(io.BytesIO(base64.b64decode(each["content"]))))
+        found += items_of(each["name"], documents_of(each["name"], lines))
+    given = {name: str(value) for name, value in params["secrets"].items() if value is not None}
+    kinds = params["kinds"]
+    return with_secrets([each for each in found if not kinds or each.item.kind in kinds], {**os.environ, **given})
+
+
+def run(module: AnsibleModule, params: dict[str, Any]) -> dict[str, Any]:
+    """Plan or apply, and return the result. Raises CanopsisError."""
+    items = wanted(params)
+    options = {name: params[name] for name in ("kinds", "prune", "prune_windows")}
+    api = config.connect(Prefix(Path(params["prefix"])))
+    plan = config.send(api, "plan" if module.check_mode else "apply", items, options)
+    if plan.refused:
+        module.fail_json(msg="\n".join([*config.refusals(plan, items), "nothing was written"]))
+    steps = [f"{each.action} {each.kind} {each.id}" for each in plan.changes]
+    diff = {"prepared": "".join(f"{line}\n" for line in plan.lines())}
+    return {"changed": bool(steps), "steps": steps, "msg": plan.summary(), "diff": diff}
+
+
+def main() -> None:
+    """Run the module."""
+    module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
+    params = take_params(module)
+    if PROBLEM:
+        _give_up(module, PROBLEM)
+    try:
+        module.exit_json(**run(module, params))
+    except SiteAwayError as error:
+        _give_up(module, str(error))
+    except CanopsisError as error:
+        module.fail_json(msg=str(error))
+
+
+def _give_up(module: AnsibleModule, why: str) -> None:
+    if not module.check_mode:
+        module.fail_json(msg=why)
+    # The real run would first update and start the web server.
+    module.warn(f"the configuration cannot be compared now: {why}")
+    module.exit_json(changed=False, steps=[])
+
+
+if __name__ == "__main__":
+    main()
