@@ -6,6 +6,7 @@
  */
 import { Alarms } from "./alarms/screen.js";
 import { HeartbeatCall } from "./lists/heartbeat.js";
+import { Config } from "./config/screen.js";
 import { Roles } from "./lists/roles.js";
 import { Status } from "./lists/status.js";
 import { Maintenance } from "./maintenance/screen.js";
@@ -32,6 +33,7 @@ export const SCREENS = [
   { name: "status", title: "Status", group: "Site", path: "/api/v1/status", view: Status },
   { name: "dead-letters", title: "Dead letters", group: "Site", path: "/api/v1/dead-letters", columns: "received engine reason field count replayed discarded" },
   { name: "notifications", title: "Sent notifications", group: "Site", path: "/api/v1/notifications", columns: "created state rule entity_id happened attempts reason receipt" },
+  { name: "config", title: "Configuration", group: "Site", path: "/api/v1/config", view: Config },
   { name: "audit", title: "Audit trail", group: "Site", path: "/api/v1/audit", columns: "at user right path status reason address" },
   { name: "users", title: "Users", group: "Access", path: "/api/v1/users", columns: "id full_name roles enabled source last_login" },
   { name: "roles", title: "Roles", group: "Access", path: "/api/v1/roles", columns: "id description rights perimeter facts updated", view: Roles },
