@@ -1,0 +1,182 @@
+"""Edits: what a person or an import asks for one entity, checked.
+
+Facts are flat here, by the names that ``pinned`` has too: ``team``, ``tags``, ``infos.site``. None removes one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import lru_cache
+from typing import Any, Literal
+
+import msgspec
+
+from canopsis.core.entities.entity import connector_id, id_of, names_in
+from canopsis.core.entities.facts import (
+    INFO_NAMES,
+    INFO_VALUES,
+    INFOS,
+    MOST_INFOS,
+    MOST_PARENTS,
+    Info,
+    host_of,
+    info_of,
+    is_info_name,
+)
+from canopsis.core.events.fields import MAX_TAGS
+from canopsis.core.text import NAMES, is_name, name_of, whole
+from canopsis.errors import InputError
+
+Facts = dict[str, Any]
+
+INFO = f"{INFOS}."
+"""Begins the name of a fact that is an info."""
+
+NAMING = ("component", "resource", "entity_id")
+GIVEN = ("enabled", "team", "owner", "tags", "parents", INFOS)
+"""The fields of an entity in a request or a file: those that say which it is, and its facts."""
+
+Action = Literal["set", "create", "update", "delete", "ensure", "unlink", "release"]
+"""``set`` creates or updates. The last three follow from other edits: ``ensure`` makes a host that is only named,
+``unlink`` takes the ``parents`` of the edit away, and ``release`` takes back what the origin of an import gave."""
+
+KINDS = ("component:", "resource:", "connector:")
+"""How entity ids begin."""
+
+_IDS = "component:HOST, resource:HOST/SERVICE or connector:TYPE/NAME; in a name, / is %2F and % is %25"
+
+
+class Edit(msgspec.Struct, frozen=True, array_like=True):
+    """One entity, and what to do with it. ``place`` says where it stands in a file, as in ``line 5``."""
+
+    id: str
+    action: Action = "set"
+    facts: Facts = msgspec.field(default_factory=dict)
+    place: str = ""
+
+
+def edit_of(given: Mapping[str, object], action: Action = "set", place: str = "") -> Edit:
+    """Return the edit that an object with the fields ``NAMING`` and ``GIVEN`` asks for. Raises InputError."""
+    for name in given.keys() - {*NAMING, *GIVEN}:
+        raise InputError(name, given[name], f"the fields {', '.join((*NAMING, *GIVEN))}; put other values in infos")
+    entity_id = _named(*map(given.get, NAMING))
+    facts: Facts = {name: read(name, given[name]) for name, read in _READERS.items() if name in given}
+    if facts.get("parents"):
+        # The API shows the host of a service among its parents, so clients send it back.
+        facts["parents"] = [each for each in facts["parents"] if id_of(each) != host_of(entity_id)] or None
+    return Edit(entity_id, action, facts | _infos(given.get(INFOS, {})), place)
+
+
+def located(place: str, error: InputError, field: str = "") -> InputError:
+    """Return ``error`` with its ``place`` in a file; ``field`` is what the file calls its field."""
+    where = ", ".join(filter(None, (place, field or error.field)))
+    made = InputError(where, None, error.allowed, f"{where}: {error.value} is refused; allowed: {error.allowed}")
+    made.value = error.value
+    return made
+
+
+def host_named(text: str) -> str:
+    """Return the name of the host that ``text`` gives by name or by id; empty for any other entity."""
+    if not text.startswith(KINDS):
+        return text
+    kind, name, rest = names_in(text)
+    return name if kind == "component" and rest is None else ""
+
+
+def as_parent(name: str) -> str:
+    """Return how a host is written so that ``host_named`` reads it."""
+    return id_of(name) if name.startswith(KINDS) else name
+
+
+def _named(component: object, resource: object, entity_id: object) -> str:
+    if entity_id is None:
+        return id_of(_name("component", component), _optional("resource", resource))
+    found = _canonical(entity_id) if isinstance(entity_id, str) else ""
+    if found != entity_id or not found:
+        raise InputError("entity_id", entity_id, _IDS)
+    if (component, resource) != (None, None) and _named(component, resource, None) != found:
+        raise InputError("entity_id", entity_id, "the id of the component and resource beside it, or none")
+    return found
+
+
+def _canonical(entity_id: str) -> str:
+    kind, first, second = names_in(entity_id)
+    if not is_name(first) or not (second is None or is_name(second)):
+        return ""
+    return connector_id(first, second) if kind == "connector" and second else id_of(first, second)
+
+
+def _name(field: str, value: object) -> str:
+    found = value if is_name(value) else name_of(value) if isinstance(value, str) else ""
+    if not found:
+        raise InputError(field, value, NAMES)
+    return found
+
+
+def _optional(field: str, value: object) -> str | None:
+    return None if value is None or value == "" else _name(field, value)
+
+
+def _names(field: str, value: object, most: int) -> list[str]:
+    if value is not None and (not isinstance(value, list) or len(value) > most):
+        raise InputError(field, value, f"a list of at most {most} names")
+    return [_name(field, each) for each in value or ()]
+
+
+def _tags(field: str, value: object) -> list[str] | None:
+    return sorted({*_names(field, value, MAX_TAGS)}) or None
+
+
+def _parents(field: str, value: object) -> list[str] | None:
+    found = {name_of(host_named(each)) for each in _names(field, value, MOST_PARENTS)}
+    if "" in found:
+        raise InputError(field, value, "hosts, each by its name or as component:NAME")
+    return sorted(found) or None
+
+
+def _enabled(field: str, value: object) -> bool | None:
+    """Return False, or None: being enabled is the absence of a fact."""
+    if value is not None and not isinstance(value, bool):
+        raise InputError(field, value, "true or false")
+    return False if value is False else None
+
+
+_READERS: Mapping[str, Callable[[str, object], object]] = {
+    "enabled": _enabled,
+    "team": _optional,
+    "owner": _optional,
+    "tags": _tags,
+    "parents": _parents,
+}
+
+
+def _infos(given: object) -> Facts:
+    if not isinstance(given, dict):
+        raise InputError(INFOS, given, "an object with a value for each name; null as a value removes that info")
+    found = {_fact(name): None if value is None else _info(name, value) for name, value in given.items()}
+    if len(found) > MOST_INFOS:
+        check_count(found)
+    return found
+
+
+def check_count(facts: Facts) -> None:
+    """Raise InputError if ``facts`` have more infos than an entity may have."""
+    count = sum(name.startswith(INFO) and value is not None for name, value in facts.items())
+    if count > MOST_INFOS:
+        raise InputError(INFOS, f"{count} infos", f"at most {MOST_INFOS} for an entity")
+
+
+@lru_cache(4096)
+def _fact(name: str) -> str:
+    if not is_info_name(name):
+        raise InputError(INFOS, name, INFO_NAMES)
+    return INFO + name
+
+
+def _info(name: str, value: object) -> Info:
+    found = info_of(value)
+    if found is None:
+        raise InputError(INFO + name, value, INFO_VALUES)
+    if isinstance(found, list):
+        return list(map(whole, found))
+    return whole(found) if isinstance(found, str) else found

@@ -1,0 +1,132 @@
+"""What an edit may say, and what it makes of an entity."""
+
+import pytest
+
+from canopsis.core.entities.cycles import closing
+from canopsis.core.entities.edits import Edit, as_parent, edit_of, host_named, located
+from canopsis.core.entities.facts import MOST_INFOS, KnownEntity
+from canopsis.core.entities.records import Difference, Origin, Record, differences, edited, flat, nested
+from canopsis.errors import InputError
+
+HOST = "component:web1"
+PERSON, CMDB, WHOLE = Origin(), Origin("cmdb"), Origin("cmdb", whole=True)
+
+
+def after(record, origin=PERSON, action="set", **facts):
+    return edited(record, edit_of({"component": "web1"} | facts, action), origin)
+
+
+def test_an_edit_has_flat_facts_with_names_as_events_have_them():
+    given = {"component": " web1 ", "resource": "disk /", "team": "", "owner": "Zoe\u0308", "enabled": True}
+    given |= {"tags": ["b", "a", "b"], "parents": ["component:sw%2F1", "web1"], "infos": {"a.b": "\ud800", "c": None}}
+    facts = {"enabled": None, "team": None, "owner": "Zoë", "tags": ["a", "b"], "parents": ["sw/1"]}
+    assert edit_of(given) == Edit("resource:web1/disk %2F", "set", facts | {"infos.a.b": "\ufffd", "infos.c": None})
+
+
+@pytest.mark.parametrize("entity_id", [HOST, "resource:a%25/b%2F", "connector:nagios/poller1"])
+def test_an_id_names_an_entity_too(entity_id):
+    assert edit_of({"entity_id": entity_id, "component": None}).id == entity_id
+
+
+def test_an_id_may_stand_beside_the_same_names():
+    assert edit_of({"entity_id": HOST, "component": "web1"}).id == HOST
+
+
+@pytest.mark.parametrize(
+    ("given", "field"),
+    [
+        ({"component": None}, "component"),
+        ({"component": 7}, "component"),
+        ({"resource": "a\tb"}, "resource"),
+        ({"colour": "red"}, "colour"),
+        ({"entity_id": "component:web2"}, "entity_id"),
+        ({"entity_id": "resource:web1"}, "entity_id"),
+        ({"entity_id": "component:"}, "entity_id"),
+        ({"entity_id": 1}, "entity_id"),
+        ({"enabled": "no"}, "enabled"),
+        ({"tags": "a"}, "tags"),
+        ({"parents": ["a"] * 101}, "parents"),
+        ({"parents": ["resource:a/b"]}, "parents"),
+        ({"infos": None}, "infos"),
+        ({"infos": {"$set": 1}}, "infos"),
+        ({"infos": {"load": 1.5}}, "infos.load"),
+        ({"infos": {str(number): 1 for number in range(MOST_INFOS + 1)}}, "infos"),
+    ],
+)
+def test_a_bad_edit_is_refused_by_its_field(given, field):
+    with pytest.raises(InputError) as refused:
+        edit_of({"component": "web1"} | given)
+    assert refused.value.field == field
+
+
+def test_an_error_gets_its_place_in_the_file():
+    error = located("line 3", InputError("team", "x", "y"), "column Équipe")
+    assert (str(error), error.value) == ("line 3, column Équipe: 'x' is refused; allowed: y", "'x'")
+
+
+@pytest.mark.parametrize("name", ["web1", "component:odd", "resource:a/b"])
+def test_any_host_can_be_written_as_a_parent(name):
+    assert host_named(as_parent(name)) == name
+
+
+def test_facts_are_flat_and_nested_again():
+    known = KnownEntity({"a.b": 0}, enabled=False, tags=("b", "a"), team="web")
+    assert flat(known) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos.a.b": 0}
+    assert nested(flat(known)) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos": {"a.b": 0}}
+
+
+def test_true_differs_from_one_and_no_value_of_enabled_is_true():
+    found = differences({"infos.a": 1, "team": "x"}, {"infos.a": True, "team": "x", "enabled": False})
+    assert found == [Difference("enabled", before=True, after=False), Difference("infos.a", before=1, after=True)]
+
+
+def test_only_what_changes_is_pinned_and_removing_unpins():
+    record = after(Record({"team": "web", "owner": "ann"}), team="web", owner="bob", infos={"site": "paris"})
+    assert record.pinned == {"owner", "infos.site"}
+    assert after(record, owner=None) == Record({"team": "web", "infos.site": "paris"}, frozenset({"infos.site"}))
+
+
+@pytest.mark.parametrize("action", ["delete", "unlink", "release"])
+def test_taking_away_makes_no_entity(action):
+    assert after(None, action=action) is None
+
+
+def test_a_named_host_is_made_bare_and_belongs_to_no_import():
+    assert after(None, CMDB, "ensure") == Record()
+
+
+def test_an_update_needs_an_entity():
+    with pytest.raises(InputError, match="use the action set"):
+        after(None, action="update")
+
+
+def test_unlinking_the_last_parent_unpins():
+    record = after(None, CMDB, parents=["a", "b"])
+    record = after(record, action="unlink", parents=["a"])
+    assert (record.facts, record.pinned) == ({"parents": ["b"]}, {"parents"})
+    assert after(record, action="unlink", parents=["b"]) == Record(imported={"cmdb": frozenset()})
+
+
+def test_infos_are_counted_with_those_that_are_there():
+    full = after(None, team="web", infos={str(number): 1 for number in range(MOST_INFOS)})
+    assert after(full, owner="ann", infos={"0": None, "new": 1}).facts["infos.new"] == 1
+    with pytest.raises(InputError, match="201 infos"):
+        after(full, infos={"new": 1})
+
+
+def test_a_whole_import_takes_back_only_what_is_still_its_own():
+    given = dict.fromkeys(("own", "by_hand", "shared", "of_events"), 1)
+    record = after(Record({"infos.of_events": 1}), CMDB, infos=given)
+    record = after(after(record, infos={"by_hand": 2}), Origin("other"), infos={"shared": 1})
+    assert after(record, CMDB, team="web").facts.keys() == {"team", *(f"infos.{name}" for name in given)}
+    left = {"infos.by_hand": 2, "infos.shared": 1, "infos.of_events": 1}
+    assert after(record, WHOLE).facts == left
+    released = after(record, WHOLE, "release")
+    assert (released.facts, [*released.imported]) == (left, ["other"])
+
+
+def test_only_a_new_link_is_blamed_for_a_cycle():
+    parents = {"a": ["b"], "b": ["a"], "c": ["d"], "d": ["e"], "e": ["c"], "f": ["a"]}
+    assert closing(parents, {("d", "e"), ("f", "a")}) == ("d", "e")
+    assert closing(parents, {("f", "a")}) is None
+    assert closing({"a": ["a"]}, {("a", "a")}) == ("a", "a")
