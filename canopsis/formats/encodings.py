@@ -7,6 +7,7 @@ import io
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 _MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _FOREIGN = "canopsis.windows-1252"
@@ -22,7 +23,7 @@ def _of_windows(error: UnicodeError) -> tuple[str, int]:
 codecs.register_error(_FOREIGN, _of_windows)
 
 
-def text_of(file: io.BufferedReader) -> io.TextIOWrapper:
+def text_of(file: io.BufferedReader[Any]) -> io.TextIOWrapper:
     """Return the text of ``file``, its line ends as they are."""
     encoding = "utf-16" if file.peek(2)[:2] in _MARKS else "utf-8-sig"
     return io.TextIOWrapper(file, encoding, _FOREIGN, newline="")
@@ -32,4 +33,4 @@ def lines_of(name: str) -> Iterator[str]:
     """Yield the lines of a file, or of the standard input (``-``), as they come. Raises OSError."""
     # Not the text of sys.stdin: its encoding follows the locale.
     with sys.stdin.buffer if name == "-" else Path(name).open("rb") as file:
-        yield from text_of(file if isinstance(file, io.BufferedReader) else io.BufferedReader(file))  # type: ignore[type-var]
+        yield from text_of(file if isinstance(file, io.BufferedReader) else io.BufferedReader(file))

@@ -1,0 +1,1 @@
+"""Files of entities, read for an import and written by an export."""

@@ -1,0 +1,137 @@
+"""Files of entities, as people and other programs save them."""
+
+import json
+
+import pytest
+from hypothesis import example, given
+from hypothesis import strategies as st
+
+from canopsis.core.entities.edits import Edit, edit_of
+from canopsis.core.text import is_name
+from canopsis.errors import InputError
+from canopsis.formats import json_items
+from canopsis.formats.entities import cells, files, objects, sheets
+
+TRICKY = st.sampled_from(["=1+1", "'=1", "-5", "007", "42", "TRUE", "Total", '["a"]', '" "', "a,b", "'", "team", "Ab"])
+NAMES = (TRICKY | st.text(min_size=1, max_size=8)).filter(is_name)
+TEXTS = TRICKY | st.text(max_size=8)
+INFOS = TEXTS | st.booleans() | st.integers(1 - 2**63, 2**63 - 1) | st.lists(TEXTS, max_size=2)
+ENTITIES = st.fixed_dictionaries(
+    {"component": NAMES, "enabled": st.booleans()},
+    optional={
+        "resource": NAMES,
+        "team": NAMES,
+        "tags": st.lists(NAMES, min_size=1, max_size=3),
+        "infos": st.dictionaries(NAMES.filter(lambda name: name[0] != "$"), INFOS, max_size=3),
+    },
+)
+
+
+def read(text, encoding="utf-8"):
+    return list(files.read([text.encode(encoding)]))
+
+
+def facts(edit):
+    return {name: (value, type(value)) for name, value in edit.facts.items() if value is not None}
+
+
+@given(ENTITIES, st.sampled_from(",;"))
+@example({"component": "a", "enabled": True, "infos": {"x": "a\rb", "y": " ", "z": "", "infos.x": "a\x00b"}}, ",")
+def test_what_is_written_reads_back_the_same(entity, separator):
+    wanted = edit_of(entity)
+    for pieces in (sheets.write([[entity]], [*entity.get("infos", ())], separator), objects.write([[], [entity]])):
+        [found] = files.read(pieces)
+        assert (found.id, facts(found)) == (wanted.id, facts(wanted))
+
+
+@given(st.sampled_from("=+-@\t\r "), st.text(max_size=5))
+def test_no_text_becomes_a_formula(sign, rest):
+    assert cells.of_value(sign + rest)[0] in "'\""
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+def test_a_french_spreadsheet_is_read_however_it_is_cut(encoding):
+    text = "Parc 2026\r\n\r\nNom d'hôte;SERVICE;Équipe;Actif;Étiquettes;N° de Série;infos.Baie\r\n"
+    text += "web1;;Réseau;NON;a, b;007;42\r\n;;;;;;\r\nTotal;;;;;;42\r\n"
+    data = text.encode(encoding)
+    edit, skipped = files.read(data[at : at + 1] for at in range(len(data)))
+    said = {"team": "Réseau", "enabled": False, "tags": ["a", "b"], "infos.n°_de_série": "007", "infos.Baie": 42}
+    assert edit == Edit("component:web1", "set", said, "line 4")
+    assert skipped.startswith("line 6: skipped, because Total is a row of sums")
+
+
+@pytest.mark.parametrize(
+    ("cell", "value"),
+    [("1.50", "1.50"), ("+33", "+33"), ("9" * 19, "9" * 19), ("'s-Gravenhage", "'s-Gravenhage"), ("[a]", "[a]")],
+)
+def test_what_is_not_plainly_typed_stays_as_it_is(cell, value):
+    assert cells.value_in(cell) == value
+
+
+def test_each_bad_row_is_named_by_line_and_column():
+    found = read("Host,Enabled,Note\nweb1,perhaps,\n,yes,x\nweb3\nweb4,," + "x" * 5000)
+    assert [each.field for each in found] == [
+        "line 2, column Enabled",
+        "line 3, column Host",
+        "line 4",
+        "line 5, column Note",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("name,team\nweb1,web", "one of which is host"),
+        ("host,Hostname\na,b", "one column for component"),
+        ("host,$x\na,b", "does not begin with"),
+        ("PK\x03\x04", "save the sheet as CSV"),
+        ('{"entities": [\n {"host": "a"},\n {"host": b}]}', "line 3, column 11"),
+        ('[{"host": "a"}', "the end of the file"),
+        ("{entities: []}", "a name in double quotes"),
+        ("[" * 100_000, "less nesting"),
+    ],
+    ids=lambda each: each[:20],
+)
+def test_a_file_that_cannot_be_read_says_why(text, said):
+    with pytest.raises(InputError, match=said):
+        read(text)
+
+
+@pytest.mark.parametrize("text", ['[{"Host":"a"},\n{"host":"b"}]', '{"host":"a"}\n{"host":"b"}\n'])
+def test_json_may_be_an_array_or_a_line_for_each(text):
+    assert [(each.id, each.place) for each in read(text)] == [
+        ("component:a", "line 1, item 1"),
+        ("component:b", "line 2, item 2"),
+    ]
+
+
+def test_json_is_read_across_chunks():
+    text = '{"total": 12345, "cis": [\n{"a": "b"},\n 678], "none": []}'
+    assert list(json_items.items(iter(text), ["cis", "none"])) == [(2, {"a": "b"}, "cis"), (3, 678, "cis")]
+
+
+def test_the_items_of_canopsis_4_become_edits():
+    infos = {"site": {"name": "site", "description": "Where", "value": "paris"}, "rack": 7}
+    cis = [
+        {"action": "set", "name": "web1", "type": "component", "infos": infos, "category": "shop", "enabled": True},
+        {"action": "update", "_id": "disk /var/web1", "name": "disk /var", "type": "resource", "component": "web1"},
+        {"action": "disable", "name": "load", "type": "resource", "component": "web1"},
+        {"action": "delete", "_id": "ping/web2"},
+        {"action": "enable", "_id": "nagios/n1", "type": "connector"},
+        {"action": "set", "name": "shop", "type": "service"},
+        {"action": "rename", "name": "web3"},
+    ]
+    *edits, service, unknown, links = read(json.dumps({"links": [{}], "cis": cis}))
+    said = {"enabled": None, "infos.category": "shop", "infos.site": "paris", "infos.rack": 7}
+    assert [(each.id, each.action, each.facts) for each in edits] == [
+        ("component:web1", "set", said),
+        ("resource:web1/disk %2Fvar", "update", {}),
+        ("resource:web1/load", "update", {"enabled": False}),
+        ("resource:web2/ping", "delete", {}),
+        ("connector:nagios/n1", "update", {"enabled": None}),
+    ]
+    assert ("item 6: skipped" in service, unknown.field, links[:15]) == (
+        True,
+        "line 1, item 7, action",
+        "skipped 1 links",
+    )
