@@ -25,6 +25,7 @@ COMMANDS = {
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "maintenance": SubCommand("daily.maintenance.verbs", "plan, preview, list or end maintenance windows"),
     "availability": SubCommand("daily.availability", "show how long a host or service was in each state"),
+    "entities": SubCommand("daily.entities", "list, change, import or export hosts and services"),
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),
     "heartbeat": SubCommand("daily.heartbeat", "report that a cron job or a backup has run"),
     "api": SubCommand("daily.api", "call the API: METHOD PATH [--data JSON]"),

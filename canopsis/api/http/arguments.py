@@ -44,7 +44,9 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     found = {each.name: _parameter(each) for each in fields if each.name != _PAGING}
     if issubclass(kind, Query) and kind.PAGED:
         paging = *_sorting(kind.LIST), _LIMIT, _START, *([_AFTER] if kind.LIST.by_key else [])
-        found |= {each.name: each for each in (*paging, *([_TEXT] if search.REST in found else []))}
+        found |= {each.name: each for each in paging}
+    if issubclass(kind, Query) and search.REST in found:
+        found[_TEXT.name] = _TEXT
     return found
 
 

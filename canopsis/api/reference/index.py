@@ -88,7 +88,8 @@ def meant(path: str, known: Sequence[str]) -> str:
 
 
 def _fits(path: str, shown: str) -> bool:
-    return re.fullmatch(re.sub(r"\{[^}]*\}", "[^/]+", shown), path) is not None
+    # Not any word is the id of an entity: /entity/basics of Canopsis 4 means the list.
+    return re.fullmatch(re.sub(r"\{[^}]*\}", "[^/]+", shown.replace("{entity_id}", "[^/]+:[^/]+")), path) is not None
 
 
 def _endpoints() -> tuple[Endpoint, ...]:

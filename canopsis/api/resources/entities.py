@@ -1,7 +1,8 @@
-"""List entities: the connectors, components and resources that events are about."""
+"""Entities: the connectors, components and resources that events are about, and what is known of them."""
 
 from __future__ import annotations
 
+from canopsis.api.handlers.inventory import comments, exports, facts, imports
 from canopsis.api.http.endpoints import Resource
 from canopsis.store import entities
 from canopsis.store.entities import Entity, EntityQuery
@@ -9,3 +10,5 @@ from canopsis.store.entities import Entity, EntityQuery
 resource = Resource("entities", service="entities")
 
 resource.listing("/entities", "List entities, by id.", entities.listing, EntityQuery, answer=Entity)
+
+FACTS, COMMENTS, IMPORTS, EXPORTS = facts.resource, comments.resource, imports.resource, exports.resource

@@ -14,12 +14,14 @@ from canopsis.core.entities.scope import Scope, within
 from canopsis.core.entities.selection import Members, Selection, Term
 from canopsis.core.matching import search, wildcards
 from canopsis.errors import InputError
-from canopsis.store.entities import COLLECTION
 from canopsis.store.filters import FactQuery
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import escape
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Paging, as_list, condition_of
+
+ENTITIES = "entities"
+"""The collection. It is named here because ``store/entities.py`` needs this module for its list."""
 
 MOST = 50_000
 """Hosts that meet one term, and services that differ from their hosts: each query carries their names."""
@@ -55,7 +57,7 @@ def narrowed(db: Store, query: FactQuery) -> Paging:
 
 def _found(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
     wanted = {"type": kind, "deleted": {"$in": [None, False]}} | condition
-    found = [each[field] for each in db[COLLECTION].find(wanted, {"_id": False} | {field: True}, limit=MOST + 1)]
+    found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MOST + 1)]
     if len(found) > MOST:
         allowed = f"a fact that at most {MOST} entities have without inheriting it: choose a rarer one"
         raise InputError(term.field, ", ".join(sorted(term.values)), allowed)

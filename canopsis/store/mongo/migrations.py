@@ -26,6 +26,7 @@ from canopsis.store import (
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
 from canopsis.store.coordination import fences, idempotency_keys, leases, poison_messages, tasks
 from canopsis.store.history import event_log
+from canopsis.store.inventory import comments, staging
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
@@ -41,6 +42,8 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     alarms.COLLECTION: alarms.INDEXES,
     alarm_steps.COLLECTION: (),
     entities.COLLECTION: entities.INDEXES,
+    comments.COLLECTION: comments.INDEXES,
+    staging.COLLECTION: staging.INDEXES,
     event_log.COLLECTION: event_log.INDEXES,
     dead_letters.COLLECTION: dead_letters.INDEXES,
     users.COLLECTION: users.INDEXES,

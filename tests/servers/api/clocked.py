@@ -46,9 +46,9 @@ class Clocked:
         key = AuthKey("main", hashlib.sha256(key_of(role).encode()).hexdigest())
         users.save(self.db, User(name=f"some-{role}", roles=[role], authkeys=[key]))
 
-    def call(self, method: str, path: str, body: object = None, role: str = "operator") -> Answer:
+    def call(self, method: str, path: str, body: object = None, role: str = "operator", headers: Any = None) -> Answer:
         """Send a request to a path below ``/api/v1``, unless it begins with ``/api/``; bytes are sent as they are."""
-        headers = {"X-Canopsis-Authkey": key_of(role)}
+        headers = {"X-Canopsis-Authkey": key_of(role)} | (headers or {})
         path = path if path.startswith("/api/") else f"/api/v1{path}"
         sent = {"data": body, "content_type": "application/json"} if isinstance(body, bytes) else {"json": body}
         got = self.client.open(path, method=method, headers=headers, **sent)

@@ -275,7 +275,7 @@ def things(store):
         ({"type": "resource"}, ["resource:h1/cpu", "resource:h1/mem"]),
         ({"name": "cpu"}, ["resource:h1/cpu"]),
         ({"component": "h1", "connector": "d/n"}, ["resource:h1/mem"]),
-        ({"parent": "component:h1", "paging": Paging(sort="-name")}, ["resource:h1/mem", "resource:h1/cpu"]),
+        ({"parent": ["component:h1"], "paging": Paging(sort="-name")}, ["resource:h1/mem", "resource:h1/cpu"]),
         ({"search": "h1 CP"}, ["resource:h1/cpu"]),
     ],
 )
@@ -408,7 +408,7 @@ INDEXED: dict[str, Call] = {
     "entities": lambda db: entities.listing(db, EntityQuery()),
     "entities of a type": lambda db: entities.listing(db, EntityQuery(type="resource", paging=Paging(sort="name"))),
     "entities of a component": lambda db: entities.listing(db, EntityQuery(component="h")),
-    "children": lambda db: entities.listing(db, EntityQuery(parent="component:h")),
+    "children": lambda db: entities.listing(db, EntityQuery(parent=["component:h"])),
     "known entities": lambda db: entities.known(db, ["a", "b"]),
     "dead letters": lambda db: dead_letters.listing(db, DeadLetterQuery()),
     "dead letters of an engine": lambda db: dead_letters.listing(db, DeadLetterQuery(engine="alarm")),

@@ -33,6 +33,7 @@ from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import Standing
 from canopsis.store.coordination import leases
 from canopsis.store.history import events
+from canopsis.store.inventory import exports
 from canopsis.store.metrics import Series
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
@@ -116,6 +117,10 @@ class FakeDatabase:
             alarms.listing: page,
             events.listing: page,
             entities.listing: page,
+            entities.show: lambda _id: None,
+            entities.matching: lambda *_query: {},
+            exports.info_names: lambda _condition: [],
+            exports.pages: lambda _condition: iter(()),
             entities.known: lambda _ids: {},
             entities.silent_sources: list,
             dead_letters.listing: page,

@@ -51,7 +51,7 @@ def test_filters_of_events(api, query, facts):
     [
         ("type=resource", {"type": "resource"}),
         ("name=disk&component=web1", {"name": "disk", "component": "web1"}),
-        ("connector=connector:a/b&parent=component:web1", {"connector": "connector:a/b", "parent": "component:web1"}),
+        ("connector=connector:a/b&parent=component:web1", {"connector": "connector:a/b", "parent": ["component:web1"]}),
         ("search=web", {"search": "web"}),
         ("sort=-created", {"paging": Paging(0, 50, "-created")}),
     ],

@@ -1,0 +1,1 @@
+"""The calls on entities: their facts, comments, imports and exports."""

@@ -1,0 +1,261 @@
+"""Import a file of entities.
+
+One request reads and checks the whole file, and writes no entity unless all of it is good. A large file comes in parts
+and is applied in batches, each a request of its own: none of them is large or long, and each may be sent again.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.handlers.inventory.facts import BATCH, refusal_of
+from canopsis.api.http.body import ANY, MAX_BODY, WORD, WORDS, Body
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
+from canopsis.core.entities.edits import Edit
+from canopsis.core.entities.records import Origin
+from canopsis.core.parameters import flag, integer, text
+from canopsis.core.structs import prepare
+from canopsis.errors import InputError, RequestError
+from canopsis.formats.entities import files
+from canopsis.formats.entities.files import MOST_PARTS, PART
+from canopsis.store.inventory import edits, plans, staging
+from canopsis.store.inventory.edits import EntityOutcome, Terms
+from canopsis.store.inventory.plans import Plan
+from canopsis.store.inventory.staging import Series
+
+resource = Resource("entity_imports", service="entities")
+
+MOST_ROWS = 250_000
+
+_BATCH_BYTES = 1 << 20
+_ROW_BYTES = 48
+"""What a plan keeps of a row, counted as bytes of a document."""
+
+_FILE = {"type": "string", "description": "CSV or JSON, in UTF-8, UTF-16 or Windows-1252."}
+_IMPORTS: dict[str, Any] = {"role": "admin", "subject": "entity_imports", "verb": "create", "bounded": True}
+_OUTCOMES = ("made", "changed", "unchanged", "deleted", "refused")
+
+
+class ImportQuery(msgspec.Struct, frozen=True):
+    """How a file is imported."""
+
+    origin: Annotated[str, text("A name for where such files come from, such as cmdb.", 64)] = ""
+    whole: Annotated[bool, flag("Also delete what this origin brought before and the file no longer has.")] = False
+    dry_run: Annotated[bool, flag("Only show what would change.")] = False
+    upload: Annotated[str, text("The file was sent in parts, under this name; the body is empty.", 64)] = ""
+    parts: Annotated[int, integer("With upload: the number of parts.", 1, MOST_PARTS)] = 1
+
+
+class ImportReport(msgspec.Struct):
+    """What an import or a batch did, or would do. ``entities`` leaves out the unchanged ones.
+
+    If ``batches`` is not 0, the file is good and nothing is done yet: send the batches 1 to ``batches`` of ``id``.
+    """
+
+    id: str
+    dry_run: bool
+    batches: int
+    counts: dict[str, int]
+    entities: list[EntityOutcome]
+    warnings: list[str]
+
+
+class UploadedPart(msgspec.Struct):
+    """A part that is kept for an hour; ``size`` is in bytes."""
+
+    number: int
+    size: int
+
+
+class _Batch(msgspec.Struct):
+    origin: Origin
+    dry_run: bool
+    edits: list[Edit]
+
+
+prepare(_Batch)
+
+
+class _Batches:
+    """Collects edits. The first batch is stored only if a second one follows."""
+
+    def __init__(self, call: Call, origin: Origin) -> None:
+        self._call = call
+        self._size = 0
+        self.series = Series("batch", call.backend.new_id(), call.user)
+        self.last = _Batch(origin, call.query.dry_run, [])
+        self.stored = 0
+
+    def add(self, edit: Edit) -> None:
+        if len(self.last.edits) == BATCH or self._size > _BATCH_BYTES:
+            self.store()
+        self.last.edits.append(edit)
+        self._size += len(msgspec.msgpack.encode(edit))
+
+    def store(self) -> None:
+        self.stored += 1
+        self._call.weigh(len(self.last.edits) * _ROW_BYTES)
+        self._call.ask(staging.put, self.series, self.stored, msgspec.msgpack.encode(self.last), self._call.now)
+        self.last.edits, self._size = [], 0
+
+
+@resource.post(
+    "/entity-imports",
+    "Import entities from CSV or JSON, or show what that would change.",
+    query=ImportQuery,
+    body=Body(_FILE, (ANY,), optional=True, limit=MAX_BODY),
+    answer=ImportReport,
+    answers={
+        200: "Done.",
+        202: "The file is good but large, and nothing is done yet: send its `batches`.",
+        400: "Nothing is imported; `errors` names the first bad rows.",
+    },
+    **_IMPORTS,
+)
+def import_entities(call: Call) -> Response:
+    """Check a file, and apply it if it is small."""
+    plan = Plan(call.scope, _origin(call.query))
+    batches = _Batches(call, plan.origin)
+    call.weigh(2 * PART)
+    _read(call, plan, batches)
+    following = call.ask(plans.complete, plan)
+    if plan.errors:
+        raise _refusal(plan)
+    for edit in following:
+        batches.add(edit)
+    if not batches.stored:
+        return one(_applied(call, batches.series.name, batches.last, plan.warnings))
+    batches.store()
+    call.changes["after"] = _terms(batches.last) | {"id": batches.series.name, "batches": batches.stored}
+    return one(
+        ImportReport(batches.series.name, call.query.dry_run, batches.stored, _counts([]), [], plan.warnings), 202
+    )
+
+
+@resource.post(
+    "/entity-imports/<import_id>/batches/<number>",
+    "Apply one batch of a large import, or show what it would change.",
+    segments={"import_id": "The id that the import answered with.", "number": "Number of the batch, from 1."},
+    answer=ImportReport,
+    answers={404: "There is no such batch; an import is kept for an hour."},
+    **_IMPORTS,
+)
+def import_batch(call: Call) -> Response:
+    """Apply a batch."""
+    name, number = call.path["import_id"], _number(call, 2 * MOST_ROWS)
+    data = call.ask(staging.get, Series("batch", name, call.user), number)
+    if data is None:
+        detail = f"you have no batch {number} of an import {name}; imports are kept for an hour: import the file again"
+        raise RequestError(404, detail, {"field": "import_id", "value": name})
+    call.weigh(2 * len(data))
+    return one(_applied(call, name, msgspec.msgpack.decode(data, type=_Batch), []))
+
+
+@resource.put(
+    "/entity-uploads/<upload>/<number>",
+    "Send one part of a large file, cut anywhere.",
+    segments={"upload": "A name of your choice for the file.", "number": "Number of the part, from 1."},
+    body=Body({"type": "string"}, (ANY,), limit=PART),
+    answer=UploadedPart,
+    audited=False,
+    **_IMPORTS,
+)
+def upload_part(call: Call) -> Response:
+    """Keep a part."""
+    series, number = Series("part", _word("upload", call.path["upload"]), call.user), _number(call, MOST_PARTS)
+    call.ask(staging.put, series, number, call.content.data, call.now)
+    return one(UploadedPart(number, len(call.content.data)))
+
+
+def _origin(query: ImportQuery) -> Origin:
+    if query.whole and not query.origin:
+        raise InputError("origin", "", "a name such as cmdb: a whole import deletes only what its origin brought")
+    return Origin(query.origin and _word("origin", query.origin), query.whole)
+
+
+def _word(field: str, value: str) -> str:
+    if not re.fullmatch(WORD, value):
+        raise InputError(field, value, WORDS)
+    return value
+
+
+def _number(call: Call, most: int) -> int:
+    given = call.path["number"]
+    if not re.fullmatch("[1-9][0-9]{0,8}", given) or int(given) > most:
+        raise InputError("number", given, f"1 to {most}")
+    return int(given)
+
+
+def _read(call: Call, plan: Plan, batches: _Batches) -> None:
+    for count, found in enumerate(files.read(_parts(call))):
+        if count == MOST_ROWS:
+            raise InputError("file", f"more than {MOST_ROWS} rows", "at most that many: split it, an origin for each")
+        if isinstance(found, str):
+            plan.warn(found)
+        elif isinstance(found, InputError):
+            plan.refuse(found)
+        else:
+            plan.add(found)
+            if not plan.errors:
+                batches.add(found)
+    # A truncated export of the origin must not delete all that it brought.
+    if plan.origin.whole and not plan.places and not plan.errors:
+        raise InputError("file", "no entities", "at least one in a whole import")
+
+
+def _parts(call: Call) -> Iterator[bytes]:
+    query: ImportQuery = call.query
+    if bool(query.upload) == bool(call.content.data):
+        raise InputError("body", f"{len(call.content.data)} bytes", "the file, or nothing if upload names its parts")
+    if not query.upload:
+        yield call.content.data
+        return
+    series = Series("part", _word("upload", query.upload), call.user)
+    for number in range(1, query.parts + 1):
+        data = call.ask(staging.get, series, number)
+        if data is None:
+            raise InputError("upload", query.upload, f"a file whose part {number} you sent within the last hour")
+        yield data
+
+
+def _refusal(plan: Plan) -> RequestError:
+    first = plan.errors[0]
+    more = f" (and {plan.error_count - 1} more)" if plan.error_count > 1 else ""
+    told = {"errors": list(map(str, plan.errors)), "error_count": plan.error_count}
+    return refusal_of(first, f"nothing is imported: {first}{more}", **told)
+
+
+def _applied(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
+    outcomes = call.ask(edits.apply, batch.edits, Terms(call.now, batch.origin, batch.dry_run), call.weigh)
+    shown = [each for each in outcomes if each.outcome != "unchanged"]
+    report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
+    call.changes["after"] = _terms(batch) | {"counts": report.counts}
+    if not batch.dry_run:
+        done = [each for each in shown if each.outcome != "refused"]
+        call.changes["before"] = {each.id: {c.fact: c.before for c in each.changes} for each in done if _was(each)}
+        call.changes["after"]["entities"] = {each.id: _after(each) for each in done}
+    return report
+
+
+def _was(outcome: EntityOutcome) -> bool:
+    return outcome.outcome != "made"
+
+
+def _after(outcome: EntityOutcome) -> dict[str, Any] | None:
+    return None if outcome.outcome == "deleted" else {each.fact: each.after for each in outcome.changes}
+
+
+def _terms(batch: _Batch) -> dict[str, Any]:
+    return {"origin": batch.origin.name, "whole": batch.origin.whole, "dry_run": batch.dry_run}
+
+
+def _counts(outcomes: list[EntityOutcome]) -> dict[str, int]:
+    return dict.fromkeys(_OUTCOMES, 0) | Counter(each.outcome for each in outcomes)

@@ -1,0 +1,273 @@
+"""``canopsis entities``: what is known of hosts and services."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from canopsis.cli.common import DONE, NOT_DONE, command, murmur, parser, say, show_json, table
+from canopsis.core.entities.edits import GIVEN, INFO, KINDS
+from canopsis.core.entities.entity import id_of, names_in
+from canopsis.core.entities.facts import INFOS, hosts_above
+from canopsis.core.matching import search
+from canopsis.errors import InputError, SiteError
+from canopsis.formats.entities import cells, sheets
+from canopsis.ops.client import entity_imports
+from canopsis.ops.client.apiclient import PREFIX, Answer, Api
+from canopsis.ops.configuration import files
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis entities list team:network infos.site:paris
+canopsis entities show web1                    a host; web1/disk is its service disk
+canopsis entities set web1 team=web site=paris tags=prod,linux parents=switch1
+canopsis entities set web1 site=               remove a value, so that events may set it again
+canopsis entities disable web1 web2/disk
+canopsis entities comment web1 "moves to Lyon in May"
+canopsis entities import hosts.csv --dry-run
+canopsis entities import cmdb.csv --origin cmdb --whole
+canopsis entities export --output hosts.csv type:component
+"""
+
+HEADER = ("ENTITY", "TYPE", "STATUS", "TEAM", "OWNER", "PARENTS", "TAGS", "INFOS")
+
+_PATH = f"{PREFIX}/entities"
+_ENTITY = "HOST, HOST/SERVICE, or an entity id"
+_SIGNS = {"made": "+", "changed": "~", "deleted": "-", "refused": "!"}
+
+Found = Mapping[str, Any]
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis entities``; return its exit code."""
+    args = _parse(argv)
+    run: Callable[[Api, argparse.Namespace], int] = args.run
+    return run(Api(files.client(Prefix.find())), args)
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    parse = parser("canopsis entities", "Show, change, import or export what is known of hosts and services.", EXAMPLES)
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
+
+    def verb(name: str, run: object, about: str, entities: str | int = 0) -> argparse.ArgumentParser:
+        found = verbs.add_parser(name, help=about, description=about)
+        found.set_defaults(run=run)
+        if entities:
+            found.add_argument("entities", nargs=entities, type=_entity_id, metavar="ENTITY", help=_ENTITY)
+        return found
+
+    listing = verb("list", _list, "list entities")
+    listing.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
+    show = verb("show", _show, "show an entity with its facts and comments", 1)
+    change = verb("set", _set, "change facts of an entity; an unknown entity is created", 1)
+    change.add_argument("facts", nargs="+", metavar="NAME=VALUE", help="team, owner, tags, parents, or an info")
+    verb("enable", _switch, "enable entities", "+")
+    verb("disable", _switch, "disable entities: resolve their alarms and drop their events", "+")
+    verb("delete", _delete, "delete entities; a host with its services", "+")
+    verb("comment", _comment, "comment on an entity", 1).add_argument("message", metavar="MESSAGE")
+    importing = _with_import_options(verb("import", _import, "import a CSV or JSON file"))
+    export = _with_export_options(verb("export", _export, "write a file that import reads"))
+    for each in (listing, export):
+        each.add_argument("words", nargs="*", metavar="WORD", help="words to search for, or NAME:VALUE")
+    for each in (listing, show, importing):
+        each.add_argument("--json", action="store_true", help="print JSON")
+    return parse.parse_args(argv)
+
+
+def _with_import_options(verb: argparse.ArgumentParser) -> argparse.ArgumentParser:
+    verb.add_argument("file", type=argparse.FileType("rb"), metavar="FILE", help="- for standard input")
+    verb.add_argument("--dry-run", action="store_true", help="only show what would change")
+    verb.add_argument("--origin", metavar="NAME", help="a name for where such files come from, such as cmdb")
+    verb.add_argument("--whole", action="store_true", help="also delete what this origin brought and no longer has")
+    return verb
+
+
+def _with_export_options(verb: argparse.ArgumentParser) -> argparse.ArgumentParser:
+    verb.add_argument("--output", "-o", type=Path, metavar="FILE", help="default: standard output")
+    verb.add_argument("--format", choices=("csv", "json"), help="default: json for a FILE that ends in .json, else csv")
+    verb.add_argument("--semicolons", action="store_true", help="separate cells as French or German Excel expects")
+    return verb
+
+
+def _entity_id(text: str) -> str:
+    if text.startswith(KINDS):
+        return text
+    host, slash, service = text.partition("/")
+    return id_of(host, service if slash else None)
+
+
+def _path(entity_id: str) -> str:
+    return f"{_PATH}/{quote(entity_id, safe='')}"
+
+
+def _good(answer: Answer) -> Answer:
+    if not answer.good:
+        raise SiteError(answer.problem())
+    return answer
+
+
+def _list(api: Api, args: argparse.Namespace) -> int:
+    page = _good(api.call("GET", _PATH, query={"q": search.write(args.words) or None, "limit": args.limit})).json()
+    if args.json:
+        show_json(page["data"])
+        return DONE
+    say(table(HEADER, map(_row, page["data"])) if page["data"] else "no entities")
+    if "next" in page:
+        murmur(
+            f"{len(page['data'])} of {page['total']}{'' if page.get('exact', True) else '+'}; raise --limit for more"
+        )
+    return DONE
+
+
+def _row(entity: Found) -> tuple[str, ...]:
+    facts = _facts(entity["_id"], entity.get("inherited", {}))
+    for name, value in _facts(entity["_id"], entity).items():
+        facts[name] = value + facts.get(name, []) if name in ("tags", "parents") else value
+    infos = " ".join(
+        f"{name.removeprefix(INFO)}={_text(each)}" for name, each in facts.items() if name.startswith(INFO)
+    )
+    status = "disabled" if "enabled" in facts else "silent" if entity.get("silent_since") else ""
+    named = (_text(facts.get(name, "")) for name in ("team", "owner", "parents", "tags"))
+    return "/".join(filter(None, names_in(entity["_id"])[1:])), entity["type"], status, *named, infos
+
+
+def _facts(entity_id: str, shown: Found) -> dict[str, Any]:
+    """Return the facts that have a value, flat."""
+    named = {name: shown.get(name) for name in ("team", "owner", "tags")}
+    named["parents"] = list(hosts_above(entity_id, shown.get("parents", ())))
+    found = ({} if shown.get("enabled", True) else {"enabled": False}) | {name: v for name, v in named.items() if v}
+    return found | {INFO + name: value for name, value in sorted(shown.get(INFOS, {}).items())}
+
+
+def _text(value: object) -> str:
+    if isinstance(value, list):
+        return ",".join(value)
+    return value if isinstance(value, str) and value.isprintable() else json.dumps(value, ensure_ascii=False)
+
+
+def _show(api: Api, args: argparse.Namespace) -> int:
+    [entity_id] = args.entities
+    [entity] = _good(api.call("GET", _path(entity_id))).json()["data"]
+    comments = api.data("GET", f"{_path(entity_id)}/comments")
+    if args.json:
+        show_json(entity | {"comments": comments})
+        return DONE
+    pinned = entity.get("pinned", ())
+    rows = [(name, _text(each), "pinned" * (name in pinned)) for name, each in _facts(entity_id, entity).items()]
+    rows += [(name, _text(each), "from its host") for name, each in _facts("", entity.get("inherited", {})).items()]
+    rows += [(name, _text(entity[name]), "") for name in ("connectors", "origins") if entity.get(name)]
+    rows += [(name, _time(entity[name]), "") for name in ("created", "heard", "silent_since") if entity.get(name)]
+    say(table((entity_id, "", ""), rows))
+    for each in comments:
+        say(f"\n{_time(each['t'])} {each['author']}: {_text(each['message'])}")
+    return DONE
+
+
+def _time(seconds: float) -> str:
+    return datetime.fromtimestamp(seconds).astimezone().strftime("%Y-%m-%d %H:%M:%S")
+
+
+def _set(api: Api, args: argparse.Namespace) -> int:
+    [entity_id] = args.entities
+    facts = _given(args.facts)
+    answer = api.call("PATCH", _path(entity_id), json.dumps(facts).encode())
+    kind, host, service = names_in(entity_id)
+    is_new = answer.status == HTTPStatus.NOT_FOUND and kind != "connector"
+    if is_new:
+        answer = api.call("POST", _PATH, json.dumps({"component": host, "resource": service} | facts).encode())
+    _good(answer)
+    say(f"{entity_id}: {'created' if is_new else 'saved'}")
+    return DONE
+
+
+def _given(pairs: Sequence[str]) -> dict[str, object]:
+    """Return the facts that ``NAME=VALUE`` stand for; a value is written as in a cell of CSV."""
+    infos: dict[str, object] = {}
+    found: dict[str, object] = {INFOS: infos}
+    for pair in pairs:
+        name, sign, value = pair.partition("=")
+        if not sign or name == INFOS:
+            raise InputError("NAME=VALUE", pair, "a name and a value such as site=paris; site= removes the value")
+        if name in GIVEN:
+            found[name] = sheets.field_in(name, value)
+        else:
+            infos[name.removeprefix(INFO)] = cells.value_in(value) if value else None
+    return found
+
+
+def _switch(api: Api, args: argparse.Namespace) -> int:
+    for entity_id in args.entities:
+        _good(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
+        say(f"{entity_id}: {args.verb}d")
+    return DONE
+
+
+def _delete(api: Api, args: argparse.Namespace) -> int:
+    for entity_id in args.entities:
+        _good(api.call("DELETE", _path(entity_id)))
+        say(f"{entity_id}: deleted")
+    return DONE
+
+
+def _comment(api: Api, args: argparse.Namespace) -> int:
+    [entity_id] = args.entities
+    _good(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
+    say(f"{entity_id}: comment added")
+    return DONE
+
+
+def _import(api: Api, args: argparse.Namespace) -> int:
+    terms = {"origin": args.origin} | {name: "true" for name in ("whole", "dry_run") if getattr(args, name)}
+    counts: Counter[str] = Counter()
+    outcomes: list[Found] = []
+    with args.file:
+        for report in entity_imports.reports(api, args.file, terms):
+            counts.update(report["counts"])
+            for warning in report["warnings"]:
+                murmur(f"warning: {warning}")
+            if args.json:
+                outcomes += report["entities"]
+            elif lines := [_outcome(each) for each in report["entities"] if args.dry_run or each.get("reason")]:
+                say("\n".join(lines))
+    if args.json:
+        show_json({"dry_run": args.dry_run, "counts": counts, "entities": outcomes})
+    else:
+        told = ", ".join(f"{count} {name.replace('made', 'new')}" for name, count in counts.items() if count)
+        say(f"{'dry run, nothing is written: ' if args.dry_run else ''}{told or 'no entities'}")
+    return NOT_DONE if counts["refused"] else DONE
+
+
+def _outcome(found: Found) -> str:
+    lines = [f"{_SIGNS[found['outcome']]} {found['id']} {found.get('reason', '')}".rstrip()]
+    for each in found.get("changes", ()):
+        before, after = (_quoted(each[side]) for side in ("before", "after"))
+        lines.append(f"    {each['fact']}: {before} -> {after}")
+    return "\n".join(lines)
+
+
+def _quoted(value: object) -> str:
+    return "(none)" if value is None else json.dumps(value, ensure_ascii=False)
+
+
+def _export(api: Api, args: argparse.Namespace) -> int:
+    form = args.format or ("json" if args.output and args.output.suffix.lower() == ".json" else "csv")
+    query = {"q": search.write(args.words) or None, "separator": "semicolon" if args.semicolons else None}
+    content = _good(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
+    if args.output is None:
+        sys.stdout.buffer.write(content)
+        sys.stdout.flush()
+        return DONE
+    try:
+        args.output.write_bytes(content)
+    except OSError as error:
+        raise SiteError(f"cannot write {args.output}: {error.strerror}") from error
+    return DONE

@@ -1,0 +1,1 @@
+"""What people and imports write about entities: facts, comments, and imports under way."""

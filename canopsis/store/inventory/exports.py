@@ -1,0 +1,42 @@
+"""Reads entities for an export: their own facts, in the form that an import takes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from canopsis.core.entities.edits import GIVEN, as_parent
+from canopsis.core.entities.entity import names_in
+from canopsis.core.entities.facts import INFOS
+from canopsis.core.entities.records import flat, nested
+from canopsis.store import entities
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.field_names import unescape
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.pages import Condition
+
+_PAGE = 500
+
+
+def info_names(db: Store, condition: Condition) -> list[str]:
+    """Return the names of the infos of the entities that meet ``condition``. Raises StoreError."""
+    found: set[str] = set()
+    for page in entities.pages(db, condition, (INFOS,), _PAGE):
+        found.update(*(each.get(INFOS) or () for each in page))
+    return sorted(map(unescape, found))
+
+
+def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
+    """Yield the entities that meet ``condition``, by id; connectors only if they have facts. Raises StoreError."""
+    for page in entities.pages(db, condition, GIVEN, _PAGE):
+        yield [found for each in page if (found := _exported(each))]
+
+
+def _exported(document: Document) -> dict[str, Any] | None:
+    kind, host, service = names_in(document["_id"])
+    facts = nested(flat(entities.own_facts(document)))
+    if "parents" in facts:
+        facts["parents"] = list(map(as_parent, facts["parents"]))
+    if kind == "connector":
+        return {"entity_id": document["_id"], "enabled": True} | facts if facts else None
+    return {"component": host} | ({"resource": service} if service else {}) | {"enabled": True} | facts

@@ -1,0 +1,202 @@
+"""Checks edits against each other and against what is stored, and finds the edits that follow from them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+
+from canopsis.core.entities.cycles import Link, closing
+from canopsis.core.entities.edits import Edit, located
+from canopsis.core.entities.entity import id_of, names_in
+from canopsis.core.entities.facts import host_of
+from canopsis.core.entities.records import MUST_EXIST, Origin
+from canopsis.core.entities.scope import Scope
+from canopsis.errors import InputError
+from canopsis.store import entities
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+
+MOST_TOLD = 100
+"""Errors and warnings that are kept, of each."""
+
+IN_SCOPE = "entities in the scope of your roles"
+
+_AT_ONCE = 2000
+
+
+@dataclass
+class Plan:
+    """What must be known of all edits before the first is applied. Everything is by entity id."""
+
+    scope: Scope | None
+    origin: Origin = Origin()  # noqa: RUF009 - frozen
+    errors: list[InputError] = field(default_factory=list)
+    error_count: int = 0
+    warnings: list[str] = field(default_factory=list)
+    places: dict[str, str] = field(default_factory=dict)
+    parents: dict[str, list[str]] = field(default_factory=dict)
+    exists: dict[str, bool] = field(default_factory=dict)
+    """Whether an entity must exist, or must not."""
+    deleted: set[str] = field(default_factory=set)
+
+    def reaches(self, entity_id: str) -> bool:
+        """Tell whether an entity is in the scope of who asks."""
+        return self.scope is None or self.scope.holds(entity_id)
+
+    def add(self, edit: Edit) -> None:
+        """Take an edit into account."""
+        if edit.id in self.places:
+            allowed = f"each entity once; this one is also at {self.places[edit.id]}"
+            self.refuse(located(edit.place, InputError("entity", edit.id, allowed)))
+            return
+        self.places[edit.id] = edit.place
+        if not self.reaches(edit.id):
+            self.refuse_at(edit.id, "entity", edit.id, IN_SCOPE)
+        elif edit.action == "delete":
+            self.deleted.add(edit.id)
+        else:
+            self._expect(edit)
+
+    def _expect(self, edit: Edit) -> None:
+        if edit.action != "set":
+            self.exists[edit.id] = edit.action == "update"
+        if "parents" in edit.facts:
+            self.parents[edit.id] = [id_of(each) for each in edit.facts["parents"] or ()]
+
+    def refuse(self, error: InputError) -> None:
+        """Note a reason to apply nothing."""
+        self.error_count += 1
+        self.errors += [error][: MOST_TOLD - len(self.errors)]
+
+    def refuse_at(self, entity_id: str, name: str, value: object, allowed: str) -> None:
+        """Note a reason to apply nothing, at the place of an entity."""
+        self.refuse(located(self.places.get(entity_id, ""), InputError(name, value, allowed)))
+
+    def warn(self, text: str) -> None:
+        """Note something that the user may not expect."""
+        self.warnings += [text][: MOST_TOLD - len(self.warnings)]
+
+
+def complete(db: Store, plan: Plan) -> list[Edit]:
+    """Return the edits that follow from those of ``plan``, and add its errors and warnings. Raises StoreError."""
+    stored = _parents_of(db, plan.parents.keys() | plan.exists.keys())
+    for entity_id, must in plan.exists.items():
+        if must != (entity_id in stored):
+            plan.refuse_at(entity_id, "entity", entity_id, MUST_EXIST if must else "a new entity; use the action set")
+    links = ((child, parent) for child, above in plan.parents.items() for parent in above)
+    new = dict.fromkeys(link for link in links if link[1] not in stored.get(link[0], ()))
+    _check_links(db, plan, new)
+    needed = _needed(plan)
+    deleted, released = _dropped(db, plan, needed) if plan.origin.whole else (set(), set())
+    services = {each["_id"] for each in _services_of(db, plan.deleted)} - plan.deleted
+    gone = plan.deleted | deleted | services
+    if plan.scope is not None:
+        _check_services(db, plan, plan.places.keys() | released)
+    return [
+        *_missing(db, plan, _hosts(plan) | {parent: child for child, parent in new}),
+        *_unlinked(db, plan, gone),
+        *(Edit(each, "release") for each in sorted(released - gone)),
+        # Services first: an interrupted import finds what is left by the host.
+        *(Edit(each, "delete") for each in sorted(deleted | services, reverse=True)),
+    ]
+
+
+def _check_services(db: Store, plan: Plan, entity_ids: Iterable[str]) -> None:
+    """Refuse hosts that have a service beyond the scope: it inherits their facts, and is deleted with them."""
+    services = _services_of(db, filter(plan.reaches, entity_ids))
+    for host in sorted({each["component"] for each in services if not plan.reaches(each["_id"])}):
+        plan.refuse_at(id_of(host), "the services of", host, IN_SCOPE)
+
+
+def _check_links(db: Store, plan: Plan, new: Collection[Link]) -> None:
+    for child, parent in new:
+        if not plan.reaches(parent):
+            plan.refuse_at(child, "parents", _name(parent), IN_SCOPE)
+    if link := closing(_above(db, plan, {parent for _, parent in new}), new):
+        child, parent = link
+        allowed = f"hosts that are neither {_name(child)} nor behind it: parents cannot form a cycle"
+        plan.refuse_at(child, "parents", _name(parent), allowed)
+
+
+def _above(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[str]]:
+    """Return the parents that ``hosts`` and all hosts above them will have."""
+    graph: dict[str, list[str]] = {}
+    while hosts:
+        stored = _parents_of(db, [each for each in hosts if each not in plan.parents and each not in plan.deleted])
+        graph |= {each: plan.parents.get(each, stored.get(each, [])) for each in hosts}
+        hosts = {parent for each in hosts for parent in graph[each] if parent not in graph}
+    return graph
+
+
+def _hosts(plan: Plan) -> dict[str, str]:
+    """Return the hosts of the services that are to stay, each with one of them."""
+    return {host: each for each in plan.places if each not in plan.deleted and (host := host_of(each))}
+
+
+def _needed(plan: Plan) -> dict[str, str]:
+    """Return the hosts that edits name as a parent or as the host of a service, each with one entity that does."""
+    found = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
+    for host in sorted(plan.deleted & found.keys()):
+        plan.refuse_at(host, "entity", host, f"deleting a host that nothing else needs; see {plan.places[found[host]]}")
+    return found
+
+
+def _missing(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]:
+    unlisted = needed.keys() - plan.places.keys()
+    for host in sorted(unlisted - _parents_of(db, unlisted).keys()):
+        child = needed[host]
+        if host != host_of(child):
+            plan.warn(f"{plan.places[child]}: the parent {_name(host)} is unknown, so it is created")
+        yield Edit(host, "ensure")
+
+
+def _dropped(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], set[str]]:
+    """Return what the origin brought and lists no more: what is deleted, and what stays for somebody else."""
+    deleted, released = set[str](), set[str]()
+    for page in entities.pages(db, {"origins": plan.origin.name}, ("origins",), 5 * _AT_ONCE):
+        for each in page:
+            if each["_id"] not in plan.places and plan.reaches(each["_id"]):
+                (released if len(each["origins"]) > 1 or each["_id"] in needed else deleted).add(each["_id"])
+    gone = deleted | plan.deleted
+    in_use = {id_of(each["component"]) for each in _services_of(db, deleted) if each["_id"] not in gone}
+    for host in sorted(in_use):
+        plan.warn(f"{_name(host)} is no longer in the file; it stays, because it has services from elsewhere")
+    return deleted - in_use, released | in_use
+
+
+def _unlinked(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
+    children = {each["_id"]: each["parents"] for each in _find(db, "parents", filter(_is_host, gone), "parents")}
+    for child, above in sorted(children.items()):
+        lost = [each for each in above if each in gone]
+        if child in gone or child in plan.parents:
+            continue
+        if not plan.reaches(child):
+            plan.refuse_at(lost[0], "the hosts behind", _name(lost[0]), IN_SCOPE)
+        yield Edit(child, "unlink", {"parents": list(map(_name, lost))})
+
+
+def _services_of(db: Store, entity_ids: Iterable[str]) -> Iterator[Document]:
+    found = _find(db, "component", map(_name, filter(_is_host, entity_ids)), "component")
+    return (each for each in found if not _is_host(each["_id"]))
+
+
+def _parents_of(db: Store, entity_ids: Iterable[str]) -> dict[str, list[str]]:
+    """Return the parents of those that exist."""
+    return {each["_id"]: each.get("parents", []) for each in _find(db, "_id", entity_ids, "parents")}
+
+
+def _find(db: Store, name: str, values: Iterable[str], shown: str) -> Iterator[Document]:
+    wanted = sorted(values)
+    for start in range(0, len(wanted), _AT_ONCE):
+        condition = {name: {"$in": wanted[start : start + _AT_ONCE]}} | entities.PRESENT
+        with store_errors("reading entities"):
+            found = list(db[entities.COLLECTION].find(condition, [shown]))
+        yield from found
+
+
+def _is_host(entity_id: str) -> bool:
+    return entity_id.startswith("component:")
+
+
+def _name(host: str) -> str:
+    return names_in(host)[1]
