@@ -5,6 +5,7 @@
  * of the API. Whoever may not read it is not offered it.
  */
 import { Alarms } from "./alarms/screen.js";
+import { Entities } from "./entities/screen.js";
 import { HeartbeatCall } from "./lists/heartbeat.js";
 import { Config } from "./config/screen.js";
 import { Roles } from "./lists/roles.js";
@@ -19,7 +20,7 @@ import { Maintenance } from "./maintenance/screen.js";
 export const SCREENS = [
   { name: "alarms", title: "Alarms", path: "/api/v1/alarms", view: Alarms },
   { name: "events", title: "Events", path: "/api/v1/events", columns: "received state event_type component resource output connector_name", filter: { not: "connector:Engine" } },
-  { name: "entities", title: "Entities", path: "/api/v1/entities", columns: "name type component connectors created" },
+  { name: "entities", title: "Entities", path: "/api/v1/entities", view: Entities },
   { name: "maintenance", title: "Maintenance", path: "/api/v1/maintenance-windows", columns: "reason status period repeat type covers requested_by", view: Maintenance },
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
   { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },

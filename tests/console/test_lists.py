@@ -31,7 +31,6 @@ def test_a_host_shows_what_there_is_about_it(admin, site):
     drawer = admin.page.get_by_role("complementary", name="Details")
     expect(drawer.get_by_role("table", name="Open alarms")).to_contain_text("it smokes")
     expect(drawer.get_by_role("table", name="Newest events")).to_contain_text("it smokes")
-    expect(drawer.get_by_role("group", name="Actions").get_by_role("button")).to_have_count(0)
 
 
 def test_the_status_shows_how_fast_engines_work(admin, site):

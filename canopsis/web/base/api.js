@@ -75,7 +75,7 @@ function parsed(text) {
 }
 
 /**
- * Sends a call and returns its answer. Throws Problem.
+ * Sends a call and returns its answer; a body that is no file goes as JSON. Throws Problem.
  * @param {string} method @param {string} path
  * @param {{query?: Query, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} options
  * @returns {Promise<Answer>}
@@ -84,7 +84,7 @@ export async function call(method, path, { query, body, headers = {}, signal } =
   /** @type {Record<string, string>} */
   const sent = { Accept: "application/json", "X-Requested-With": "console", ...headers };
   if (body !== undefined) sent["Content-Type"] ??= "application/json";
-  const content = body === undefined ? undefined : JSON.stringify(body);
+  const content = body === undefined || body instanceof Blob ? body : JSON.stringify(body);
   const { response, text } = await fetched(address(path, query), { method, headers: sent, body: content, signal });
   const found = parsed(text);
   if (response.ok) return { ...found, data: found.data ?? found, etag: response.headers.get("ETag") ?? "" };

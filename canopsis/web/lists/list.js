@@ -21,10 +21,12 @@ import { Trial, trying } from "./trial.js";
 const PAGE = 100;
 
 /**
- * @param {{screen: Screen, tools?: (again: () => void) => any, details?: any, cells?: import("./table.js").Cells}} props
- *   a screen may bring its own `tools` for the usual buttons, and its own `details` of an item
+ * @param {{screen: Screen, tools?: (again: () => void, rows: Page["data"]) => any, details?: any, cells?: import("./table.js").Cells,
+ *   columnsOf?: (rows: Page["data"]) => import("./table.js").Column[], seenIn?: (rows: Page["data"], name: string) => string[]}} props
+ *   a screen may bring its own `tools` for the usual buttons, and its own `details` of an item;
+ *   its columns, and the values that its search suggests, may depend on the rows
  */
-export function List({ screen, tools, details = Thing, cells }) {
+export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn }) {
   const { path, title: name, columns = "" } = screen;
   const state = useStore(route);
   const filter = filterOf(state);
@@ -47,13 +49,13 @@ export function List({ screen, tools, details = Thing, cells }) {
   const item = page?.data.find((each) => keyOf(each, one) === state.item);
   return html`<main class="things ${state.item ? "open" : ""}">
     <div class="tools"><h1>${t(name)}</h1>
-      <${Search} parameters=${parameters} filter=${filter} change=${filterBy} />
+      <${Search} parameters=${parameters} filter=${filter} change=${filterBy} seen=${(/** @type {string} */ of) => seenIn?.(page?.data ?? [], of) ?? []} />
       <span class="count">${page && number(page.total)}${page?.exact === false ? "+" : ""}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
-      ${tools?.(again) ?? html`<${Trial} path=${path} /><${New} path=${path} name=${t(name)} done=${again} />`}
+      ${tools?.(again, page?.data ?? []) ?? html`<${Trial} path=${path} /><${New} path=${path} name=${t(name)} done=${again} />`}
     </div>
     <section class="list" tabindex="0" aria-label=${t(name)}>
-      ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columns} cells=${cells} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
+      ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columnsOf?.(page.data) ?? columns} cells=${cells} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
       ${page && !page.data.length && html`<p class="empty">${t("Nothing to show.")}</p>`}
       ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
     </section>

@@ -6,6 +6,7 @@ import { shown } from "../ui/format.js";
 
 /** @typedef {Record<string, any>} Thing */
 /** @typedef {Record<string, (thing: Thing) => any>} Cells how columns are shown that are not just a field */
+/** @typedef {{name: string, heading: string, cell: (thing: Thing) => any}} Column */
 
 /**
  * Returns what a name with dots stands for.
@@ -13,20 +14,27 @@ import { shown } from "../ui/format.js";
  */
 export const read = (thing, name) => name.split(".").reduce((found, each) => found?.[each], /** @type {any} */ (thing));
 
+/** @param {string} name @param {Cells} cells @returns {Column} */
+function columnOf(name, cells) {
+  const last = name.split(".").pop() ?? "";
+  const cell = (/** @type {Thing} */ row) => {
+    if (name === "enabled" && row.enabled && row.unusable) return html`<b class="error" title=${row.unusable}>${t("Unusable")}</b>`;
+    return cells[name] ? cells[name](row) : shown(last, read(row, name));
+  };
+  return { name, heading: title(last), cell };
+}
+
 /**
- * @param {{rows: Thing[], columns: string, cells?: Cells, label: string, one?: string, chosen?: string, open?: (thing: Thing) => void}} props
- *   `columns` are names with blanks between, `one` is the path of one
+ * @param {{rows: Thing[], columns: string | Column[], cells?: Cells, label: string, one?: string, chosen?: string, open?: (thing: Thing) => void}} props
+ *   `columns` may be names with blanks between, `one` is the path of one
  */
 export function Table({ rows, columns, cells = {}, label, one, chosen, open }) {
-  const names = columns.split(" ");
-  const cell = (/** @type {Thing} */ row, /** @type {string} */ name, /** @type {number} */ place) => {
-    if (name === "enabled" && row.enabled && row.unusable) return html`<b class="error" title=${row.unusable}>${t("Unusable")}</b>`;
-    const value = cells[name] ? cells[name](row) : shown(name.split(".").pop() ?? "", read(row, name));
-    return place || !open ? value : html`<button onClick=${(/** @type {Event} */ event) => (event.stopPropagation(), open(row))}>${value || t("(none)")}</button>`;
-  };
+  const all = typeof columns === "string" ? columns.split(" ").map((name) => columnOf(name, cells)) : columns;
+  const cell = (/** @type {Thing} */ row, /** @type {any} */ value, /** @type {number} */ place) =>
+    place || !open ? value : html`<button onClick=${(/** @type {Event} */ event) => (event.stopPropagation(), open(row))}>${value || t("(none)")}</button>`;
   return html`<table aria-label=${label}>
-    <thead><tr>${names.map((name) => html`<th scope="col">${title(name.split(".").pop() ?? "")}</th>`)}</tr></thead>
+    <thead><tr>${all.map((each) => html`<th scope="col">${each.heading}</th>`)}</tr></thead>
     <tbody>${rows.map((row) => html`<tr key=${keyOf(row, one)} class="${chosen && keyOf(row, one) === chosen ? "at" : ""} ${row.enabled === false ? "off" : ""}" onClick=${open && (() => open(row))}>
-      ${names.map((name, place) => html`<td data-column=${name}>${cell(row, name, place)}</td>`)}</tr>`)}</tbody>
+      ${all.map((each, place) => html`<td data-column=${each.name}>${cell(row, each.cell(row), place)}</td>`)}</tr>`)}</tbody>
   </table>`;
 }

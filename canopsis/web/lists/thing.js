@@ -8,11 +8,8 @@ import { t, title } from "../base/text.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { shown } from "../ui/format.js";
 import { complain, say } from "../ui/toast.js";
-import { Related } from "./related.js";
 import { formOf } from "./rules.js";
 import { trying } from "./trial.js";
-
-const ENTITIES = "/api/v1/entities";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {import("../base/document.js").Operation} Operation */
@@ -35,7 +32,6 @@ export function Thing({ path, id, row, about, done }) {
     <header><h2>${id}</h2></header>
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item && about && html`<${about} item=${item} />`}
-    ${item && path === ENTITIES && html`<${Related} entity=${item} />`}
     ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} />
       <dl>${Object.entries(whole(operation("GET", one)?.answer, item)).filter(([, value]) => !isNothing(value)).map(([name, value]) => html`<dt>${title(name)}</dt><dd><${Value} name=${name} value=${value} /></dd>`)}</dl>`}
   </aside>`;

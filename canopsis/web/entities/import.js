@@ -1,0 +1,109 @@
+/** Imports a file of entities, after showing what it would change. */
+import { call, Problem } from "../base/api.js";
+import { html, useId, useState } from "../base/html.js";
+import { number, t } from "../base/text.js";
+import { open } from "../ui/dialog.js";
+import { say } from "../ui/toast.js";
+import { nameOf, titleOf } from "./facts.js";
+
+/** @typedef {{counts: Record<string, number>, entities: Record<string, any>[], warnings: string[]}} Report */
+
+export const IMPORTS = "/api/v1/entity-imports";
+/** Bytes of a part of a large file; the API takes no more. */
+const PART = 2 << 20;
+/** Entities of each outcome that are shown. */
+const SHOWN = 100;
+const OUTCOMES = [
+  { name: "refused", label: "Refused" },
+  { name: "deleted", label: "Deleted" },
+  { name: "changed", label: "Changed" },
+  { name: "made", label: "Added" },
+  { name: "unchanged", label: "Unchanged" },
+];
+
+/** @param {() => void} after */
+export const begin = (after) => open(t("Import entities"), (close) => html`<${Import} after=${after} close=${close} />`);
+
+/** @param {File} file @param {Record<string, unknown>} query */
+async function send(file, query) {
+  if (file.size <= PART) return call("POST", IMPORTS, { query, body: file });
+  const upload = crypto.getRandomValues(new Uint32Array(3)).join("-");
+  const parts = Math.ceil(file.size / PART);
+  for (let at = 0; at < parts; at++) await call("PUT", `/api/v1/entity-uploads/${upload}/${at + 1}`, { body: file.slice(at * PART, (at + 1) * PART) });
+  return call("POST", IMPORTS, { query: { ...query, upload, parts } });
+}
+
+/**
+ * Runs an import, and returns the sum of its batches. Throws Problem.
+ * @param {File} file @param {Record<string, unknown>} query @param {(share: number) => void} progress
+ * @returns {Promise<Report>}
+ */
+async function run(file, query, progress) {
+  const [sum] = (await send(file, query)).data;
+  for (let at = 1; at <= sum.batches; at++) {
+    const [batch] = (await call("POST", `${IMPORTS}/${sum.id}/batches/${at}`)).data;
+    sum.entities.push(...batch.entities.filter((/** @type {any} */ each) => sum.counts[each.outcome] < SHOWN));
+    for (const { name } of OUTCOMES) sum.counts[name] += batch.counts[name];
+    progress(at / sum.batches);
+  }
+  return sum;
+}
+
+/** @param {Report} report */
+const summary = ({ counts }) => OUTCOMES.filter((each) => counts[each.name]).map((each) => `${t(each.label)}: ${number(counts[each.name] ?? 0)}`).join(" · ");
+
+/** @param {{after: () => void, close: () => void}} props */
+function Import({ after, close }) {
+  const id = useId();
+  const [terms, setTerms] = useState({ file: /** @type {File | undefined} */ (undefined), origin: "", whole: false });
+  const [report, setReport] = useState(/** @type {Report | null} */ (null));
+  const [problem, setProblem] = useState(/** @type {Problem | null} */ (null));
+  const [share, setShare] = useState(/** @type {number | null} */ (null));
+  const set = (/** @type {Partial<typeof terms>} */ changed) => (setTerms({ ...terms, ...changed }), setReport(null), setProblem(null));
+  const work = async () => {
+    const { file, ...query } = terms;
+    const found = await run(/** @type {File} */ (file), { ...query, dry_run: !report }, setShare);
+    if (!report) return setReport(found);
+    const refused = found.entities.filter((each) => each.reason).map((each) => each.reason);
+    say({ text: `${t("Import done.")} ${summary(found)}`, bad: refused.length > 0, details: refused.slice(0, 10) });
+    after();
+    return close();
+  };
+  const submit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    setShare(0);
+    setProblem(null);
+    work().catch(setProblem).finally(() => setShare(null));
+  };
+  return html`<form class="import" onSubmit=${submit}><fieldset disabled=${share !== null}>
+      <div class="field"><label class="label" for="${id}-file">${t("File")}</label>
+        <small>${t("CSV or JSON. A sheet needs a column host. It may have service, team, owner, tags, parents and enabled; other columns become infos.")}</small>
+        <input id="${id}-file" type="file" accept=".csv,.tsv,.txt,.json,.jsonl" onChange=${(/** @type {any} */ event) => set({ file: event.currentTarget.files[0] })} /></div>
+      <div class="field"><label class="label" for="${id}-origin">${t("Origin")}</label><small>${t("Optional: a name for where such files come from, such as cmdb.")}</small>
+        <input id="${id}-origin" value=${terms.origin} required=${terms.whole} onInput=${(/** @type {any} */ event) => set({ origin: event.currentTarget.value })} /></div>
+      <div class="field flag"><label class="label" for="${id}-whole">${t("Whole import")}</label><small>${t("Also delete what this origin brought before and the file no longer has.")}</small>
+        <input id="${id}-whole" type="checkbox" checked=${terms.whole} onInput=${(/** @type {any} */ event) => set({ whole: event.currentTarget.checked })} /></div>
+    </fieldset>
+    ${problem && html`<div class="error" role="alert"><p>${problem.message}</p><ul>${problem.facts?.errors?.slice(1).map((/** @type {string} */ each) => html`<li>${each}</li>`)}</ul></div>`}
+    ${report && html`<${Changes} report=${report} />`}
+    <footer>${share !== null && html`<progress aria-label=${t("Import")} ...${share ? { value: share } : {}}></progress>`}
+      <button type="button" class="quiet" onClick=${close}>${t(share === null ? "Cancel" : "Close")}</button>
+      <button class="main" disabled=${!terms.file || share !== null}>${t(report ? "Import" : "Show the changes")}</button></footer>
+  </form>`;
+}
+
+/** @param {any} value */
+const quoted = (value) => (value === null ? "–" : JSON.stringify(value));
+
+/** @param {{report: Report}} props */
+function Changes({ report }) {
+  const rows = OUTCOMES.flatMap(({ name, label }) => report.entities.filter((each) => each.outcome === name).slice(0, SHOWN).map((entity) => ({ entity, label })));
+  const isCut = OUTCOMES.some(({ name }) => name !== "unchanged" && (report.counts[name] ?? 0) > SHOWN);
+  return html`<section class="changes" aria-label=${t("What would change")}><p role="status"><b>${t("Nothing is written yet.")}</b> ${summary(report)}</p>
+    <ul>${report.warnings.map((each) => html`<li>⚠ ${each}</li>`)}</ul>
+    ${rows.length > 0 && html`<table><thead><tr><th scope="col">${t("Entity")}</th><th scope="col">${t("Outcome")}</th><th scope="col">${t("Before → after")}</th></tr></thead>
+      <tbody>${rows.map(({ entity, label }) => html`<tr><td>${nameOf(entity.id)}</td><td class=${entity.outcome}>${t(label)}</td>
+        <td>${entity.reason}${entity.changes?.map((/** @type {any} */ each) => html`<div><b>${titleOf(each.fact)}</b> ${quoted(each.before)} → ${quoted(each.after)}</div>`)}</td></tr>`)}</tbody></table>`}
+    ${isCut && html`<small>${t("The first {count} of each outcome are shown.", { count: SHOWN })}</small>`}
+  </section>`;
+}

@@ -1,0 +1,90 @@
+"""What is known of a host: the list, the form, comments, import and export."""
+
+import pytest
+from playwright.sync_api import expect
+
+HOSTS = "Host;Service;Team;Site;Rack\nfacts-a;;facts-web;paris;007\nfacts-a;disk /;;;\nfacts-b;;facts-db;lyon;12\n"
+PATH = "/api/v1/entities/component:facts-"
+
+
+@pytest.fixture(autouse=True)
+def _tidy(site):
+    yield
+    for name in ("a", "b", "sw"):
+        site.web.call("DELETE", PATH + name)
+
+
+def choose(dialog, text):
+    dialog.get_by_label("File", exact=True).set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": text.encode()}
+    )
+    dialog.get_by_role("button", name="Show the changes").click()
+
+
+def test_a_file_is_shown_before_it_is_imported_and_comes_back_as_an_export(admin, site):
+    page = admin.page
+    admin.open("screen=entities&search=facts-")
+    page.get_by_role("button", name="Import").click()
+    dialog = page.get_by_role("dialog")
+    choose(dialog, "host,enabled\nfacts-a,perhaps\nfacts-b,never\n")
+    expect(dialog.get_by_role("alert")).to_contain_text("line 3, column enabled")
+    # Blank lines make it large enough to go in parts.
+    choose(dialog, HOSTS + (" " * 1000 + "\n") * 2200)
+    expect(dialog.get_by_role("row", name="facts-b")).to_contain_text('site – → "lyon"')  # noqa: RUF001
+    assert site.web.get(PATH + "a").status == 404
+    admin.take_picture("entities-import")
+    assert admin.barriers() == []
+    dialog.get_by_role("button", name="Import").click()
+    expect(admin.said("Added: 3")).to_be_visible()
+    expect(page.get_by_role("row", name="facts-a/disk /")).to_contain_text("paris")
+    page.get_by_role("combobox", name="Search").fill("infos.site:lyon team:facts-*")
+    admin.press("Enter")
+    expect(page.locator("tbody tr")).to_have_count(1)
+    page.get_by_text("Columns").click()
+    page.get_by_label("rack").uncheck()
+    expect(page.get_by_role("columnheader", name="rack")).to_have_count(0)
+    page.get_by_text("Export", exact=True).click()
+    with page.expect_download() as download:
+        page.get_by_role("link", name="CSV").click()
+    assert download.value.path().read_text().splitlines()[1:] == ["facts-b,,true,facts-db,,,,12,lyon,"]
+
+
+def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):
+    page = admin.page
+    admin.open("screen=entities&search=facts-")
+    dialog, drawer = page.get_by_role("dialog"), page.get_by_role("complementary", name="Details")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_label("Component").fill("facts-a")
+    dialog.get_by_label("Team").fill("web")
+    for name, value in (("rack", "7"), ("zip", "007"), ("old", "x")):
+        dialog.get_by_label("Name of the info").last.fill(name)
+        dialog.get_by_label(f"Value of {name}").fill(value)
+    dialog.get_by_role("button", name="Save").click()
+    drawer.get_by_role("button", name="Edit").click()
+    dialog.get_by_role("button", name="Remove old").click()
+    dialog.get_by_label("Value of zip").fill("75001")
+    dialog.get_by_label("Team").fill("")
+    dialog.get_by_label("Parents").fill("facts-a")
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("cycle")
+    admin.take_picture("entities-form")
+    assert admin.barriers() == []
+    dialog.get_by_label("Parents").fill("facts-sw")
+    dialog.get_by_role("button", name="Save").click()
+    expect(drawer).to_contain_text("facts-sw")
+    [entity] = site.web.get(PATH + "a").json["data"]
+    assert (entity["infos"], entity.get("team")) == ({"rack": 7, "zip": "75001"}, None)
+    drawer.get_by_label("New comment").fill("moves in May")
+    admin.press("Enter")
+    expect(drawer.get_by_role("listitem")).to_contain_text("moves in May some-admin")
+    drawer.get_by_role("button", name="Disable").click()
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.get_by_role("row", name="facts-a")).to_contain_text("Disabled")
+    expect(drawer.get_by_role("region", name="Availability")).to_contain_text("Last 30 days")
+    admin.take_picture("entities")
+    assert admin.barriers() == []
+    drawer.get_by_role("button", name="Enable").click()
+    expect(drawer.get_by_role("button", name="Disable")).to_be_visible()
+    drawer.get_by_role("button", name="Delete", exact=True).click()
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.get_by_role("row", name="facts-a")).to_have_count(0)
