@@ -4,8 +4,9 @@
 ``ends`` is when a maintenance window is over for good, in seconds since the epoch, infinite for never.
 ``origin`` says what made it, where that matters; it outlasts changes.
 ``unusable`` says why this release cannot use a rule that an earlier one stored.
-``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change: a worker asks for it once
-a second, and reads the rules when it is another. ``rule_counts``: what rules did, under the same ids as ``rules``.
+``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change (an engine's: right
+after): a worker asks for it once a second, and reads the rules when it is another.
+``rule_counts``: what rules did, under the same ids as ``rules``.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from canopsis.core.rules.kinds import kinds as known_kinds
 from canopsis.core.rules.rule import ADDED, MOST_PRIORITY, Declared, Rule, document_of, parse
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.operations import Document, Guarded, Insert, Operation, Upsert
 from canopsis.store.mongo.query import Listing, Page, Paging, Query, fetch, given, search
 
 COLLECTION = "rules"
@@ -284,6 +285,36 @@ def _in_force(db: Store, kind: str, change: Callable[[ClientSession], Document |
         return session.with_transaction(both)
 
 
+def update_of(kind: str, rule: Declared, author: str) -> RuleUpdate:
+    """Return a rule as it is to be stored."""
+    document, ends = document_of(rule), None
+    if isinstance(rule, Rule):
+        # The list is sorted and searched by these: what is left out as usual would have no place in it.
+        document |= {"priority": rule.priority, "enabled": rule.enabled}
+        known = known_kinds().get(kind)
+        ends = rule.schedule().end() if known is not None and known.expires else None
+    return RuleUpdate(kind, document, author, ends=ends)
+
+
+def guarded(change: RuleUpdate, old: Document | None) -> Operation:
+    """Return ``change`` as the write of an engine, which must add ``next_version``; ``old`` is what ``get`` showed.
+
+    Only the fields that differ are written: what a person changes in the others meanwhile stays.
+    """
+    if old is None:
+        return Insert(_after(change, None), guarded=True)
+    before, after = written(old), change.document
+    changed = {f"rule.{name}": value for name, value in after.items() if before.get(name) != value}
+    changed |= {"author": change.author, "updated": change.at} | given(ends=change.ends)
+    gone = dict.fromkeys(("unusable", *(f"rule.{name}" for name in before.keys() - after.keys())), "")
+    return Guarded(_key(change.kind, after["id"]), {"$set": changed, "$unset": gone})
+
+
+def next_version(kind: str) -> Upsert:
+    """Return the write that makes every process read the rules of ``kind`` again; a repeat does no harm."""
+    return Upsert(kind, {"$inc": {"version": 1}})
+
+
 D = TypeVar("D", bound=Declared)
 
 
@@ -314,14 +345,7 @@ class Stored(Generic[D]):
         return rule
 
     def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:
-        document = document_of(self.whole(db, rule))
-        ends = None
-        if isinstance(rule, Rule):
-            # The list is sorted and searched by these: what is left out as usual would have no place in it.
-            document |= {"priority": rule.priority, "enabled": rule.enabled}
-            kind = known_kinds().get(self.kind)
-            ends = rule.schedule().end() if kind is not None and kind.expires else None
-        return RuleUpdate(self.kind, document, author, ends=ends)
+        return update_of(self.kind, self.whole(db, rule), author)
 
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:
         """See ``delete``."""

@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, Any, NamedTuple, cast
 from urllib.parse import unquote_to_bytes
 
 import msgspec
 
+from canopsis.api.auth import Identity
+from canopsis.api.auth.permissions import NOTHING
 from canopsis.api.backend.interfaces import Backend, Publication
+from canopsis.api.http.call import Call
 from canopsis.api.http.error_responses import members_of, unconfirmed
 from canopsis.core.entities.scope import Scope
 from canopsis.core.event_types import SENT_BY_SOURCES
+from canopsis.core.event_types.entities.downtime import Downtime
 from canopsis.core.events import json_body
 from canopsis.core.events.event import Event, event_type, routing_key
 from canopsis.core.events.normalise import elements_of, normalise
@@ -57,6 +61,28 @@ class Wish(msgspec.Struct, frozen=True):
     state_scale: Annotated[str | None, scale("Meaning of states 0 to 3 in events that have no `state_scale`.")] = None
 
 
+class Sender(NamedTuple):
+    """The entities that somebody may send ``events`` about, and plan ``downtimes`` for; None for all."""
+
+    events: Scope | None
+    downtimes: Scope | None
+
+    def demand_allowed(self, event: Event) -> None:
+        """Raise InvalidEvent for an event that this sender may not send."""
+        if self.events is not None and not self.events.holds(event.entity_id):
+            raise InvalidEvent("component", event.entity_id, "entities in the sender's scope")
+        if type(event) is Downtime and self.downtimes is not None and not self.downtimes.holds(event.entity_id):
+            allowed = f"other types; a downtime needs the rights {' and '.join(_PLANNING)} for {event.entity_id}"
+            raise InvalidEvent("event_type", "downtime", allowed)
+
+
+def sender_of(call: Call) -> Sender:
+    """Return what the user of a call that takes events may send. Raises StoreError."""
+    return Sender(call.scope, call.site.roles.reach(cast(Identity, call.identity), *_PLANNING))
+
+
+_PLANNING = ("maintenance_windows:create", "maintenance_windows:update")
+_OURSELVES = Sender(None, NOTHING)
 _PLAIN = Wish()
 
 Examiner = Callable[[bytes], Examined]
@@ -94,11 +120,11 @@ def examine(
     raws: Sequence[dict[str, Any] | InvalidEvent],
     backend: Backend,
     wish: Wish = _PLAIN,
-    within: Scope | None = None,
+    sender: Sender = _OURSELVES,
 ) -> Examined:
     """Return what is to be published, and what became of each event; in place of one may stand why there is none.
 
-    Events of entities that are not ``within`` the perimeter are refused.
+    What ``sender`` may not send is refused.
 
     Raises InvalidEvent for too many.
     """
@@ -112,8 +138,7 @@ def examine(
             if isinstance(raw, InvalidEvent):
                 raise raw
             found = _examine_one(raw, now, backend, wish)
-            if within is not None and not within.holds(found.event.entity_id):
-                raise InvalidEvent("component", found.event.entity_id, "entities in the sender's scope")
+            sender.demand_allowed(found.event)
             if _is_new(found, raw, ids):
                 examined.taken.append(found)
             examined.results.append(_accepted(index, found))

@@ -100,10 +100,10 @@ def send_classic(call: Call) -> Response:
 
 
 def _take(call: Call, decode: Callable[[bytes], object]) -> Response:
-    backend, wish, scope = call.backend, wish_of(call), call.scope
+    backend, wish, sender = call.backend, wish_of(call), event_intake.sender_of(call)
 
     def examine(data: bytes) -> Examined:
-        return event_intake.examine(elements_of(decode(data)), backend, wish, scope)
+        return event_intake.examine(elements_of(decode(data)), backend, wish, sender)
 
     # A session ends at once, an idempotency key is good for one body, and debugging wants to see each request.
     has_key = call.identity is not None and call.identity.via == "authkey"

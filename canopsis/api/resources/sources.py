@@ -82,7 +82,7 @@ def _take(call: Call) -> Response:
     raws = [each.found if isinstance(each.found, InvalidEvent) else each.found | who for each in items]
     if not raws:
         return many([], status=202)
-    examined = event_intake.examine(raws, call.backend, within=call.scope)
+    examined = event_intake.examine(raws, call.backend, sender=event_intake.sender_of(call))
     _warn_of_shared(examined)
     if found.rules is not None:
         call.count(_counts(found.rules.name, items, examined, call.now))

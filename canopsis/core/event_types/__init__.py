@@ -23,11 +23,11 @@ from canopsis.core.event_types import (
     wake,
 )
 from canopsis.core.event_types.declaration import EventType, Field, fields_of
-from canopsis.core.event_types.entities import changes, noevents
+from canopsis.core.event_types.entities import changes, downtime, noevents
 from canopsis.core.events.event import Event
 
 _MODULES = (
-    *(check, log, perf, trap, user),
+    *(check, log, perf, trap, user, downtime),
     *(ack, cancel, changestate, comment, snooze, ticket),
     *(resolve, alerts, wake, changes, noevents),
 )

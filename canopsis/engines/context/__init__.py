@@ -19,6 +19,7 @@ from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Action, Event
+from canopsis.engines.context.downtimes import Downtimes
 from canopsis.engines.context.hearing import Hearing
 from canopsis.engines.context.memory import MOST_REMEMBERED, NEWS, KnownEntities
 from canopsis.engines.context.timers import EntityTimers
@@ -56,11 +57,13 @@ class ContextEngine(Engine):
         effects, writes = Effects(), EntityWrites(now)
         words = [event for event in events if type(event) in _WORDS]
         news = [event for event in events if type(event) in NEWS] if len(words) < len(events) else []
+        downtimes = Downtimes(words, ctx)
         sources = self._hearing.sources_due(words, now)
         stored = self._recall(events, news, sources, writes, ctx)
         self._learn(batch, words, writes, effects)
         heard = self._hearing.of_entities(words, self._entities.watched, now)
         self._hand_on(events, {name: stored[name] for name in stored.keys() - heard - sources.keys()}, effects)
+        downtimes.add_to(effects, now)
         operations = writes.operations() + self._hearing.of_sources(sources, stored, now)
         operations += [entity_timers.heard(heard, now)] if heard else []
         if operations:

@@ -61,7 +61,7 @@ def send(call: Call) -> Response:
     wish = wish_of(call)
     given = elements_of(loads(call.content.data))
     scaled = wish if wish.state_scale else msgspec.structs.replace(wish, state_scale=SCALE)
-    examined = event_intake.examine(given, call.backend, scaled, call.scope)
+    examined = event_intake.examine(given, call.backend, scaled, event_intake.sender_of(call))
     if examined.taken:
         event_intake.send(examined, call.backend, scaled)
     errors = [each for each in examined.results if each["status"] == "refused"]

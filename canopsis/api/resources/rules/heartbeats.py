@@ -100,7 +100,8 @@ def beat(call: Call) -> Response:
         detail = f"there is no heartbeat {name}; create it in the console under Rules, or run: {how}"
         raise RequestError(404, detail, {"field": RULES.thing.segment, "value": name})
     event = _check_of(heartbeat, call.query, call.content.data)
-    return answer_of(event_intake.send(event_intake.examine([event], call.backend, within=call.scope), call.backend))
+    examined = event_intake.examine([event], call.backend, sender=event_intake.sender_of(call))
+    return answer_of(event_intake.send(examined, call.backend))
 
 
 def _check_of(heartbeat: Heartbeat, report: Report, body: bytes) -> dict[str, Any]:

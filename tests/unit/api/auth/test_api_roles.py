@@ -125,3 +125,19 @@ def test_calls_of_one_right_have_one_lowest_role():
     other = Endpoint("GET", "/b", role="admin", **facts)
     with pytest.raises(ValueError, match="alarms:read"):
         lowest_of([one, other])
+
+
+@pytest.mark.parametrize("path", ["/api/v1/events", "/event", "/api/v4/event"])
+def test_a_downtime_takes_the_rights_for_windows_on_its_entity(api, path):
+    api.database.roles["planner"] = Role(id="planner", rights=["maintenance_windows:*"], perimeter=["web1", "db1"])
+    api.database.roles["sender"] = Role(id="sender", rights=["*:create"])
+    for roles, host, is_taken in (
+        (["operator"], "db2", True),
+        (["sender"], "web1", False),
+        (["sender", "planner"], "web1", True),
+        (["sender", "planner"], "web2", False),
+    ):
+        api.broker.published.clear()
+        sent = event(event_type="downtime", component=host, downtime_id=1, end=2e9, state=None)
+        answer = api.post(path, sent, person(api, roles))
+        assert (len(api.broker.events), "maintenance_windows:update" in answer.text) == (is_taken, not is_taken)

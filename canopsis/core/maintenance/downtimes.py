@@ -1,0 +1,53 @@
+"""What a ``downtime`` event does to its maintenance window. Applying one twice changes nothing."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from hashlib import blake2b
+
+from msgspec import structs
+
+from canopsis.core.entities.entity import connector_id
+from canopsis.core.event_types.entities.downtime import Downtime
+from canopsis.core.rules.timing.maintenance_window import MOST_REASON, MaintenanceWindow
+
+
+def window_id(event: Downtime) -> str:
+    """Return the id of the window. It depends on the entity, so no sender can reach the window of another."""
+    names = f"{connector_id(event.connector, event.connector_name)}\0{event.entity_id}\0{event.downtime_id}"
+    return f"downtime-{blake2b(names.encode(), digest_size=12).hexdigest()}"
+
+
+def applied(event: Downtime, old: MaintenanceWindow | None, now: float) -> MaintenanceWindow | None:
+    """Return the window after the event; None where there is none and the event makes none."""
+    at = _date(now)
+    current = old if old is not None and old.enabled and (old.stop is None or old.stop > at) else None
+    usual = current.start if current is not None and current.start else _date(event.timestamp)
+    start, stop = usual if event.start is None else _date(event.start), _date(event.end or 0.0)
+    if stop <= start:
+        return old if current is None else _cancelled(current, at)
+    flexible = "" if event.fixed else ", flexible: covered from start to end"
+    # As in Nagios, the downtime of a host mutes its services too.
+    is_host = event.resource is None and "*" not in event.component
+    return MaintenanceWindow(
+        id=window_id(event),
+        description=f"Downtime {event.downtime_id} of {event.connector}/{event.connector_name}{flexible}",
+        hosts=[event.component] if is_host else [],
+        entities=[] if is_host else [event.entity_id],
+        start=start,
+        stop=stop,
+        reason=event.output[:MOST_REASON] or (old.reason if old else ""),
+        requested_by=event.author or (old.requested_by if old else event.connector),
+        comments=old.comments if old else [],
+    )
+
+
+def _cancelled(window: MaintenanceWindow, at: datetime) -> MaintenanceWindow:
+    if window.start is not None and window.start < at and not window.rrule:
+        return structs.replace(window, stop=at)
+    return structs.replace(window, enabled=False)
+
+
+def _date(seconds: float) -> datetime:
+    """Whole seconds: the database would round more, and a repeat would look like a change."""
+    return datetime.fromtimestamp(int(seconds), UTC)

@@ -1,0 +1,52 @@
+"""Makes maintenance windows of ``downtime`` events.
+
+A window belongs to one entity, so to one partition: it is written in the batch's transaction, under the fence. The
+version of all windows is shared by the workers, and raising it in there would make their transactions conflict. So it
+is raised right after, before the batch is acknowledged, and again when a crash in between brings the batch back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from canopsis.core.event_types.entities.downtime import Downtime
+from canopsis.core.events.envelope import Decision
+from canopsis.core.events.event import Event
+from canopsis.core.maintenance.downtimes import applied, window_id
+from canopsis.core.rules.rule import parse
+from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow
+from canopsis.runtime.contract import Context, Effects
+from canopsis.store import rules
+
+_ENGINE = "context"
+_NOTHING = "it does not end after it starts, and there is none to cancel"
+
+
+class Downtimes:
+    """The windows that the downtimes among some events are about. Raises StoreError."""
+
+    def __init__(self, events: Sequence[Event], ctx: Context) -> None:
+        self._ids = {window_id(event) for event in events if type(event) is Downtime}
+        self._stored = ctx.ask(rules.get_all, KIND.name, sorted(self._ids)) if self._ids else {}
+
+    def add_to(self, effects: Effects, now: float) -> None:
+        """Add the writes for the downtimes that ``effects`` forwards."""
+        if not self._ids:
+            return
+        usable = {name: each for name, each in self._stored.items() if "unusable" not in each}
+        before = {name: parse(MaintenanceWindow, rules.written(each)) for name, each in usable.items()}
+        after, authors = dict(before), {}
+        for event in effects.forward:
+            if type(event) is Downtime:
+                name = window_id(event)
+                if (window := applied(event, after.get(name), now)) is None:
+                    effects.envelope.note(event, Decision(_ENGINE, "made no maintenance window", reason=_NOTHING))
+                    continue
+                after[name], authors[name] = window, f"{event.connector}/{event.connector_name}"
+                effects.envelope.note(event, Decision(_ENGINE, "saved a maintenance window", rule=name))
+        changed = (name for name in authors if after[name] != before.get(name))
+        updates = (rules.update_of(KIND.name, after[name], authors[name]) for name in changed)
+        effects.write[rules.COLLECTION] = [
+            rules.guarded(each, self._stored.get(each.document["id"])) for each in updates
+        ]
+        effects.write[rules.VERSIONS] = [rules.next_version(KIND.name)]

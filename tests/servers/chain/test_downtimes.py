@@ -1,0 +1,75 @@
+"""The event type downtime: its window is written once, whatever is repeated, and alarms follow it."""
+
+from __future__ import annotations
+
+import time
+
+from feeding import check
+from servers import eventually
+
+from canopsis.core.events.normalise import normalise
+from canopsis.core.rules.timing.maintenance_window import KIND
+from canopsis.engines.context import ContextEngine
+from canopsis.runtime.context import StoreContext
+from canopsis.runtime.contract import Batch
+from canopsis.store import alarms, entities, rules
+from canopsis.store.coordination.fences import UNFENCED
+from canopsis.store.mongo import write
+
+
+def downtime(host, **facts):
+    now = time.time()
+    return check(host, 0, event_type="downtime", downtime_id=7, start=now - 60, end=now + 3600) | facts
+
+
+def processed(site, *raws):
+    events = [normalise(raw | {"event_id": f"e{place}"}, time.time()) for place, raw in enumerate(raws)]
+    return ContextEngine(1).process(Batch(events), StoreContext(site.db))
+
+
+def windows(site):
+    return list(site.db[rules.COLLECTION].find({"kind": KIND.name}))
+
+
+def test_alarms_follow_downtimes_that_two_workers_take_from_the_broker(site, feed):
+    def covered():
+        return site.db[alarms.COLLECTION].count_documents({"open": True, "maintenance.reason": "new disk"})
+
+    site.start()
+    site.chain.add("worker", 2)
+    site.await_running(4)
+    hosts = [f"host{number}" for number in range(40)]
+    planned = [downtime(each, output="new disk") for each in hosts]
+    feed.events([*(check(each, 2, resource="disk") for each in hosts), *planned, *planned])
+    eventually(lambda: covered() == len(hosts))
+    feed.events([downtime(each, end=0) for each in hosts])
+    eventually(lambda: covered() == 0)
+    assert [each["rev"] for each in windows(site)] == [2] * len(hosts)
+
+
+def test_a_crash_before_the_version_is_raised_is_made_good_by_the_redelivery(site):
+    sent = downtime("web1")
+    versions = rules.changed(site.db, [KIND.name], {}).versions
+    write.apply_guarded(site.db, write.split(processed(site, sent).write)[0], UNFENCED)
+    write.apply(site.db, processed(site, sent).write)
+    assert len(rules.changed(site.db, [KIND.name], versions).of_kind[KIND.name]) == 1
+    assert [each["rev"] for each in windows(site)] == [1]
+
+
+def test_a_later_downtime_keeps_a_comment_that_came_while_it_was_processed(site):
+    sent = downtime("web1", end=4e9)
+    write.apply(site.db, processed(site, sent | {"end": 3e9}, sent).write)
+    assert [each["ends"] for each in windows(site)] == [4e9]
+    effects = processed(site, sent | {"end": 5e9})
+    comments = [{"author": "ann", "message": "begun", "t": 1.0}]
+    site.db[rules.COLLECTION].update_one({"kind": KIND.name}, {"$set": {"rule.comments": comments}})
+    write.apply(site.db, effects.write)
+    assert [(each["ends"], each["rule"]["comments"]) for each in windows(site)] == [(5e9, comments)]
+
+
+def test_no_window_is_made_for_a_disabled_entity_or_without_a_period(site):
+    site.db[entities.COLLECTION].insert_one({"_id": "component:off", "type": "component", "enabled": False})
+    effects = processed(site, downtime("off"), downtime("web1", end=0))
+    write.apply(site.db, effects.write)
+    assert (windows(site), [each.event_id for each in effects.drop]) == ([], ["e0"])
+    assert effects.envelope.trail["e1"][0].what == "made no maintenance window"

@@ -1,0 +1,120 @@
+"""The event type downtime, and what it does to its maintenance window."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import Mark
+from canopsis.core.events.normalise import normalise
+from canopsis.core.maintenance.downtimes import applied, window_id
+from canopsis.core.rules.rule import document_of
+from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.timing.maintenance_window import KIND, covering
+from canopsis.errors import InvalidEvent
+
+NOW = 1_800_000_000
+OF_2015 = {
+    "connector": "nagios",
+    "connector_name": "Central",
+    "event_type": "downtime",
+    "component": "web1",
+    "author": "ann",
+    "output": "new disk",
+    "start": NOW,
+    "end": NOW + 3600,
+    "duration": 0,
+    "entry": NOW - 5,
+    "fixed": True,
+    "downtime_id": 17,
+}
+
+
+def downtime(now: float = NOW, **facts: Any) -> Any:
+    return normalise(OF_2015 | facts, now)
+
+
+def times(window: Any) -> tuple[float, float, bool]:
+    window.check()
+    return window.start.timestamp() - NOW, window.stop.timestamp() - NOW, window.enabled
+
+
+def test_the_event_of_2015_is_taken_without_a_warning_and_covers_the_host():
+    event = downtime()
+    assert (event.warnings, event.extra) == ([], {"duration": 0, "entry": NOW - 5})
+    window = applied(event, None, NOW)
+    assert (window.hosts, window.entities, window.reason, window.requested_by) == (["web1"], [], "new disk", "ann")
+    assert times(window) == (0, 3600, True)
+
+
+@pytest.mark.parametrize(
+    ("names", "entity"), [({"resource": "/"}, "resource:web1/%2F"), ({"component": "*"}, "component:*")]
+)
+def test_anything_else_is_covered_by_its_id(names, entity):
+    window = applied(downtime(**names), None, NOW)
+    assert (window.hosts, window.entities, times(window)) == ([], [entity], (0, 3600, True))
+
+
+@pytest.mark.parametrize("start", [str(NOW), "2027-01-15T09:00:00+01:00", NOW + 0.5, "", 0, None])
+def test_the_forms_of_a_start(start):
+    assert times(applied(downtime(start=start), None, NOW)) == (0, 3600, True)
+
+
+@pytest.mark.parametrize(
+    ("field", "value"),
+    [("end", each) for each in (None, "", True, "-5m", NOW * 1000, "tomorrow", "2027-01-15T09:00")]
+    + [("start", []), ("downtime_id", None), ("downtime_id", {})],
+)
+def test_what_cannot_be_read_is_refused(field, value):
+    with pytest.raises(InvalidEvent) as error:
+        downtime(**{field: value})
+    assert error.value.field == field
+
+
+@pytest.mark.parametrize("fixed", [False, 0, "0", "False"])
+def test_a_flexible_one_covers_start_to_end_and_says_so(fixed):
+    event = downtime(fixed=fixed, duration=60)
+    window = applied(event, None, NOW)
+    assert times(window) == (0, 3600, True)
+    assert "from start to end" in event.warnings[0]
+    assert "from start to end" in window.description
+
+
+def test_source_entity_and_id_tell_windows_apart():
+    others = ({}, {"connector_name": "Other"}, {"component": "web2"}, {"resource": "disk"}, {"downtime_id": 18})
+    assert len({window_id(downtime(**each)) for each in others}) == len(others)
+    assert window_id(downtime(downtime_id="17", end=0)) == window_id(downtime())
+
+
+@pytest.mark.parametrize(
+    ("after", "facts", "expected"),
+    [
+        (60, {"end": NOW + 7200}, (0, 7200, True)),
+        (60, {"start": None, "end": NOW + 7200}, (0, 7200, True)),
+        (60, {"end": NOW + 50}, (0, 50, True)),
+        (60, {"end": 0}, (0, 60, True)),
+        (-60, {"end": NOW - 60}, (0, 3600, False)),
+        (4000, {"end": 0}, (0, 3600, True)),
+        (4000, {"start": None, "end": NOW + 7200}, (4000, 7200, True)),
+    ],
+)
+def test_a_later_event_replaces_or_ends_the_window_and_a_repeat_changes_nothing(after, facts, expected):
+    old = structs.replace(applied(downtime(), None, NOW), comments=[Mark("bob", "begun", NOW)])
+    event = downtime(NOW + after, author="", output="", **facts)
+    window = applied(event, old, NOW + after)
+    assert times(window) == expected
+    assert (window.reason, window.requested_by, window.comments) == ("new disk", "ann", old.comments)
+    assert applied(event, window, NOW + after + 5) == window
+
+
+def test_h04_the_latest_end_counts_and_h05_nothing_for_another_entity_or_after_the_end():
+    made = [applied(downtime(downtime_id=each, end=NOW + 100 - each), None, NOW) for each in range(5)]
+    windows = make(KIND, [document_of(each) for each in made], {})
+    assert covering(windows, {"component": "web1"}, NOW).until == NOW + 100
+    assert covering(windows, {"component": "web2"}, NOW) is covering(windows, {"component": "web1"}, NOW + 100) is None
+
+
+def test_cancelling_what_is_unknown_makes_nothing():
+    assert applied(downtime(end=0), None, NOW) is None
