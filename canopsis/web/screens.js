@@ -25,7 +25,7 @@ export const SCREENS = [
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
   { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },
   { name: "silence-rules", title: "Silence", group: "Rules", path: "/api/v1/silence-rules", columns: "id enabled priority watch after state description updated" },
-  { name: "heartbeats", title: "Heartbeats", group: "Rules", path: "/api/v1/heartbeats", columns: "id enabled every grace last_call overdue_since component state description", about: HeartbeatCall },
+  { name: "heartbeats", title: "Heartbeats", group: "Rules", path: "/api/v1/heartbeats", columns: "id enabled every grace last_call overdue component state description", about: HeartbeatCall },
   { name: "flapping-rules", title: "Flapping", group: "Rules", path: "/api/v1/flapping-rules", columns: "id enabled priority changes within shorter_than description updated" },
   { name: "delay-rules", title: "Delays", group: "Rules", path: "/api/v1/delay-rules", columns: "id enabled priority problem_delay resolve_delay description updated" },
   { name: "mail-servers", title: "Mail servers", group: "Rules", path: "/api/v1/mail-servers", columns: "id host port security sender description updated" },

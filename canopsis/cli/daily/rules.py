@@ -127,6 +127,8 @@ def _cell(value: object) -> str:
     """Return a value in a word: of texts all, of other things how many."""
     if isinstance(value, list) and all(isinstance(each, str) for each in value):
         return ",".join(value)
+    if isinstance(value, bool):
+        return "yes" if value else "no"
     return str(len(value)) if isinstance(value, (dict, list)) else str(value or "")
 
 

@@ -22,7 +22,7 @@ MAX_DEPTH = 40
 
 MOST_INTEGER = (1 << 63) - 1
 
-ADDED = ("rev", "author", "created", "updated", "counts", "unusable", "last_call", "overdue_since", "active", "next")
+ADDED = ("rev", "author", "created", "updated", "counts", "unusable", "last_call", "overdue", "active", "next")
 """What is added to a rule where it is stored and shown."""
 
 _ID = re.compile(r"[A-Za-z0-9_.-]{1,64}")

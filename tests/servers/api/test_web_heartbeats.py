@@ -32,11 +32,12 @@ def test_curl_calls_with_and_without_a_body(web, tap):
 
 @pytest.mark.usefixtures("backup")
 def test_a_heartbeat_shows_its_last_call_and_can_still_be_changed(web, site_db):
-    assert "last_call" not in web.get(PATH).json["data"][0]
-    site_db[entities.COLLECTION].insert_one({"_id": "resource:heartbeats/backup", "heard": 60.5, "silent_since": 120})
+    [found] = web.get(PATH).json["data"]
+    assert ("last_call" in found, found["overdue"]) == (False, False)
+    site_db[entities.COLLECTION].insert_one({"_id": "resource:heartbeats/backup", "heard": 60.5, "silent_since": 60})
     for path in (PATH, "/api/v1/heartbeats"):
         [found] = web.get(path).json["data"]
-        assert (found["last_call"], found["overdue_since"]) == ("1970-01-01T00:01:00Z", "1970-01-01T00:02:00Z")
+        assert (found["last_call"], found["overdue"]) == ("1970-01-01T00:01:00Z", True)
     assert web.call("PATCH", PATH, body={"grace": "1h"}).status == 200
 
 

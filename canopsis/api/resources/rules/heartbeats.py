@@ -31,8 +31,6 @@ from canopsis.store.rules import RuleQuery
 resource = Resource("heartbeats", service="heartbeats")
 
 _STATES = {str(name): number for number, word in enumerate(STATES) for name in (number, word)}
-_TIMES = {"last_call": "heard", "overdue_since": "silent_since"}
-"""The fields that a heartbeat shows, and those of its entity that they come from."""
 
 
 def listing(db: Store, query: RuleQuery) -> Page:
@@ -50,17 +48,18 @@ def get(db: Store, name: str) -> Document | None:
 def _with_calls(db: Store, heartbeats: Sequence[Document]) -> list[Document]:
     ids = [id_of(each.get("component", HOST), each["id"]) for each in heartbeats]
     known = entities.known(db, ids)
-    return [each | _times(known.get(entity_id, {})) for each, entity_id in zip(heartbeats, ids, strict=True)]
+    return [each | _calls(known.get(entity_id, {})) for each, entity_id in zip(heartbeats, ids, strict=True)]
 
 
-def _times(entity: Document) -> Document:
-    return {name: datetime.fromtimestamp(int(entity[own]), UTC) for name, own in _TIMES.items() if entity.get(own)}
+def _calls(entity: Document) -> Document:
+    last = {"last_call": datetime.fromtimestamp(int(entity["heard"]), UTC)} if entity.get("heard") else {}
+    return last | {"overdue": entity.get("silent_since") is not None}
 
 
 _PLAIN = crud_of(KIND)
 _SHOWN = (
     ("last_call", Annotated[datetime | None, msgspec.Meta(description="May lag by up to a minute.")], None),
-    ("overdue_since", Annotated[datetime | None, msgspec.Meta(description="Set while a call is overdue.")], None),
+    ("overdue", Annotated[bool, msgspec.Meta(description="Whether a call is missing.")], False),
 )
 RULES = replace(
     _PLAIN,

@@ -47,5 +47,5 @@ class Heartbeat(Declared, kw_only=True):
 
 
 KIND: DeclaredKind[Heartbeat] = DeclaredKind(
-    "heartbeat", Heartbeat, columns=("every", "component", "last_call", "overdue_since")
+    "heartbeat", Heartbeat, columns=("every", "component", "last_call", "overdue")
 )
