@@ -1,0 +1,26 @@
+"""The pattern of an Alertmanager silence, as the engines apply it to open and to later alarms."""
+
+from __future__ import annotations
+
+from feeding import check
+from servers import eventually
+
+from canopsis.api.handlers.label_matchers import pattern_of, read
+from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow
+from canopsis.store import alarms, rules
+
+
+def test_it_covers_by_severity_facts_and_tags_and_lets_go_of_what_gets_worse(site, feed):
+    def covered():
+        return {each["component"] for each in site.db[alarms.COLLECTION].find({"maintenance.window": "silence"})}
+
+    site.start()
+    feed.events(
+        [check("a", 1, team="ops"), check("b", 1, team="ops", infos={"site": "lyon"}), check("c", 2, team="ops")]
+    )
+    eventually(lambda: site.db[alarms.COLLECTION].count_documents({}) == 3)
+    pattern = pattern_of([read(each) for each in ("severity=warning", "team=~o.s", "site!=lyon")])
+    rules.put(site.db, rules.update_of(KIND.name, MaintenanceWindow(id="silence", type="pause", pattern=pattern), ""))
+    eventually(lambda: covered() == {"a"})
+    feed.events([check("later", 1, tags=["team:ops"]), check("a", 2)])
+    eventually(lambda: covered() == {"later"})
