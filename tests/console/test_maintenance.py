@@ -126,6 +126,51 @@ def test_chosen_alarms_get_a_window_that_is_commented_and_ended(admin, site):
     assert stored(site) == []
 
 
+def test_a_calendar_file_is_tried_imported_and_exported(admin, site):
+    event = "UID:carrier-7\nSUMMARY:Carrier works\nDTSTART:20410305T010000\nDTEND:20410305T030000"
+    content = f"BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\n{event}\nEND:VEVENT\nEND:VCALENDAR\n"
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open(MARCH)
+    file = {"name": "carrier.ics", "mimeType": "text/calendar", "buffer": content.encode()}
+    page.locator("[type=file]").set_input_files(file)
+    expect(dialog.get_by_label("Preview")).to_contain_text("Refused: 1")
+    dialog.get_by_label("Hosts").fill("sql1")
+    expect(dialog.get_by_label("Preview")).to_contain_text("New: 1")
+    admin.take_picture("calendar-import")
+    assert stored(site) == []
+    dialog.get_by_role("button", name="Import").click()
+    expect(day(page, "2041-03-05")).to_contain_text("01:00\N{EN DASH}03:00 Carrier works")
+    page.get_by_text("iCalendar", exact=True).click()
+    with page.expect_download() as export:
+        page.get_by_role("link", name="Export as iCalendar").click()
+    page.locator("[type=file]").set_input_files(export.value.path())
+    expect(dialog.get_by_label("Preview")).to_contain_text("Unchanged: 1")
+
+
+def test_a_host_gets_a_window_from_its_page_and_it_is_undone(admin, site):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=entities&item=component:sql1")
+    page.get_by_role("button", name="Maintenance").click()
+    dialog.get_by_label("Another time").check(force=True)
+    dialog.get_by_role("button", name="Start maintenance").click()
+    expect(dialog.get_by_role("alert")).to_have_text("This field is required.")
+    dialog.get_by_label("Stop").fill("2041-07-01T18:00")
+    dialog.get_by_role("button", name="Start maintenance").click()
+    expect(dialog).to_have_count(0)
+    assert [(each["hosts"], each["stop"]) for each in stored(site)] == [(["sql1"], "2041-07-01T16:00:00Z")]
+    admin.press("u")
+    eventually(lambda: not stored(site))
+
+
+def test_a_reader_sees_windows_and_is_offered_no_change(browser, site):
+    assert site.web.post(WINDOWS, window("fibre", "2041-03-12T09:00", "2041-03-12T11:30")).status == 201
+    with visiting(browser, site) as visitor:
+        page = visitor.page
+        visitor.log_in("some-reader", f"{MARCH}&item=fibre")
+        expect(page.get_by_label("Details")).to_contain_text("Next periods")
+        expect(page.get_by_role("button", name=re.compile("Plan|Edit|Delete|Comment"))).to_have_count(0)
+
+
 def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
     assert site.web.post(WINDOWS, window("fibre", "2041-03-12T09:00", "2041-03-12T11:30")).status == 201
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:

@@ -6,6 +6,8 @@ import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { span, t, title } from "../base/text.js";
 import { Related } from "../lists/related.js";
+import { mayPlan } from "../maintenance/form.js";
+import { maintain } from "../maintenance/quick.js";
 import { confirm } from "../ui/dialog.js";
 import { Moment } from "../ui/format.js";
 import { complain, say } from "../ui/toast.js";
@@ -48,6 +50,7 @@ function Buttons({ entity, etag, after, done }) {
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
     ${may(operation("PATCH", ONE)) && html`<button onClick=${() => edit(entity, etag, after)}>${t("Edit")}</button>
       ${entity.enabled === false ? html`<button onClick=${() => enable(true).catch(complain)}>${t("Enable")}</button>` : html`<button onClick=${disable}>${t("Disable")}</button>`}`}
+    ${mayPlan() && html`<button onClick=${() => maintain([{ entity_id: entity._id, component: isHost ? entity.name : entity.component }], isHost).catch(complain)}>${t("Maintenance")}</button>`}
     ${may(operation("DELETE", ONE)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
   </div>`;
 }

@@ -42,7 +42,7 @@ function Listed({ day, periods, exact }) {
   const rank = (/** @type {Period} */ each) => Number(each.type === "inactive") * 2 + Number(each.start < day.start);
   const first = [...periods].sort((one, other) => rank(one) - rank(other)).slice(0, IN_A_CELL);
   const count = (/** @type {number} */ found) => `${number(found)}${exact ? "" : "+"}`;
-  return html`${first.map((each) => html`<button class="period ${each.type}" title="${inWords(each)} ${t(each.type)}" onClick=${() => change({ item: each.window })}>
+  return html`${first.map((each) => html`<button class="period ${each.type}" title="${nameOf(each)}, ${t(each.type)}, ${inWords(each)}" onClick=${() => change({ item: each.window })}>
       <time>${timesOn(each, day)}</time> ${nameOf(each)}</button>`)}
     ${periods.length > IN_A_CELL && html`<button class="more rest" onClick=${() => showDay(day)}>${t("{count} more", { count: count(periods.length - IN_A_CELL) })}</button>`}
     ${periods.length > 0 && html`<button class="tally" aria-label=${t("Periods: {count}", { count: count(periods.length) })} onClick=${() => showDay(day)}>${count(periods.length)}</button>`}`;

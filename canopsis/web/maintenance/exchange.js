@@ -9,7 +9,7 @@ import { Menu } from "../ui/menu.js";
 import { complain, say } from "../ui/toast.js";
 import { windowForm } from "./form.js";
 
-/** @typedef {{id: string, outcome: string, reason?: string}} Outcome */
+/** @typedef {{id: string, outcome: string, reason?: string, summary?: string}} Outcome */
 
 export const CALENDAR = "/api/v1/maintenance-calendar";
 const SHOWN = 50;
@@ -48,9 +48,10 @@ async function askImport(name, content, changed) {
   const schema = { properties: { ...properties, timezone: { ...properties.timezone, description: ZONE.label, "x-with": undefined } } };
   /** @param {Record<string, any>} given @param {boolean} dry_run @returns {Promise<Outcome[]>} */
   const send = async (given, dry_run) => (await post(CALENDAR, { ...given, content, dry_run })).data;
-  const effect = async (/** @type {Record<string, any>} */ given) => html`<p>${t("Dry run: nothing is saved yet.")}</p>
+  const effect = async (/** @type {Record<string, any>} */ given) => html`<p>${t("Dry run: nothing is saved yet.")}
+    ${!given.hosts && !given.pattern && ` ${t("Name the hosts that the events cover, unless Canopsis exported the file.")}`}</p>
     ${grouped(await send(given, true)).map(({ heading, items }) => html`<h3>${heading}</h3>
-      <ul>${items.slice(0, SHOWN).map((each) => html`<li>${each.id} <span class="error">${each.reason}</span></li>`)}</ul>`)}`;
+      <ul>${items.slice(0, SHOWN).map((each) => html`<li>${each.summary || each.id} <small class=${each.outcome === "refused" ? "error" : ""}>${each.reason}</small></li>`)}</ul>`)}`;
   const save = async (/** @type {Record<string, any>} */ given) => {
     const outcomes = await send(given, false);
     say({ text: name, details: grouped(outcomes).map((each) => each.heading), bad: outcomes.some((each) => each.outcome === "refused") });

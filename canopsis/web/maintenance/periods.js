@@ -7,7 +7,7 @@ import { complain } from "../ui/toast.js";
 /** @typedef {import("./days.js").Span & {window: string, type: string, reason: string, description: string}} Period */
 /** @typedef {Record<string, {periods: Period[], exact: boolean}>} Agenda by the name of the day; it lacks those not yet loaded */
 
-export const PERIODS = "/api/v1/maintenance-periods";
+const PERIODS = "/api/v1/maintenance-periods";
 const AT_ONCE = 5000;
 const OF_A_DAY = 500;
 
