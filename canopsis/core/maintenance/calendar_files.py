@@ -15,13 +15,17 @@ from zoneinfo import ZoneInfo
 from icalendar.parser import Contentlines
 from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 
+from canopsis.core.maintenance.calendar_export import OWN
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
 MOST_EVENTS = 10_000
 
+TIME_LINES = ("DTSTART", "DTEND", "DURATION", "RRULE", "EXRULE", "RDATE", "EXDATE", "RECURRENCE-ID")
+
 _FILE = "a whole iCalendar file, from BEGIN:VCALENDAR to END:VCALENDAR"
-_ZONE_PARAMETER = re.compile(r'^((?:DTSTART|DTEND|RDATE|EXDATE|RECURRENCE-ID)(?:;[^;:"]*)*?);TZID=', re.IGNORECASE)
+_ZONE_PARAMETER = re.compile(r";\s*TZID\s*=", re.IGNORECASE)
+_READ = ("BEGIN", "END", "UID", "SEQUENCE", "STATUS", "SUMMARY", "DESCRIPTION", OWN)
 _MOST_PREFIXES = 5
 
 ZONE = "X-TZID"
@@ -78,7 +82,7 @@ def read(content: str, timezone: str) -> CalendarFile:
     event: list[str] = []
     for inside, name, value, line in _lines(content):
         if inside[-1] == "VEVENT":
-            event.append(_ZONE_PARAMETER.sub(rf"\1;{ZONE}=", line))
+            event += _cleaned(name, line)
             if name == "END":
                 found.events.append("\r\n".join(event))
                 event.clear()
@@ -95,6 +99,16 @@ def read(content: str, timezone: str) -> CalendarFile:
     return found
 
 
+def _cleaned(name: str, line: str) -> list[str]:
+    """Return a line of an event as the library can read it; nothing for one that a window has no use for."""
+    _, colon, value = line.partition(":")
+    if name in TIME_LINES and (value or not colon):
+        # Exchange writes "BYDAY=MO, TU".
+        return [line.replace(" ", "") if name == "RRULE" else _ZONE_PARAMETER.sub(f";{ZONE}=", line)]
+    # A line without a colon may be the rest of one that was badly folded: the library reports it.
+    return [line] if name in _READ or not (colon or name.startswith("X-")) else []
+
+
 def _lines(content: str) -> Iterator[tuple[list[str], str, str, str]]:
     """Yield each line of the calendars: the components that it is in, its name, its value, and the whole of it."""
     inside: list[str] = []
@@ -107,7 +121,7 @@ def _lines(content: str) -> Iterator[tuple[list[str], str, str, str]]:
             inside.append(value.upper())
             is_calendar = True
         if inside and line.strip():
-            yield inside, name, value, line if name in ("SUMMARY", "DESCRIPTION") else line.strip()
+            yield inside, name, value, line.strip()
         if inside and name == "END" and inside.pop() != value.upper():
             raise InputError("content", line, f"{_FILE}: this line does not end what the last BEGIN began")
     if inside or not is_calendar:

@@ -18,17 +18,18 @@ from icalendar import Component
 
 from canopsis.core.maintenance import calendar_files
 from canopsis.core.maintenance.calendar_export import NO_END, OURS, OWN, OWN_FIELDS, event_of, times_of
-from canopsis.core.maintenance.calendar_files import ZONE, CalendarFile
+from canopsis.core.maintenance.calendar_files import TIME_LINES, ZONE, CalendarFile
 from canopsis.core.maintenance.periods import Window, derived_id, once
 from canopsis.core.rules.rule import MAX_DESCRIPTION
+from canopsis.core.schedules.zones import local, zone_of
 from canopsis.errors import InputError
 
 PART = r"^(ics-[0-9a-f]{12})-[0-9]{8}T[0-9]{6}Z$"
 """The id of a part of a foreign series; its group is the id of the series."""
 
 _TIMES = ("start", "stop", "rrule", "timezone", "exceptions")
+_TEXTS = ("reason", "description")
 _COVERS = ("hosts", "entities", "pattern")
-_NEEDED = ("DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID")
 _UID = re.compile(r"^UID(?:;[^:]*)?:(.*?)\s*$", re.IGNORECASE | re.MULTILINE)
 
 
@@ -80,7 +81,7 @@ def _parsed(text: str) -> Component:
     except (ValueError, TypeError, AttributeError, OverflowError) as error:
         raise InputError("content", str(error), "an event as RFC 5545 describes it") from None
     for name, why in event.errors:
-        if name is None or name in _NEEDED:
+        if name is None or name in TIME_LINES:
             raise InputError(
                 name or "content", why, "a line as RFC 5545 describes it, such as DTSTART:20260501T220000Z"
             )
@@ -96,8 +97,10 @@ def _add(found: dict[str, Entry], series: str, event: Component, file: CalendarF
     entry = found.setdefault(series, Entry())
     is_cancelled = file.cancels or str(event.get("STATUS", "")).upper() == "CANCELLED"
     moved = _moment(event, "RECURRENCE-ID", file)
-    if "EXRULE" in event or (moved and _one(event, "RECURRENCE-ID").params.get("RANGE")):
-        raise InputError("EXRULE, RANGE", "given", "neither: use EXDATE, or split the series in two")
+    if "EXRULE" in event:
+        raise InputError("EXRULE", "a rule", "only EXDATE, with the periods to skip")
+    if moved and (reach := _one(event, "RECURRENCE-ID").params.get("RANGE")):
+        raise InputError("RANGE", reach, "a change to one period: split the series in two")
     if is_cancelled and OWN not in event:
         fields: dict[str, Any] = {"enabled": False}
     else:
@@ -143,12 +146,13 @@ def _wall(moment: datetime, start: datetime) -> str:
 
 
 def _stop(event: Component, start: datetime, file: CalendarFile) -> datetime:
-    if (stop := _moment(event, "DTEND", file)) is not None:
+    stop, is_day = _moment(event, "DTEND", file), not isinstance(_one(event, "DTSTART").dt, datetime)
+    # Some calendars end an all-day event on its own day.
+    if stop is not None and stop != start:
         return stop
-    is_day = not isinstance(_one(event, "DTSTART").dt, datetime)
     length = getattr(_one(event, "DURATION"), "dt", timedelta(days=1) if is_day else None)
     if not isinstance(length, timedelta):
-        raise InputError("DTEND", None, "the end of the event, or its DURATION")
+        raise InputError("DTEND", stop and stop.isoformat(), "an end after the start, or a DURATION")
     if "RRULE" in event:
         return start + length
     # Days follow the clocks; hours do not.
@@ -222,15 +226,28 @@ def window_of(entry: Entry, stored: Window | None, covers: Mapping[str, Any]) ->
         is_same = stored is not None and _has_times(stored, fields)
         dropped = (*(_COVERS if own else ()), *(() if is_same else _TIMES))
         window = {name: value for name, value in window.items() if name not in dropped} | dict(own)
-        fields = {name: value for name, value in fields.items() if not (is_same and name in _TIMES)}
+        kept = (*(_TIMES if is_same else ()), *(name for name in _TEXTS if _has_text(window, fields, name)))
+        fields = {name: value for name, value in fields.items() if name not in kept}
     window |= fields
     if entry.skips and window.get("rrule"):
         window["exceptions"] = list(dict.fromkeys((*window.get("exceptions", ()), *entry.skips)))
     return window
 
 
+def _has_text(window: Window, fields: Mapping[str, Any], name: str) -> bool:
+    """Tell whether a text differs only in blanks and line ends, which a calendar does not keep."""
+    return bool(window.get(name, "").split() == fields[name].split())
+
+
 def _has_times(stored: Window, fields: Mapping[str, Any]) -> bool:
     """Tell whether these are the times that the export writes: it spells out exceptions and cuts to seconds."""
+    zone = zone_of(stored.get("timezone", "UTC"))
+    walls = {name: local(stored[name].timestamp(), zone).isoformat() for name in ("start", "stop") if "rrule" in stored}
+    as_stored = {"timezone": "UTC", "exceptions": [], **stored, **walls}
+    given = {"timezone": "UTC", "exceptions": [], **fields}
+    # Most windows are written as they are stored, and writing an event takes long.
+    if all(as_stored.get(name) == given.get(name) for name in _TIMES):
+        return True
     file = calendar_files.read(f"BEGIN:VCALENDAR\n{event_of(times_of(stored))}END:VCALENDAR", "")
-    own = _times(_parsed(file.events[0]), file) | {"timezone": stored.get("timezone", "UTC")}
-    return all(own.get(name) == ({"timezone": "UTC"} | dict(fields)).get(name) for name in _TIMES)
+    own = {"exceptions": [], **_times(_parsed(file.events[0]), file), "timezone": zone.key}
+    return all(own.get(name) == given.get(name) for name in _TIMES)

@@ -66,6 +66,11 @@ def periods(windows):
             ["03-01 10:00 1h", "03-02 11:00 1h", "03-03 10:00 1h", "03-04 10:00 3h", "03-05 10:00 4h"],
         ),
         (f"{WEEKLY} STATUS:CANCELLED", []),
+        (
+            f"{WEEKLY};BYDAY=SU,~MO EXDATE: SEQUENCE:x DUE;TZID=Europe:20260101T000000 X-APPLE-RADIUS=49",
+            ["03-22 21:00 1h", "03-23 21:00 1h", "03-29 20:00 1h"],
+        ),
+        ("DTSTART;VALUE=DATE:20260101 DTEND;VALUE=DATE:20260101", ["12-31 23:00 24h"]),
     ],
 )
 def test_an_event_becomes_its_periods(event, expected):
@@ -110,6 +115,7 @@ def test_a_changed_event_keeps_what_the_calendar_does_not_say():
     [
         ("SUMMARY:patches", "patches: DTSTART"),
         ("DTSTART:20260301T100000Z", "DTEND"),
+        ("DTSTART:20260301T100000Z DTEND:20260301T100000Z", "an end after the start"),
         ("DTSTART:20260301T100000 DURATION:PT1H", "timezone"),
         ("DTSTART;TZID=Ours:20260301T100000 DURATION:PT1H", "offsets are +0100 and +0200"),
         ("DTSTART;TZID=Paris,~Madrid:20260301T100000 DURATION:PT1H", "TZID"),
@@ -117,6 +123,7 @@ def test_a_changed_event_keeps_what_the_calendar_does_not_say():
         ("DTSTART:PT1H DURATION:PT1H", "a day or a time"),
         ("DTSTART:99991231T230000Z DURATION:P2D", "years"),
         (f"{WEEKLY} EXDATE:never", "EXDATE"),
+        (f"{WEEKLY} RDATE;VALUE=a,b:20260101", "RFC 5545"),
         (f"{WEEKLY} RRULE:FREQ=DAILY", "one line"),
         (f"{WEEKLY} EXRULE:FREQ=DAILY", "EXRULE"),
         (f"{WEEKLY} RECURRENCE-ID;RANGE=THISANDFUTURE:20260329T200000Z", "RANGE"),
@@ -166,6 +173,11 @@ def test_the_export_imports_as_unchanged_and_elsewhere_as_the_same_periods(sent)
     assert periods(elsewhere) == periods(there)
     times = dict.fromkeys(("start", "stop", "rrule", "exceptions"))
     assert elsewhere["w"] | times == there["w"] | times
+
+
+def test_blanks_that_a_calendar_loses_are_no_change():
+    there = {"w": stored("w", NIGHT | {"reason": "two\r\nlines "})}
+    assert imported(export(there["w"]), "", there) == there
 
 
 def test_the_export_is_what_other_calendars_expect():
