@@ -255,7 +255,7 @@ def coverable(
 
     Each has its names, its mark and ``fields``. Raises StoreError.
     """
-    choices = [narrowed(each, _stored_field) for each in patterns]
+    choices = [narrowed(each, stored_field) for each in patterns]
     choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
     # ``open`` in each choice lets each take its own index.
     wanted: Document = (
@@ -269,7 +269,8 @@ def coverable(
 _MOST_AT_ONCE = 10_000
 
 
-def _stored_field(name: str) -> str | None:
+def stored_field(name: str) -> str | None:
+    """Return where an alarm stores a field of patterns, for ``narrowed``; None if the database cannot be asked."""
     first, *rest = name.split(".")
     is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
     return name if is_info or name in (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents") else None

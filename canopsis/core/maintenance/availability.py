@@ -12,11 +12,11 @@ from math import inf
 from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import Step
+from canopsis.core.alarms.muting import ENTER, LEAVE
 from canopsis.core.alarms.status import STATES
 from canopsis.core.schedules.schedule import Period
 
 STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
-ENTER, LEAVE = "pbhenter", "pbhleave"
 
 
 class History(NamedTuple):

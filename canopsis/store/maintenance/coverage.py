@@ -14,7 +14,6 @@ import pymongo
 from pymongo.errors import PyMongoError
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.entities import subject
 from canopsis.core.entities.entity import names_in
 from canopsis.core.entities.facts import FACTS, INFOS, host_of, subject_of
 from canopsis.core.entities.scope import Scope
@@ -34,8 +33,6 @@ _BATCH = 2000
 
 _OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type"}
 """Where an entity stores the names that a pattern asks for."""
-
-_OF_ALARM = (*subject.ALL, *_OF_ENTITY, "state", "team", "owner", "parents")
 
 
 @dataclass(slots=True)
@@ -89,7 +86,7 @@ def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Ala
     """Yield the open alarms that match, with few fields. The engine too matches the struct, with its defaults."""
     matches = patterns.compile(pattern)
     fields = {name.partition(".")[0] for name in _named(pattern)} & set(Alarm.__struct_fields__)
-    wanted = narrowed(pattern, lambda name: name if name in _OF_ALARM or _info_in(name) else None)
+    wanted = narrowed(pattern, alarms.stored_field)
     for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *fields}, until):
         yield from filter(matches, msgspec.convert(batch, list[Alarm]))
 
@@ -100,7 +97,7 @@ def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[s
     fields = {stored for name in _named(pattern) for stored in _stored(name)}
     fields = {name for name in fields if INFOS not in fields or not name.startswith(f"{INFOS}.")}
     inherits = bool(fields - {"connectors"})
-    wanted = {"deleted": None, "$and": [narrowed(pattern, _OF_ENTITY.get), _by_fact(db, pattern, until)]}
+    wanted = {"deleted": None, "$and": [narrowed(pattern, _OF_ENTITY.get), *_by_facts(db, pattern, until)]}
     for batch in _batches(db, entities.COLLECTION, wanted, {"_id", *fields}, until):
         known = {each["_id"]: each for each in batch}
         hosts = {host for host in map(host_of, known) if inherits and host and host not in known}
@@ -111,13 +108,12 @@ def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[s
                 yield each["_id"]
 
 
-def _by_fact(db: Store, pattern: Mapping[str, Any], until: float) -> Condition:
-    """Return a condition on one fact: the entity has it, or its host. Of two facts, each may come from either."""
+def _by_facts(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Condition]:
+    """Yield a condition for each fact alone: the entity has it, or its host. Lists add up, so they give none."""
     for name in dict.fromkeys(_named(pattern)):
         if (name in ("team", "owner") or _info_in(name)) and (own := narrowed(pattern, {name: _stored(name)[0]}.get)):
             found = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
-            return {"$or": [own, {"component": {"$in": [each["component"] for batch in found for each in batch]}}]}
-    return {}
+            yield {"$or": [own, {"component": {"$in": [each["component"] for batch in found for each in batch]}}]}
 
 
 def _info_in(name: str) -> str:

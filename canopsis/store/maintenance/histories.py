@@ -8,8 +8,9 @@ import msgspec
 from pymongo import DESCENDING
 
 from canopsis.core.alarms.alarm import Step
+from canopsis.core.alarms.muting import ENTER, LEAVE
 from canopsis.core.alarms.steps import parts
-from canopsis.core.maintenance.availability import ENTER, LEAVE, STATE_STEPS, History
+from canopsis.core.maintenance.availability import STATE_STEPS, History
 from canopsis.store import alarm_steps, alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
