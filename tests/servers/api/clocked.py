@@ -7,17 +7,24 @@ import itertools
 from datetime import datetime
 from typing import Any
 
+from flask import Flask
 from web import ROLES, Answer, key_of, violations
 
 from canopsis.api.app import build
 from canopsis.api.backend.interfaces import Backend
+from canopsis.api.http.call import EXTENSION, attach
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.store import rules
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
+
+_SETTINGS = WebSettings(secret="a secret", services=frozenset(SERVICES))
+
+
+_APPLICATIONS: list[Flask] = []
+"""Building one takes long, so later tests only attach their own site to the first."""
 
 
 def at(text: str) -> float:
@@ -30,10 +37,15 @@ class Clocked:
 
     def __init__(self, database: Any, db: Store, now: float):
         self.db, self.now = db, now
-        migrations.ensure(db)
+        # All collections and indexes would take most of a test's time.
+        db[rules.COLLECTION].create_indexes(list(rules.INDEXES))
         numbers = itertools.count()
         backend = Backend(database, None, lambda: self.now, lambda: f"id{next(numbers)}")
-        self.client = build(WebSettings(secret="a secret", services=frozenset(SERVICES)), backend).test_client()
+        if not _APPLICATIONS:
+            _APPLICATIONS.append(build(_SETTINGS, backend))
+        [app] = _APPLICATIONS
+        app.extensions[EXTENSION] = attach(_SETTINGS, backend, app.extensions[EXTENSION].endpoints)
+        self.client = app.test_client()
         for role in ROLES:
             self._add_user(role)
 

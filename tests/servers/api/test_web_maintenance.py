@@ -22,7 +22,8 @@ NIGHTLY = {
 
 
 @pytest.fixture
-def site(database, db):
+def site(database, db, monkeypatch):
+    monkeypatch.setattr(preview, "SECONDS", 600.0)
     made = Clocked(database, db, NOW)
     made.add_role("web", ["maintenance_windows:*", "alarms:read"], ["web*", "a%2Fb", "db1/backup"])
     made.add_role("planner", ["maintenance_windows:*"], [])

@@ -9,6 +9,7 @@ import pytest
 from clocked import Clocked, at
 from web import key_of, stored_alarm
 
+from canopsis.api.handlers.maintenance import preview
 from canopsis.api.resources import availability as route
 from canopsis.cli.daily import availability
 from canopsis.cli.daily.maintenance import verbs
@@ -36,7 +37,9 @@ END:VCALENDAR
 
 
 @pytest.fixture
-def site(database, db):
+def site(database, db, monkeypatch):
+    for module in (preview, route):
+        monkeypatch.setattr(module, "SECONDS", 600.0)
     made = Clocked(database, db, NOW)
     made.add_role("db", ["*:*"], ["db*"])
     host = {"_id": "component:web1", "type": "component", "name": "web1", "component": "web1", "team": "shop"}
