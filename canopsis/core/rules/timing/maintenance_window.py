@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Maintenance, Mark
+from canopsis.core.matching.pattern import fields_in
 from canopsis.core.rules.rule import Rule, Time
 from canopsis.core.rules.rule_set import Kind, Ready, RuleSet
 from canopsis.core.schedules.schedule import Period
@@ -68,6 +69,8 @@ class MaintenanceWindow(Rule, kw_only=True):
         if not self.selector():
             raise InputError("hosts", [], "at least one host, entity or condition: the window would cover nothing")
         super().check()
+        if own := fields_in(self.pattern) & {"maintenance", "muted"}:
+            raise InputError("pattern", min(own), "fields that a window does not change itself")
         if self.stop is None and self.type != "pause":
             raise InputError("stop", None, "the end of the window; only the type pause may have none")
         for place, name in enumerate(self.hosts):

@@ -132,6 +132,7 @@ def test_a_single_period_and_one_without_an_end():
         ({"rrule": "FREQ=DAILY", "exceptions": ["25.12."]}, "exceptions[0]", "2026-12-25"),
         ({"rrule": "FREQ=DAILY", "exceptions": ["2026-12-25/2026-12-24"]}, "exceptions[0]", "earlier day first"),
         ({"stop": None}, "stop", "pause"),
+        ({"pattern": {"$not": {"maintenance.type": "pause"}}}, "pattern", "does not change itself"),
         ({"hosts": []}, "hosts", "cover nothing"),
         ({"hosts": [" "]}, "hosts[0]", "visible"),
         ({"hosts": ["web*"]}, "hosts[0]", "$like"),
