@@ -13,7 +13,18 @@ from pathlib import Path
 from ansible import context
 from ansible.module_utils.common.collections import ImmutableDict
 from ansible.parsing.dataloader import DataLoader
+from ansible.template import is_trusted_as_template, trust_as_template
 from ansible.utils.vars import load_extra_vars
+
+
+def _marked(value: object) -> object:
+    """Return ``value`` with Ansible's mark on texts that were ``!unsafe``, such as the template of a rule."""
+    if isinstance(value, dict):
+        return {name: _marked(inner) for name, inner in value.items()}
+    if isinstance(value, list):
+        return [_marked(inner) for inner in value]
+    is_unsafe = isinstance(value, str) and "{" in value and not is_trusted_as_template(value)
+    return {"__ansible_unsafe": value} if is_unsafe else value
 
 
 def main() -> None:
@@ -24,8 +35,8 @@ def main() -> None:
     path = Path(file)
     before = path.read_text() if path.is_file() else ""
     known = [f"@{path}"] if before else []
-    context.CLIARGS = ImmutableDict(extra_vars=(*known, *given.extra_vars))
-    found = json.dumps(load_extra_vars(DataLoader()), indent=2, ensure_ascii=False) + "\n"
+    context.CLIARGS = ImmutableDict(extra_vars=(*known, *map(trust_as_template, given.extra_vars)))
+    found = json.dumps(_marked(load_extra_vars(DataLoader())), indent=2, ensure_ascii=False) + "\n"
     if given.extra_vars and found != before:
         new = path.with_name(f"{path.name}.new")
         new.write_text(found)
