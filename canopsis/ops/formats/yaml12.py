@@ -44,7 +44,8 @@ def documents(text: str) -> Iterator[object]:
     if text.lstrip()[:1] in ("{", "["):
         with suppress(ValueError, RecursionError):
             # It is no YAML where it has tabs, or half a letter as an escape.
-            yield json.loads(text)
+            # NaN stays a text, as in YAML: it would be sent as null, which counts as left out.
+            yield json.loads(text, parse_constant=str)
             return
     for node in yaml.compose_all(text, Loader=_Loader):
         yield _Reader(is_typed=_kind_of(node) in _AS_TYPED).value(node)

@@ -93,3 +93,7 @@ def test_c2_a_sheet_is_a_table_by_its_first_column():
 def test_c2_the_sum_of_a_column_is_no_key_of_a_table():
     with pytest.raises(InputError, match="CSV line 3: 'Total' is refused"):
         spreadsheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
+
+
+def test_what_json_has_no_number_for_stays_a_text():
+    assert list(yaml12.documents('{"priority": NaN}')) == [{"priority": "NaN"}]
