@@ -16,7 +16,7 @@ from canopsis.ops.formats.config_files import Located
 from canopsis.ops.prefix import Prefix
 
 _PATH = f"{PREFIX}/config"
-_PATIENCE = 120.0
+_PATIENCE = 300.0
 """Seconds to wait at least: a busy server needs longer for thousands of items than for any other call."""
 
 
