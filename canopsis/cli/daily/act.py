@@ -25,6 +25,7 @@ EXAMPLES = """
 canopsis act ack K7QX-27AB --message 'looking into it'
 canopsis act snooze --component web1 --duration 4h --message 'until noon'
 canopsis act ack --in-state critical --not-acked --yes
+canopsis act ack --query 'team:network infos.site:paris unhandled:yes'
 canopsis act assocticket K7QX-27AB --ticket INC-4711
 """
 
@@ -63,6 +64,7 @@ def _add(parse: argparse.ArgumentParser, action: EventType) -> None:
     for name, own in action.fields.items():
         parse.add_argument(f"--{name.replace('_', '-')}", dest=name, required=name in action.required, help=own.help)
     add_filters(parse, "--in-state")
+    parse.add_argument("--query", metavar="SEARCH", help="only alarms that this search finds, as in canopsis alarms")
     parse.add_argument("--yes", action="store_true", help="do not ask for confirmation")
     parse.add_argument(
         "--wait", type=float, default=30.0, metavar="SECONDS", help="how long to wait for the result (%(default)g)"
@@ -106,11 +108,11 @@ def _seconds(text: str) -> float:
 
 
 def _which(args: argparse.Namespace) -> dict[str, Any]:
-    found = {name: value for name, value in filters(args).items() if value is not None}
+    found = {name: value for name, value in (filters(args) | {"q": args.query}).items() if value is not None}
     if args.ids and found:
         raise InputError("ID", args.ids[0], "either alarm ids or filter options, not both")
     if not args.ids and not found:
-        raise InputError("ID", "nothing", f"ids of alarms, or one of --in-{', --'.join(FILTERS)}")
+        raise InputError("ID", "nothing", f"ids of alarms, or one of --in-{', --'.join(FILTERS)}, --query")
     return {"alarm_ids": args.ids} if args.ids else {"filter": found}
 
 

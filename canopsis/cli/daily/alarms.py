@@ -17,6 +17,7 @@ from typing import Any
 from canopsis.cli.common import DONE, command, parser, say, show_json, table
 from canopsis.core.alarms.status import NAMES as STATUSES
 from canopsis.core.alarms.status import OFF, STATES
+from canopsis.core.entities.facts import INFOS
 from canopsis.core.matching import search
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -29,18 +30,28 @@ canopsis alarms                              open alarms, newest first
 canopsis alarms --watch                      the same, refreshed every 2 s, until Ctrl-C
 canopsis alarms state:critical acked:no      as in the search field of the console
 canopsis alarms 'host:par-*' -state:warning not slow        wildcards and exclusions
+canopsis alarms team:network infos.site:paris unhandled:yes
+canopsis alarms --columns state,what,team,infos.site,output
+canopsis alarms --group-by infos.site        counts, instead of alarms
 canopsis alarms --state critical --not-acked
 canopsis alarms --component web1 --show all --limit 20
 canopsis alarms --component web1 --resource disk --steps
 canopsis alarms --json | jq '.[].output'
 """
 
-HEADER = ("STATE", "STATUS", "AGE", "ACK", "NAME", "WHAT", "OUTPUT")
+USUAL = ("state", "status", "age", "ack", "name", "what", "output")
+"""The columns that ``row`` returns."""
+
+FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags")
+"""Further columns, beside ``maintenance`` and the infos."""
+
 STEPS_HEADER = ("TIME", "STEP", "VALUE", "AUTHOR", "MESSAGE")
 
 NONE = "no alarms"
 
+_COLUMNS = ", ".join((*USUAL, *FIELDS, "maintenance", f"{INFOS}.NAME"))
 _EXCLUDED = re.compile("-(?!-|h$)")
+_HELD = {"maintenance": "maintenance", "pending_until": "pending"}
 _NARROWEST_OUTPUT = 20
 _CLEAR = "\x1b[H\x1b[2J"
 _UNITS = ((86400, "d"), (3600, "h"), (60, "m"))
@@ -60,7 +71,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found["data"])
     else:
-        say(render(found, time.time(), _width()))
+        say(_rendered(found, args))
     return DONE
 
 
@@ -74,6 +85,10 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--sort", metavar="FIELD", help="sort by this field (default: newest first)")
     parse.add_argument("--descending", action="store_true", help="with --sort: in descending order")
     parse.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
+    parse.add_argument("--columns", metavar="NAMES", help=f"these columns, comma-separated: {_COLUMNS}")
+    parse.add_argument(
+        "--group-by", metavar="FIELD", help="count the alarms by this field, such as component, team, tag or infos.site"
+    )
     shown = parse.add_mutually_exclusive_group()
     shown.add_argument(
         "--steps", action="store_true", help="show each alarm's history, newest first, up to --limit steps"
@@ -85,7 +100,19 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     given = [f" {each}" if _EXCLUDED.match(each) else each for each in (sys.argv[1:] if argv is None else argv)]
     args = parse.parse_args(given)
     args.words, args.sort = [each.strip() for each in args.words], args.sort and args.sort.strip()
+    if sum(map(bool, (args.columns, args.group_by, args.steps))) > 1:
+        parse.error("give only one of --columns, --group-by and --steps")
+    args.columns = _columns(args.columns) if args.columns else USUAL
     return args
+
+
+def _columns(text: str) -> list[str]:
+    """Return the names of columns. Raises InputError."""
+    names = [each.strip() for each in text.split(",")]
+    for name in names:
+        if name not in (*USUAL, *FIELDS, "maintenance") and not re.fullmatch(rf"{INFOS}\..+", name):
+            raise InputError("--columns", name, _COLUMNS)
+    return names
 
 
 def add_filters(parse: argparse.ArgumentParser, state: str = "--state") -> None:
@@ -114,6 +141,7 @@ def filters(args: argparse.Namespace) -> dict[str, str | None]:
 def _query(args: argparse.Namespace) -> dict[str, object]:
     query = filters(args) | {name: getattr(args, name) for name in ("show", "sort", "limit")}
     query["q"] = search.write(args.words) or None
+    query |= {"by": args.group_by} if args.group_by else {}
     return query | ({"sort": f"-{args.sort}"} if args.sort and args.descending else {})
 
 
@@ -127,7 +155,7 @@ def states(text: str) -> str:
 
 
 def _listing(api: Api, query: Mapping[str, object]) -> Mapping[str, Any]:
-    answer = api.call("GET", f"{PREFIX}/alarms", query=query)
+    answer = api.call("GET", f"{PREFIX}/alarm-groups" if "by" in query else f"{PREFIX}/alarms", query=query)
     if not answer.good:
         raise SiteError(f"cannot list alarms: {answer.problem()}")
     found: Mapping[str, Any] = answer.json()
@@ -159,21 +187,21 @@ def _watch(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> i
     """Show alarms again and again, until Ctrl-C or until nobody reads any more."""
     try:
         while True:
-            _show_once(api, query, as_json=args.json)
+            _show_once(api, query, args)
             _pause(args.interval)
     except KeyboardInterrupt:
         # How a watch ends: nothing was interrupted.
         return 128 + signal.SIGINT
 
 
-def _show_once(api: Api, query: Mapping[str, object], *, as_json: bool) -> None:
+def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> None:
     try:
         found = _listing(api, query)
-        text = render(found, time.time(), _width())
+        text = _rendered(found, args)
     except SiteError as error:
         # An API that restarts is no reason to stop watching.
         found, text = {"error": str(error)}, f"{error}\ntrying again"
-    if as_json:
+    if args.json:
         show_json(found, lines=True)
     else:
         say((_CLEAR if sys.stdout.isatty() else "") + text)
@@ -185,12 +213,29 @@ def _pause(seconds: float) -> None:
         sys.stdin.readline()
 
 
-def render(found: Mapping[str, Any], now: float, width: int) -> str:
+def _rendered(found: Mapping[str, Any], args: argparse.Namespace) -> str:
+    return render_groups(found, args.group_by) if args.group_by else render(found, time.time(), _width(), args.columns)
+
+
+def render_groups(found: Mapping[str, Any], field: str) -> str:
+    """Return a page of groups as a table."""
+    groups = found["data"]
+    if not groups:
+        return NONE
+    rows = [
+        (STATES[each["state"]].upper(), each["count"], each["unhandled"], _cell(each["value"]) or "(none)")
+        for each in groups
+    ]
+    counted = f"{len(groups)} of {found['total']}" if found["total"] > len(groups) else len(groups)
+    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{counted} groups"
+
+
+def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = USUAL) -> str:
     """Return a page of alarms as a table at most ``width`` wide."""
     alarms = found["data"]
     if not alarms:
         return NONE
-    text = table(HEADER, [row(alarm, now) for alarm in alarms])
+    text = table([each.upper() for each in columns], [_cells(alarm, now, columns) for alarm in alarms])
     shown = f"{len(alarms)} of {found['total']} alarms" if found["total"] > len(alarms) else f"{len(alarms)} alarms"
     return f"{_cut_lines(text, width)}\n{shown}"
 
@@ -202,6 +247,22 @@ def _cut_lines(text: str, width: int) -> str:
     return "\n".join(cut(line, room) for line in lines)
 
 
+def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list[str]:
+    infos = {f"{INFOS}.{name}": value for name, value in alarm.get(INFOS, {}).items()}
+    window = {"maintenance": (alarm.get("maintenance") or {}).get("window")}
+    usual = dict(zip(USUAL, row(alarm, now), strict=True))
+    known = {**alarm, **infos, **window, **usual}
+    return [_cell(known.get(name)) for name in columns]
+
+
+def _cell(value: object) -> str:
+    if isinstance(value, list):
+        return ",".join(map(_cell, value))
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    return "" if value is None else " ".join(str(value).split())
+
+
 def row(alarm: Mapping[str, Any], now: float) -> tuple[str, ...]:
     """Return the cells of one alarm."""
     state, status = alarm["state"], alarm["status"]
@@ -210,6 +271,7 @@ def row(alarm: Mapping[str, Any], now: float) -> tuple[str, ...]:
     name = STATES[state].upper() if 0 <= state < len(STATES) else str(state)
     # An open alarm whose status is off is OK again.
     shown = ("ok" if status == OFF else STATUSES.get(status, str(status))) if alarm.get("open", True) else "resolved"
+    shown += "".join(f",{word}" for field, word in _HELD.items() if alarm.get(field))
     return (name, shown, age(now - alarm["created"]), acked, alarm.get("display_name", ""), _what(alarm), output)
 
 

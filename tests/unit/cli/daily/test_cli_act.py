@@ -68,6 +68,11 @@ def test_alarms_by_what_they_are(done):
     assert posted(done)["filter"] == {"component": "web1", "state": "2", "acked": "false"}
 
 
+def test_alarms_by_a_search(done):
+    assert act.main(["ack", "--query", "team:network infos.site:paris", "--yes"]) == 0
+    assert posted(done)["filter"] == {"q": "team:network infos.site:paris"}
+
+
 @pytest.mark.parametrize(
     ("argv", "text"),
     [

@@ -1,0 +1,43 @@
+"""``canopsis alarms`` with the facts of entities: as columns and as groups."""
+
+import pytest
+
+from canopsis.cli.daily import alarms
+
+ALARM = {"state": 2, "status": 1, "created": 0.0, "component": "sw1", "team": "network", "parents": ["a", "b"]}
+INFOS = {"site": "paris", "rack row": 3, "backup": False}
+
+
+def words(capsys) -> list[list[str]]:
+    return [line.split() for line in capsys.readouterr().out.splitlines()]
+
+
+def test_columns_are_those_that_are_asked_for(api, capsys):
+    api.answer([ALARM | {"infos": INFOS, "maintenance": {"window": "sunday"}}, ALARM | {"pending_until": 5.0}])
+    assert alarms.main(["--columns", "status,team,parents,maintenance,infos.rack row,infos.backup,owner"]) == 0
+    assert words(capsys)[1:3] == [
+        ["ongoing,maintenance", "network", "a,b", "sunday", "3", "no"],
+        ["ongoing,pending", "network", "a,b"],
+    ]
+
+
+def test_groups_are_counted_by_the_site(api, capsys):
+    groups = [{"value": each, "count": 5, "state": 2, "unhandled": 1} for each in ("paris", None)]
+    api.answer(groups, total=3)
+    assert alarms.main(["infos.rack row:b 2", "--group-by", "infos.site"]) == 0
+    [asked] = api.asked
+    assert (asked.path, asked.query["by"]) == ("/api/v1/alarm-groups", "infos.site")
+    assert asked.query["q"] == 'infos."rack row":"b 2"'
+    assert words(capsys) == [
+        ["WORST", "ALARMS", "UNHANDLED", "INFOS.SITE"],
+        ["CRITICAL", "5", "1", "paris"],
+        ["CRITICAL", "5", "1", "(none)"],
+        ["2", "of", "3", "groups"],
+    ]
+
+
+@pytest.mark.parametrize("name", ["site", "infos."])
+def test_an_unknown_column_is_refused(api, capsys, name):
+    assert alarms.main(["--columns", f"state,{name}"]) == 2
+    assert "infos.NAME" in capsys.readouterr().err
+    assert api.asked == []
