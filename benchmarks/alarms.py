@@ -1,23 +1,27 @@
 """What a change of an alarm costs: of one that changes 100,000 times, and of many that flip.
 
 Starts a database itself. Prints CPU microseconds a change of the worker's alarm engine and event log, and
-of the database, and the size of the alarm's document, after so many changes.
+of the database, and the size of the alarm's document, after so many changes. Then prints what a list costs by an
+info, beside the same list by component.
 """
 
 from __future__ import annotations
 
 import argparse
+import statistics
 import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from figures import cpu_seconds, listeners, table
+from filling import fill_alarms
 
+from canopsis.api.http.arguments import read_object
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
@@ -26,14 +30,22 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.write_retry import SafeStore
+from canopsis.store import alarms
+from canopsis.store.lists import groups
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.query import Page, Query
 
 _SERVERS = Path(__file__).parents[1] / "tests" / "servers"
 sys.path[:0] = [str(_SERVERS)]
 
 FLIPPING = 2000
 """Entities of the run in which every event flips the alarm of its entity."""
+
+LISTED, INFOS = 10_000, 20
+"""Open alarms of the lists, and the infos of each."""
+
+_ROUNDS = 21
 
 
 def main() -> int:
@@ -49,6 +61,9 @@ def main() -> int:
                 migrations.ensure(db)
                 port = database.settings().hosts[0][1]
                 print(table(list(_rows(db, port, arguments.changes, arguments.batch))))
+                db[alarms.COLLECTION].delete_many({})
+                fill_alarms(db, LISTED, 0, INFOS)
+                print(table(list(_lists(db))))
         finally:
             database.stop()
     return 0
@@ -66,6 +81,29 @@ def _rows(db: Store, port: int, changes: int, batch: int) -> Iterator[dict[str, 
         events = [_check("one", at, at % 2 + 1) for at in range(done, target)]
         done = target
         yield {"run": "one alarm", "changes": done} | worker.measure(events, batch) | {"bytes": _size(db)}
+
+
+def _lists(db: Store) -> Iterator[dict[str, Any]]:
+    """Yield the milliseconds of lists that find the same alarms by component and by an info."""
+    host, info = {"component": "host00007.example.org"}, {"infos.info0": "value7"}
+    by_host, by_info = {"by": "component"}, {"by": "infos.info0"}
+    runs: dict[str, tuple[Callable[[Store, Any], Page], type[Query], dict[str, str], dict[str, str]]] = {
+        "filtered": (alarms.listing, alarms.AlarmQuery, host, info),
+        "grouped": (groups.listing, groups.GroupQuery, by_host, by_info),
+        "filtered and grouped": (groups.listing, groups.GroupQuery, host | by_host, info | by_info),
+    }
+    for name, (listing, kind, *asked) in runs.items():
+        queries = [read_object(kind, each, 0.0) for each in asked]
+        # In turns: a busy moment of the machine slows both.
+        rounds = [[_milliseconds(listing, db, each) for each in queries] for _ in range(_ROUNDS)]
+        one, other = (statistics.median(each) for each in zip(*rounds, strict=True))
+        yield {"list": name, "component ms": round(one, 1), "info ms": round(other, 1), "ratio": round(other / one, 2)}
+
+
+def _milliseconds(listing: Callable[[Store, Any], Page], db: Store, query: Query) -> float:
+    began = time.perf_counter()
+    listing(db, query)
+    return (time.perf_counter() - began) * 1000
 
 
 class Worker:

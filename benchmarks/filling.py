@@ -84,17 +84,25 @@ def _beat_out(db: Store, engine: Engine) -> None:
         more = effects.more
 
 
-def fill_alarms(db: Store, opened: int, resolved: int) -> None:
-    """Store ``opened`` open alarms, ten of a component, and ``resolved`` ones that the same entities had before."""
+def fill_alarms(db: Store, opened: int, resolved: int, infos: int = 0) -> None:
+    """Store ``opened`` open alarms, ten of a component, and ``resolved`` ones that the same entities had before.
+
+    Of their ``infos``, ``info0`` has one value a component, and the others have ten values each.
+    """
     began = time.monotonic()
     now = time.time()
-    documents = (_alarm(number, opened, now) for number in range(opened + resolved))
+    documents = (_alarm(number, opened, now) | _infos(number % opened, infos) for number in range(opened + resolved))
     stored = 0
     while batch := list(islice(documents, 5000)):
         db[alarms.COLLECTION].insert_many(batch)
         stored += len(batch)
         if stored % 500_000 == 0:
             print(f"stored {stored:,} alarms, {time.monotonic() - began:.0f} s", flush=True)
+
+
+def _infos(entity: int, count: int) -> Document:
+    host = entity // RESOURCES
+    return {"infos": {f"info{each}": f"value{(host + each) % 10 if each else host}" for each in range(count)}}
 
 
 def _alarm(number: int, opened: int, now: float) -> Document:
