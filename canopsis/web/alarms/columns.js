@@ -2,6 +2,8 @@
 import { html } from "../base/html.js";
 import { exact, t } from "../base/text.js";
 import { Moment, shown, State, statusOf } from "../ui/format.js";
+import { INFO, reader, titleOf } from "./fields.js";
+import { Marks } from "./marks.js";
 
 /** @typedef {import("./list.js").Row} Row */
 /**
@@ -15,14 +17,30 @@ export const COLUMNS = [
   { name: "component", title: "Component", width: "minmax(7em, 1.1fr)", sorts: true, cell: (alarm) => html`<b>${alarm.component}</b> <span class="with">${alarm.resource}</span>` },
   { name: "resource", title: "Resource", width: "minmax(4em, .7fr)", sorts: true, cell: (alarm) => alarm.resource },
   { name: "output", title: "Output", width: "minmax(9em, 2.6fr)", cell: (alarm) => alarm.output },
-  { name: "marks", title: "Handling", width: "minmax(6em, 1.1fr)", cell: (alarm) => marks(alarm) },
+  { name: "marks", title: "Handling", width: "minmax(6em, 1.1fr)", cell: (alarm) => html`<${Marks} alarm=${alarm} />${marks(alarm)}` },
   { name: "tags", title: "Tags", width: "minmax(5em, .8fr)", cell: (alarm) => shown("tags", alarm.tags) },
+  { name: "team", title: "Team", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.team },
+  { name: "owner", title: "Owner", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.owner },
+  { name: "parents", title: "Parents", width: "minmax(5em, .7fr)", cell: (alarm) => shown("parents", alarm.parents) },
   { name: "connector_name", title: "Source", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.connector_name },
   { name: "status", title: "Status", width: "6em", sorts: true, cell: (alarm) => statusOf(alarm.status) },
   { name: "display_name", title: "Name", width: "7em", cell: (alarm) => alarm.display_name },
   { name: "updated", title: "Last change", width: "6.8em", sorts: true, cell: (alarm) => html`<${Moment} at=${alarm.updated} />` },
   { name: "created", title: "Since", width: "6.8em", sorts: true, cell: (alarm) => html`<${Moment} at=${alarm.created} />` },
 ];
+
+/**
+ * Returns the column of an info.
+ * @param {string} name as in `infos.site` @returns {Column}
+ */
+export function ofInfo(name) {
+  const read = reader(name);
+  // In an address, a comma parts the names of an order.
+  return { name, title: "", width: "minmax(5em, .6fr)", sorts: !name.includes(","), cell: (alarm) => read(alarm).join(", ") };
+}
+
+/** @param {Column} column */
+export const headOf = (column) => (column.title ? t(column.title) : titleOf(column.name));
 
 const USUAL = "state,component,resource,output,marks,connector_name,created";
 
@@ -32,8 +50,9 @@ const USUAL = "state,component,resource,output,marks,connector_name,created";
  */
 export const chosen = (names) =>
   (names || USUAL).split(",").flatMap((each) => {
-    const [name, letters] = each.split(":");
-    const found = COLUMNS.find((column) => column.name === name);
+    const [given = "", letters] = each.split(":");
+    const name = given.replace(/%(25|2C|3A)/g, decodeURIComponent);
+    const found = name.startsWith(INFO) ? ofInfo(name) : COLUMNS.find((column) => column.name === name);
     return found ? [{ ...found, letters: Number(letters) || undefined }] : [];
   });
 
@@ -41,7 +60,8 @@ export const chosen = (names) =>
  * Returns columns as an address names them.
  * @param {Column[]} columns
  */
-export const written = (columns) => columns.map(({ name, letters }) => (letters ? `${name}:${letters}` : name)).join(",");
+export const written = (columns) =>
+  columns.map(({ name, letters }) => name.replace(/[%,:]/g, encodeURIComponent) + (letters ? `:${letters}` : "")).join(",");
 
 /**
  * Returns who does something about an alarm.

@@ -8,11 +8,17 @@ import { shown, State, STATES, statusOf } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
 import { act, actions, isMissing } from "./actions.js";
 import { marks } from "./columns.js";
+import { infosOf, reader, titleOf } from "./fields.js";
+import { Explained, ToWindow } from "./marks.js";
 
 /** @typedef {import("./list.js").Row} Row */
 /** @typedef {{type: string, t: number, author: string, message: string, value: number, e: string}} Step */
 
-const FACTS = ["entity_id", "connector", "connector_name", "display_name", "created", "updated", "last_event", "events_count", "resolved", "tags"];
+const FACTS = ["entity_id", "connector", "connector_name", "display_name", "created", "updated", "last_event", "events_count", "resolved", "team", "owner", "parents", "tags"];
+/** Steps of maintenance; their message is "WINDOW: reason". */
+const PLANNED = ["pbhenter", "pbhleave"];
+/** Statuses that a rule gives: stealthy, flapping, no events. */
+const MARKED = [2, 3, 5];
 const PLOTS = 4;
 const QUIET = ["ackremove", "unsnooze", "uncancel", "declareticket"];
 
@@ -39,15 +45,19 @@ export function Detail({ id, row }) {
 /** @param {{alarm: Row}} props */
 function Known({ alarm }) {
   const { component, resource, entity_id } = alarm;
+  const infos = infosOf([alarm]);
   return html`
     <header><${State} state=${alarm.state} /><h2>${component}${resource ? html`<span>${resource}</span>` : ""}</h2>
       <p>${alarm.open ? statusOf(alarm.status) : t("resolved")} ${marks(alarm)}</p></header>
+    <${Explained} alarm=${alarm} />
     ${alarm.open && html`<${Buttons} alarm=${alarm} />`}
     <pre class="output">${alarm.output}${alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
     <${Steps} alarm=${alarm} />
     <h3>${t("Properties")}</h3>
     <dl>${FACTS.filter((name) => shown(name, alarm[name]) !== "").map((name) => html`<dt>${title(name)}</dt><dd>${shown(name, alarm[name])}</dd>`)}</dl>
+    ${infos.length > 0 && html`<h3>${t("Infos")}</h3>
+      <dl>${infos.map((name) => html`<dt>${titleOf(name)}</dt><dd>${reader(name)(alarm).join(", ")}</dd>`)}</dl>`}
     <p class="ways"><a href=${link({ screen: "events", entity_id })} onClick=${follow}>${t("Events of this entity")}</a>
       <a href=${link({ entity_id, show: "all" })} onClick=${follow}>${t("All alarms of this entity")}</a></p>`;
 }
@@ -82,14 +92,25 @@ function Steps({ alarm }) {
     ${parts.older && html`<button class="more" onClick=${() => read(parts.older, parts.steps)}>${t("Show older")}</button>`}`;
 }
 
+/** @param {Step} step */
+const isMark = ({ type, value }) => type.startsWith("status") && MARKED.includes(value);
+
+/**
+ * Tells whether a step has a line of its own, whatever else its event did.
+ * @param {Step} step
+ */
+const standsAlone = (step) => isMark(step) || [...PLANNED, "activate", "resume"].includes(step.type);
+
 /** @param {Step[]} steps */
 function grouped(steps) {
   /** @type {Step[][]} */
   const groups = [];
+  /** @type {Step[]} */
+  let last = [];
   for (const step of steps) {
-    const last = groups.at(-1);
-    if (last && step.e && last[0]?.e === step.e) last.push(step);
-    else groups.push([step]);
+    if (standsAlone(step)) groups.push([step]);
+    else if (step.e && last[0]?.e === step.e) last.push(step);
+    else groups.push((last = [step]));
   }
   return groups;
 }
@@ -100,9 +121,15 @@ function Happened({ steps }) {
   if (!moved) return "";
   const isState = moved.type === "stateinc" || moved.type === "statedec";
   return html`<li class=${isState ? STATES[moved.value] : "done"}>
-    <span class="what">${isState ? html`<${State} state=${moved.value} />` : worded("step", moved.type)}</span>
+    <span class="what">${isState ? html`<${State} state=${moved.value} />` : isMark(moved) ? statusOf(moved.value) : worded("step", moved.type)}</span>
     <time title=${exact(moved.t)}>${brief(moved.t)}</time>
     <b>${moved.author}</b>
-    ${moved.message && html`<p>${moved.message}</p>`}
+    ${moved.message && html`<p>${PLANNED.includes(moved.type) ? ofWindow(moved.message) : moved.message}</p>`}
   </li>`;
+}
+
+/** @param {string} message */
+function ofWindow(message) {
+  const [id = "", ...reason] = message.split(": ");
+  return html`<${ToWindow} id=${id}>${reason.join(": ") || id}<//>`;
 }

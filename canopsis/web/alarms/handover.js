@@ -5,6 +5,7 @@ import { brief, number, relative, t } from "../base/text.js";
 import { STATES, RANK } from "../ui/format.js";
 import { Copied } from "../ui/copy.js";
 import { open } from "../ui/dialog.js";
+import { isHeld } from "./fields.js";
 
 /** @typedef {import("./list.js").Row} Row */
 
@@ -31,8 +32,10 @@ function lineOf(row, note) {
  */
 export function handover(rows) {
   const now = Date.now() / 1000;
-  let left = [...rows].sort((one, other) => (RANK[other.state] ?? 0) - (RANK[one.state] ?? 0) || one.created - other.created);
-  const lines = [`${brief(now)}: ${t("{count} open alarms", { count: number(rows.length) })}`, location.href];
+  let left = rows.filter((row) => !isHeld(row)).sort((one, other) => (RANK[other.state] ?? 0) - (RANK[one.state] ?? 0) || one.created - other.created);
+  const lines = [`${brief(now)}: ${t("{count} open alarms", { count: number(left.length) })}`, location.href];
+  const planned = rows.filter((row) => row.maintenance).length;
+  if (planned) lines.push(t("In maintenance, and not listed: {count}", { count: number(planned) }));
   for (const { title, takes, note } of PARTS) {
     const found = left.filter((row) => takes(row, now));
     if (!found.length) continue;

@@ -13,12 +13,12 @@ export function shortcuts(list, selection) {
   const step = (/** @type {number} */ by) => {
     // What was pressed before, a menu or a button, would take Enter for itself.
     /** @type {HTMLElement | null} */ (document.querySelector(".rows"))?.focus({ preventScroll: true });
-    selection.move(by);
+    selection.go(selection.beside(by));
     if (route.value.item) change({ item: selection.at }, { replace: true });
   };
   const reach = (/** @type {number} */ by) => {
-    const next = list.value[Math.min(Math.max(selection.place + by, 0), list.value.length - 1)];
-    if (next) selection.reach(next._id);
+    const next = selection.beside(by);
+    if (next) selection.reach(next);
   };
   return [
     { key: "j", label: t("Next alarm"), act: () => step(1) },
@@ -31,6 +31,7 @@ export function shortcuts(list, selection) {
     { key: "u", label: t("Undo"), act: undo },
     { key: "Enter", label: t("Details"), act: () => selection.at && change({ item: selection.at }) },
     { key: "Escape", label: t("Close, or clear the selection"), act: () => (route.value.item ? change({ item: "" }) : selection.none()) },
+    { key: "g", label: t("Close or open all groups"), act: () => list.fold([...new Set(list.places.values())]) },
     { key: "n", label: t("Show new alarms"), act: () => list.settle() },
   ];
 }

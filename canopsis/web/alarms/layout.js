@@ -3,7 +3,8 @@ import { html } from "../base/html.js";
 import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
-import { chosen, COLUMNS, written } from "./columns.js";
+import { chosen, COLUMNS, headOf, ofInfo, written } from "./columns.js";
+import { infosOf } from "./fields.js";
 
 /** @typedef {import("./columns.js").Column} Column */
 
@@ -46,12 +47,16 @@ export function Edge({ columns, name }) {
   return html`<i class="edge" onPointerDown=${pull}></i>`;
 }
 
-/** The same for those who pull nothing. */
-export function Columns() {
+/**
+ * The same for those who pull nothing.
+ * @param {{list: import("./list.js").AlarmList}} props
+ */
+export function Columns({ list }) {
+  const infos = infosOf(useStore(list.tally)).map(ofInfo);
   const columns = chosen(useStore(route).columns);
-  const others = COLUMNS.filter((each) => !columns.some(({ name }) => name === each.name));
+  const others = [...COLUMNS, ...infos].filter((each) => !columns.some(({ name }) => name === each.name));
   const widen = (/** @type {Column} */ each, /** @type {number} */ by) => {
-    const cell = document.querySelector(`.head [data-column="${each.name}"]`);
+    const cell = document.querySelector(`.head [data-column="${CSS.escape(each.name)}"]`);
     const letters = cell ? cell.clientWidth / parseFloat(getComputedStyle(cell).fontSize) : STEP;
     keep(widened(columns, each.name, letters + by));
   };
@@ -64,10 +69,10 @@ export function Columns() {
     html`<button class="quiet" aria-label=${name} title=${name} onClick=${press}>${sign}</button>`;
   return html`<fieldset><legend>${t("Columns")}</legend>
     ${columns.map((each, place) => html`<div class="line" key=${each.name}>
-      <label><input type="checkbox" checked=${true} onChange=${() => keep(columns.filter((other) => other !== each))} /> ${t(each.title)}</label>
-      ${place > 0 && button("↑", t("{column}: move up", { column: t(each.title) }), () => forward(place))}
-      ${button("−", t("{column}: narrower", { column: t(each.title) }), () => widen(each, -STEP))}
-      ${button("+", t("{column}: wider", { column: t(each.title) }), () => widen(each, STEP))}</div>`)}
-    ${others.map((each) => html`<label key=${each.name}><input type="checkbox" checked=${false} onChange=${() => keep([...columns, each])} /> ${t(each.title)}</label>`)}
+      <label><input type="checkbox" checked=${true} onChange=${() => keep(columns.filter((other) => other !== each))} /> ${headOf(each)}</label>
+      ${place > 0 && button("↑", t("{column}: move up", { column: headOf(each) }), () => forward(place))}
+      ${button("−", t("{column}: narrower", { column: headOf(each) }), () => widen(each, -STEP))}
+      ${button("+", t("{column}: wider", { column: headOf(each) }), () => widen(each, STEP))}</div>`)}
+    ${others.map((each) => html`<label key=${each.name}><input type="checkbox" checked=${false} onChange=${() => keep([...columns, each])} /> ${headOf(each)}</label>`)}
   </fieldset>`;
 }

@@ -5,6 +5,8 @@
  */
 import { Store } from "../base/store.js";
 import { RANK } from "../ui/format.js";
+import { INFO, isHeld } from "./fields.js";
+import { grouper, inGroups, isRow, linesOf } from "./groups.js";
 
 /** @typedef {{author: string, message: string, t: number, until?: number, number?: string, url?: string}} Mark */
 /**
@@ -32,6 +34,18 @@ import { RANK } from "../ui/format.js";
 /** @type {Record<string, (alarm: Row) => string | number>} */
 const KEYS = { state: (alarm) => RANK[alarm.state] ?? 0, resource: (alarm) => alarm.resource ?? "" };
 
+/** Digits of the longest whole number that an info may be. */
+const DIGITS = 19;
+
+/**
+ * Returns the key that sorts by an info: it may be a text in one alarm and a number in the next, and 9 comes before 10.
+ * @param {string} name
+ */
+function ofInfo(name) {
+  const read = grouper(name);
+  return (/** @type {Row} */ alarm) => read(alarm).replace(/^\d+$/, (digits) => digits.padStart(DIGITS, "0"));
+}
+
 /**
  * Returns what puts alarms in the order of `sort`: names with commas, `-` before one for descending. Equal ones come as
  * the site lists them, so that rows stay where they are while the rest of the list is read.
@@ -40,7 +54,8 @@ const KEYS = { state: (alarm) => RANK[alarm.state] ?? 0, resource: (alarm) => al
 function ordering(sort) {
   const keys = `${sort},-created,-_id`.split(",").filter(Boolean).map((each) => {
     const name = each.replace(/^-/, "");
-    return { read: KEYS[name] ?? ((/** @type {Row} */ alarm) => alarm[name] ?? ""), sign: each.startsWith("-") ? -1 : 1 };
+    const read = name.startsWith(INFO) ? ofInfo(name) : KEYS[name] ?? ((/** @type {Row} */ alarm) => alarm[name] ?? "");
+    return { read, sign: each.startsWith("-") ? -1 : 1 };
   });
   return (/** @type {Row} */ one, /** @type {Row} */ other) => {
     for (const { read, sign } of keys) {
@@ -72,6 +87,18 @@ export class AlarmList extends Store {
     this.fresh = new Set();
     /** @type {Set<string>} */
     this.shown = new Set();
+    /** @type {import("./groups.js").Line[]} what is drawn: the rows that are not hidden, under their headings */
+    this.lines = [];
+    /** The field that rows are grouped by; empty for none. */
+    this.by = "";
+    /** @type {Map<string, string>} the group that each row stands in, by id */
+    this.places = new Map();
+    /** @type {Set<string>} groups whose rows are hidden */
+    this.closed = new Set();
+    /** Whether a row belongs in another group by now. */
+    this.strays = false;
+    /** Whether alarms that do not count have no row. */
+    this.hidesHeld = false;
     this.sort = "";
     this.total = 0;
     this.whole = false;
@@ -84,6 +111,28 @@ export class AlarmList extends Store {
     this.tally = new Store(/** @type {Row[] | null} */ (null));
     this.tallied = 0;
     this.tallying = 0;
+  }
+
+  /** @param {Row[]} rows */
+  set(rows) {
+    const kept = this.hidesHeld ? rows.filter((row) => !isHeld(row)) : rows;
+    this.lines = this.by ? linesOf(kept, this) : kept;
+    super.set(rows);
+  }
+
+  /** The rows that are drawn, in order. */
+  get visible() {
+    return this.lines.filter(isRow);
+  }
+
+  /**
+   * Closes groups, or opens them if all of them are closed.
+   * @param {string[]} values
+   */
+  fold(values) {
+    const opens = values.every((each) => this.closed.has(each));
+    for (const each of values) this.closed[opens ? "delete" : "add"](each);
+    this.set(this.value);
   }
 
   changed() {
@@ -115,12 +164,14 @@ export class AlarmList extends Store {
    * @param {Row[]} changed @param {string[]} [gone]
    */
   take(changed, gone = []) {
+    const groupOf = grouper(this.by);
     for (const alarm of changed) {
       const before = this.known.get(alarm._id);
       if (before && before.rev > alarm.rev) continue;
       this.known.set(alarm._id, alarm);
       this.gone.delete(alarm._id);
       if (!this.shown.has(alarm._id)) this.fresh.add(alarm._id);
+      else if (this.by) this.strays ||= groupOf(alarm) !== this.places.get(alarm._id);
     }
     for (const id of gone) {
       this.fresh.delete(id);
@@ -136,14 +187,18 @@ export class AlarmList extends Store {
     this.gone.clear();
     this.fresh.clear();
     this.shown = new Set(this.known.keys());
-    this.set([...this.known.values()].sort(ordering(this.sort)));
+    this.strays = false;
+    const rows = [...this.known.values()].sort(ordering(this.sort));
+    const groupOf = grouper(this.by);
+    this.places = new Map(this.by ? rows.map((row) => [row._id, groupOf(row)]) : []);
+    this.set(this.by ? inGroups(rows, this.places) : rows);
   }
 
   /** Shows what changed, once a frame. Where there is no row yet but the site's own, nobody minds that rows move. */
   draw() {
     this.drawing ||= requestAnimationFrame(() => {
       this.drawing = 0;
-      if (this.fresh.size + this.gone.size && (this.follows || this.value.every(isOwn))) this.settle();
+      if ((this.fresh.size + this.gone.size || this.strays) && (this.follows || this.value.every(isOwn))) this.settle();
       else this.set(this.value.map((row) => this.known.get(row._id) ?? row));
     });
   }

@@ -7,6 +7,7 @@ import { me } from "../base/me.js";
 import { Store } from "../base/store.js";
 import { t } from "../base/text.js";
 import { subscribe } from "../stream/tab.js";
+import { isHeld, isUnhandled } from "./fields.js";
 import { alertOf, announce } from "./notice.js";
 
 /** @typedef {import("./list.js").AlarmList} AlarmList */
@@ -135,9 +136,22 @@ export class Live {
   /** @param {import("./list.js").Row[]} changed @param {string[]} [gone] */
   take(changed, gone) {
     const { list } = this;
-    const since = Date.now() / 1000 - NEWS;
-    if (list.whole) announce(this.filter, changed.filter((each) => !list.known.has(each._id) && each.created > since));
+    if (list.whole) announce(this.filter, changed.filter((each) => this.isNews(each)));
     list.take(changed, gone);
+  }
+
+  /**
+   * Tells whether an alarm counts from now on: it opened, or its maintenance or delay ended.
+   * @param {import("./list.js").Row} alarm
+   */
+  isNews(alarm) {
+    const { unhandled, maintenance, pending } = this.filter;
+    const before = this.list.known.get(alarm._id);
+    // These lists never see an alarm while it is held, however long that lasts.
+    const waited = unhandled === "true" || maintenance === "false" || pending === "false";
+    if (isHeld(alarm)) return false;
+    if (!before) return waited || alarm.created > Date.now() / 1000 - NEWS;
+    return isHeld(before) ? alarm.open && isUnhandled(alarm) : waited && this.list.gone.has(alarm._id);
   }
 
   async ask() {

@@ -4,6 +4,9 @@ import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { STATES } from "../ui/format.js";
+import { headOf } from "./columns.js";
+import { isHeld } from "./fields.js";
+import { Heading, isRow } from "./groups.js";
 import { Edge, layoutOf } from "./layout.js";
 
 /** @typedef {import("./columns.js").Column} Column */
@@ -15,7 +18,8 @@ const MINUTE = 30_000;
 
 /** @param {{list: import("./list.js").AlarmList, selection: import("./selection.js").Selection, columns: Column[], sort: string, dense: boolean}} props */
 export function Rows({ list, selection, columns, sort, dense }) {
-  const rows = useStore(list);
+  useStore(list);
+  const rows = list.lines;
   const chosen = useStore(selection);
   const box = useRef(/** @type {any} */ (null));
   const [view, setView] = useState({ top: 0, height: 900, row: 32 });
@@ -41,8 +45,9 @@ export function Rows({ list, selection, columns, sort, dense }) {
       ref=${box} style=${{ "--layout": layoutOf(columns) }} onScroll=${() => setView(measured(box.current))}>
     <${Head} columns=${columns} sort=${sort} />
     <div class="sizer" role="rowgroup" style=${{ height: `${rows.length * view.row}px` }}>
-      ${rows.slice(first, last).map((alarm, at) => html`<${Line} key=${alarm._id} alarm=${alarm} place=${first + at} top=${(first + at) * view.row} columns=${columns}
-        chosen=${chosen.has(alarm._id)} at=${selection.at === alarm._id} gone=${list.gone.has(alarm._id)} selection=${selection} />`)}
+      ${rows.slice(first, last).map((line, at) => isRow(line) ? html`<${Line} key=${line._id} alarm=${line} place=${first + at} top=${(first + at) * view.row} columns=${columns}
+        chosen=${chosen.has(line._id)} at=${selection.at === line._id} gone=${list.gone.has(line._id)} selection=${selection} />`
+        : html`<${Heading} key=${`group ${line.value}`} group=${line} place=${first + at} top=${(first + at) * view.row} list=${list} selection=${selection} />`)}
     </div>
   </div>`;
 }
@@ -77,7 +82,7 @@ function Head({ columns, sort }) {
   return html`<div class="head" role="row" aria-rowindex="1">
     <span role="columnheader"><span class="hidden">${t("Selected")}</span></span>
     ${columns.map((each) => html`<span role="columnheader" data-column=${each.name} aria-sort=${each.sorts ? direction(each.name) : undefined}>
-      ${each.sorts ? html`<button tabindex="-1" onClick=${(/** @type {MouseEvent} */ event) => press(each.name, event)}>${t(each.title)}</button>` : t(each.title)}
+      ${each.sorts ? html`<button tabindex="-1" onClick=${(/** @type {MouseEvent} */ event) => press(each.name, event)}>${headOf(each)}</button>` : headOf(each)}
       <${Edge} columns=${columns} name=${each.name} /></span>`)}
   </div>`;
 }
@@ -87,7 +92,7 @@ function Head({ columns, sort }) {
  *   selection: import("./selection.js").Selection}} props
  */
 function Line({ alarm, place, top, columns, chosen, at, gone, selection }) {
-  const names = [STATES[alarm.state], chosen && "chosen", at && "at", gone && "gone", (alarm.ack || alarm.snooze || alarm.cancel) && "handled"];
+  const names = [STATES[alarm.state], chosen && "chosen", at && "at", gone && "gone", (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm)) && "handled"];
   const press = (/** @type {MouseEvent} */ event) => {
     if (event.shiftKey) return selection.reach(alarm._id);
     if (event.ctrlKey || event.metaKey || /** @type {HTMLElement} */ (event.target).closest(".pick")) return selection.toggle(alarm._id);

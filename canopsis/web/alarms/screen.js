@@ -14,6 +14,8 @@ import { Board } from "./board.js";
 import { chosen } from "./columns.js";
 import { Detail } from "./detail.js";
 import { counted, Facets } from "./facets.js";
+import { INFO, infosOf } from "./fields.js";
+import { GroupBy } from "./groups.js";
 import { Handover } from "./handover.js";
 import { shortcuts } from "./keys.js";
 import { Columns } from "./layout.js";
@@ -49,9 +51,15 @@ export function Alarms() {
     list.settle();
   }, [sort]);
   useEffect(() => {
+    list.by = state.by ?? "";
+    list.closed.clear();
+    list.settle();
+  }, [state.by]);
+  useEffect(() => {
     list.follows = follow || Boolean(state.board);
+    list.hidesHeld = Boolean(state.board) && !(filter.maintenance || filter.window || filter.pending);
     list.draw();
-  }, [follow, state.board]);
+  }, [follow, state.board, asked]);
   useKeys(() => shortcuts(list, selection));
 
   const columns = chosen(state.columns);
@@ -80,7 +88,7 @@ function Tools({ list, filter, sort }) {
   const dense = isDense(useStore(route));
   const alert = alertOf(filter);
   const parameters = operation("GET", "/api/v1/alarms")?.parameters ?? [];
-  const seen = (/** @type {string} */ name) => counted(list.value, name).map(([value]) => value);
+  const seen = (/** @type {string} */ name) => (name === `${INFO}NAME` ? infosOf(list.tally.value) : counted(list.value, name).map(([value]) => value));
   const narrow = (/** @type {Record<string, string>} */ found) => filterBy(withSort(found, sort));
   const tick = (/** @type {string} */ label, /** @type {boolean} */ on, /** @type {() => void} */ press) =>
     html`<label><input type="checkbox" checked=${on} onChange=${press} /> ${label}</label>`;
@@ -95,7 +103,8 @@ function Tools({ list, filter, sort }) {
       ${tick(t("Filter panel"), facets, () => prefer({ facets: !facets }))}
       ${tick(t("Notify me of new alarms"), alert !== "", () => choose(filter, alert ? "" : "notice"))}
       ${tick(t("Play a sound"), alert === "sound", () => choose(filter, alert === "sound" ? "notice" : "sound"))}
-      <hr /><${Columns} />
+      <hr /><${GroupBy} list=${list} />
+      <hr /><${Columns} list=${list} />
       <hr /><${Handover} list=${list} />
       <button onClick=${() => change({ board: "1", item: "" })}>${t("Wall board")}</button>
     <//>

@@ -2,6 +2,7 @@
 import { Store } from "../base/store.js";
 import { t } from "../base/text.js";
 import { complain } from "../ui/toast.js";
+import { isRow } from "./groups.js";
 
 /** @typedef {import("./list.js").AlarmList} AlarmList */
 
@@ -22,24 +23,25 @@ export class Selection extends Store {
     if (kept.length < this.value.size) this.set(new Set(kept));
   }
 
-  /** Returns the place of the row on which the keys work, -1 for none. */
+  /** Returns the line of the row on which the keys work, -1 for none. */
   get place() {
-    return this.list.value.findIndex((row) => row._id === this.at);
-  }
-
-  /** Returns what an action is for: what is chosen, else the row on which the keys work. */
-  get rows() {
-    const ids = this.value.size ? [...this.value] : [this.at];
-    return ids.flatMap((id) => this.list.known.get(id) ?? []);
+    return this.list.lines.findIndex((line) => isRow(line) && line._id === this.at);
   }
 
   /**
-   * Goes some rows down, or up.
+   * Returns the id of the row some rows down, or up; empty where there is none.
    * @param {number} steps
    */
-  move(steps) {
-    const place = Math.min(Math.max(this.place + steps, 0), this.list.value.length - 1);
-    this.go(this.list.value[place]?._id ?? "");
+  beside(steps) {
+    const rows = this.list.visible;
+    const place = rows.findIndex((row) => row._id === this.at) + steps;
+    return rows[Math.min(Math.max(place, 0), rows.length - 1)]?._id ?? "";
+  }
+
+  /** Returns what an action is for: what is chosen, else the row on which the keys work, unless its group hides it. */
+  get rows() {
+    const ids = this.value.size ? [...this.value] : this.list.closed.has(this.list.places.get(this.at) ?? "") ? [] : [this.at];
+    return ids.flatMap((id) => this.list.known.get(id) ?? []);
   }
 
   /** @param {string} id */
@@ -64,10 +66,15 @@ export class Selection extends Store {
    * @param {string} id
    */
   reach(id) {
-    const rows = this.list.value.map((row) => row._id);
+    const rows = this.list.visible.map((row) => row._id);
     const [from, to] = [rows.indexOf(this.anchor || this.at || id), rows.indexOf(id)].sort((one, other) => one - other);
     this.at = id;
-    this.set(new Set([...this.value, ...rows.slice(Math.max(from ?? 0, 0), (to ?? 0) + 1)]));
+    this.add(rows.slice(Math.max(from ?? 0, 0), (to ?? 0) + 1));
+  }
+
+  /** @param {string[]} ids */
+  add(ids) {
+    this.set(new Set([...this.value, ...ids]));
   }
 
   /** Chooses all alarms that the search finds, or none while they are not known. */

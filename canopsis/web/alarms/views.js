@@ -1,4 +1,4 @@
-/** Saved views: filter, order, columns and row height. */
+/** Saved views: filter, order, groups, columns and row height. */
 import { call, get, post } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect } from "../base/html.js";
@@ -24,7 +24,7 @@ const DAY = "-1d";
  */
 const shipped = () => [
   { id: "all", title: t("All open alarms"), query: {} },
-  { id: "unhandled", title: t("Unhandled"), query: { acked: "false", snoozed: "false", sort: "-state,-created" } },
+  { id: "unhandled", title: t("Unhandled"), query: { unhandled: "true", sort: "-state,-created" } },
   { id: "critical", title: t("Critical"), query: { state: "2" } },
   { id: "old-acks", title: t("Acknowledged for more than a day"), query: { acked: "true", to: DAY, sort: "created" } },
   { id: "resolved", title: t("Resolved in the last 24 hours"), query: { show: "resolved", from: DAY, sort: "-resolved" } },
@@ -78,8 +78,8 @@ async function keep(view) {
 
 /** @param {Record<string, any>} given */
 const save = (given) => {
-  const { columns = "" } = route.value;
-  return keep({ title: given.title, shared: given.shared, start: given.start, query: filterOf(route.value), layout: { columns, dense: isDense(route.value) ? "1" : "0" } });
+  const { columns = "", by = "" } = route.value;
+  return keep({ title: given.title, shared: given.shared, start: given.start, query: filterOf(route.value), layout: { columns, by, dense: isDense(route.value) ? "1" : "0" } });
 };
 
 const exportAll = () => download("canopsis-views.json", JSON.stringify({ views: views.value.filter(isOwn) }, null, 2));
@@ -123,8 +123,8 @@ const askName = () => {
  */
 function isShown(view, state) {
   const text = (/** @type {Record<string, string>} */ each) => JSON.stringify(Object.entries(each).sort());
-  const { columns = "", dense = "" } = view.layout ?? {};
-  return text(view.query) === text(filterOf(state)) && columns === (state.columns ?? "") && (!dense || isDense(state) === (dense === "1"));
+  const { columns = "", by = "", dense = "" } = view.layout ?? {};
+  return text(view.query) === text(filterOf(state)) && columns === (state.columns ?? "") && by === (state.by ?? "") && (!dense || isDense(state) === (dense === "1"));
 }
 
 export function Views() {

@@ -2,12 +2,12 @@
  * The address of the page is the state of the screen: a link, a reload and "back" show the same.
  *
  * `screen` names the screen, `item` what is open beside its list, `columns` those that it has, `dense` how high its rows
- * are, `board` the wall board, `rotate` after how many seconds it shows the next view, `mode` and `day` what the calendar
+ * are, `by` what they are grouped by, `board` the wall board, `rotate` after how many seconds it shows the next view, `mode` and `day` what the calendar
  * shows; every other name is a parameter of the list, as the API calls it.
  */
 import { Store } from "./store.js";
 
-const OWN = ["screen", "item", "columns", "dense", "board", "rotate", "mode", "day"];
+const OWN = ["screen", "item", "columns", "dense", "by", "board", "rotate", "mode", "day"];
 
 /** @typedef {Record<string, string>} State */
 

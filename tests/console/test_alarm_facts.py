@@ -1,0 +1,196 @@
+"""Facts and marks in the alarm list: columns, filters, groups and counters."""
+
+from __future__ import annotations
+
+import time
+import uuid
+from datetime import UTC, datetime
+from typing import Any
+
+import pytest
+from browser import visiting
+from playwright.sync_api import expect
+from web import stored_alarm
+
+WINDOWS = "/api/v1/maintenance-windows"
+END = datetime(2041, 1, 1, tzinfo=UTC)
+LATER = END.timestamp()
+
+
+@pytest.fixture
+def name(site):
+    """The tag of the alarms of a test, and the id of its window; they end with it."""
+    found = f"f{uuid.uuid4().hex[:8]}"
+    window = {"id": found, "hosts": [f"{found}-3"], "reason": "Firmware update", "stop": END.isoformat()}
+    assert site.web.post(WINDOWS, window).status == 201
+    yield found
+    site.db.alarms.delete_many({"tags": found})
+    site.web.call("DELETE", f"{WINDOWS}/{found}")
+
+
+def alarm(name: str, number: int, **facts: Any) -> dict[str, Any]:
+    host = f"{name}-{number}"
+    own = {"_id": host, "entity_id": f"resource:{host}/disk", "component": host, "state": 2, "tags": [name]}
+    return stored_alarm(number, **own | facts)
+
+
+def planned(name: str) -> dict[str, Any]:
+    return {"window": name, "type": "maintenance", "reason": "Firmware update", "author": "ann", "until": LATER}
+
+
+@pytest.fixture
+def day(site, name):
+    """Critical alarms of two teams: 1 is acknowledged, 3 in maintenance, 4 pending, 5 flaps, 6 is silent."""
+    paris, lyon = {"site": "paris", "rack: row": 9}, {"site": "lyon", "rack: row": 10}
+    entered = {
+        "type": "pbhenter",
+        "t": 1.0,
+        "author": "ann",
+        "message": f"{name}: Firmware update",
+        "value": 0,
+        "e": "e",
+    }
+    opened = entered | {"type": "stateinc", "message": "down", "value": 2}
+    facts = [
+        {"team": "network", "infos": paris, "owner": "ann", "parents": ["sw1"]},
+        {"team": "network", "infos": lyon, "ack": {"author": "bob", "message": "", "t": 1.0}},
+        {"team": "db", "infos": lyon},
+        {"team": "network", "infos": paris, "maintenance": planned(name), "steps": [opened, entered]},
+        {"team": "network", "pending_until": LATER},
+        {"status": 3, "unstable": {"status": 3, "rule": "links", "until": LATER}},
+        {"status": 5, "silence": {"since": time.time() - 600, "rule": "pollers", "state": 0, "output": ""}},
+    ]
+    site.db.alarms.insert_many(alarm(name, number, **own) for number, own in enumerate(facts))
+    return name
+
+
+def facet(page, heading: str):
+    return page.locator(".facets section", has=page.get_by_role("heading", name=heading, exact=True))
+
+
+def test_the_unhandled_alarms_of_my_team_become_a_view_with_their_groups(admin, day):
+    page = admin.page
+    admin.open(f"tag={day}")
+    page.locator(".tools summary").first.click()
+    page.locator(".tools").get_by_role("button", name="Unhandled").click()
+    facet(page, "Tag").get_by_role("button", name=day).click()
+    facet(page, "Team").get_by_role("button", name="network").click()
+    expect(page.locator(".row b")).to_have_text([f"{day}-0"])
+    page.get_by_text("Display", exact=True).click()
+    page.get_by_label("Group by").select_option("infos.site")
+    page.locator(".tools summary").first.click()
+    page.get_by_role("button", name="Save this view").click()
+    page.get_by_label("Title").fill(day)
+    page.get_by_role("dialog").get_by_role("button", name="Save").click()
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    admin.open(f"tag={day}")
+    page.locator(".tools summary").first.click()
+    page.locator(".tools").get_by_role("button", name=day, exact=True).click()
+    expect(page.locator(".heading b")).to_have_text(["paris"])
+    expect(page.get_by_role("combobox", name="Search")).to_have_value(f"team:network tag:{day} unhandled:yes")
+    page.locator(".tools summary").first.click()
+    page.get_by_role("button", name=f"Delete {day}").click()
+    expect(page.get_by_role("button", name=f"Delete {day}", include_hidden=True)).to_have_count(0)
+
+
+def test_an_info_is_a_column_an_order_a_count_and_a_search(admin, day):
+    page = admin.page
+    admin.open(f"tag={day}&infos.site=*&columns=component")
+    page.get_by_text("Display", exact=True).click()
+    page.get_by_role("checkbox", name="rack: row").click()
+    admin.press("Escape")
+    page.reload()
+    page.get_by_role("columnheader", name="rack: row").get_by_role("button").click()
+    expect(page.locator(".row > :last-child")).to_have_text(["10", "10", "9", "9"])
+    facet(page, "Infos").get_by_text("rack: row").click()
+    facet(page, "Infos").get_by_role("button", name="10").click()
+    expect(page.locator(".row")).to_have_count(2)
+    search = page.get_by_role("combobox", name="Search")
+    expect(search).to_have_value(f'infos.site:* infos."rack: row":10 tag:{day}')
+    search.fill("infos.si")
+    page.get_by_role("option", name="infos.site:").click()
+    expect(page.get_by_role("listbox").get_by_role("option")).to_have_text(["lyon"])
+
+
+def test_groups_count_close_and_leave_their_rows_in_place(admin, site, day):
+    page = admin.page
+    admin.open(f"tag={day}&by=team&columns=state,component,output,marks,owner,infos.site")
+    admin.await_live()
+    expect(page.locator(".heading .fold")).to_have_text(["db 1", "network 4", "Without Team 2"])
+    network = page.locator(".heading", has_text="network")
+    expect(network).to_contain_text("Unhandled: 1")
+    admin.take_picture("alarm-groups")
+    assert admin.barriers() == []
+    network.locator(".fold").click()
+    expect(page.locator(".row")).to_have_count(3)
+    admin.press("j", "j")
+    expect(page.locator(".row.at")).to_contain_text(f"{day}-6")
+    network.get_by_role("button", name="Select").click()
+    expect(page.get_by_role("toolbar")).to_contain_text("4 selected")
+    site.db.alarms.update_one({"_id": f"{day}-2"}, {"$set": {"team": "storage", "output": "moved"}, "$inc": {"rev": 1}})
+    expect(admin.row("moved")).to_be_visible()
+    expect(page.locator(".heading b").first).to_have_text("db")
+    admin.press("n", "g")
+    expect(page.locator(".heading b")).to_have_text(["network", "storage", "Without Team"])
+    expect(page.locator(".row")).to_have_count(0)
+
+
+def test_what_does_not_count_leaves_the_counters_the_handover_and_the_board(admin, day):
+    page = admin.page
+    admin.open(f"tag={day}")
+    expect(page.locator(".summary b")).to_have_text(["5", "0", "0", "1"])
+    page.get_by_text("Display", exact=True).click()
+    page.get_by_role("button", name="Handover report").click()
+    report = page.get_by_role("dialog").locator("pre")
+    expect(report).to_contain_text("5 open alarms")
+    expect(report).to_contain_text("In maintenance, and not listed: 1")
+    expect(report).to_contain_text("Unhandled (4)")
+    admin.open(f"tag={day}&board=1")
+    expect(page.locator(".summary b")).to_have_text(["5", "0", "0", "1"])
+    expect(page.locator(".row")).to_have_count(5)
+    admin.open(f"tag={day}")
+    page.get_by_role("button", name="in maintenance").click()
+    expect(page.locator(".row b")).to_have_text([f"{day}-3"])
+
+
+def test_marks_say_why_and_lead_to_the_window(admin, day):
+    page = admin.page
+    admin.open(f"tag={day}&sort=component")
+    marks = ["✓ bob", "maintenance: Firmware update", "pending", "flapping", "no events"]
+    expect(page.locator(".row .tag")).to_have_text(marks)
+    drawer = page.get_by_role("complementary", name="Details")
+    for number, text in {4: "it counts in", 5: "by the rule links", 6: "The last event came 1", 0: "sw1"}.items():
+        admin.row(f"{day}-{number}").click()
+        expect(drawer).to_contain_text(text)
+    admin.row(f"{day}-3").click()
+    expect(drawer.locator(".steps .what")).to_have_text(["maintenance began", "critical"])
+    expect(drawer.locator("dl").last).to_contain_text("paris")
+    admin.take_picture("alarm-in-maintenance")
+    assert admin.barriers() == []
+    drawer.get_by_role("link", name="maintenance: Firmware update").click()
+    expect(page.get_by_role("complementary")).to_contain_text("Firmware update")
+    assert f"screen=maintenance&item={day}" in page.url
+
+
+NOTICES = """window.notices = [];
+window.Notification = class { static permission = "granted"; static async requestPermission() {}
+  constructor(title) { notices.push(title); } };"""
+
+
+@pytest.mark.parametrize("asked", ["", "&unhandled=true"])
+def test_a_notice_comes_when_an_alarm_begins_to_count(browser, site, session, name, asked):
+    with visiting(browser, site, storage_state=session) as visitor:
+        page = visitor.page
+        page.add_init_script(NOTICES)
+        visitor.open(f"tag={name}{asked}")
+        visitor.await_live()
+        page.get_by_text("Display", exact=True).click()
+        page.get_by_label("Notify me of new alarms").click()
+        expect(page.get_by_label("Notify me of new alarms")).to_be_checked()
+        now = time.time()
+        held = [alarm(name, 3, maintenance=planned(name), created=now), alarm(name, 4, pending_until=LATER)]
+        site.db.alarms.insert_many([*held, alarm(name, 0, state=1, created=now)])
+        expect(page.locator(".summary b").nth(1)).to_have_text("1")
+        site.db.alarms.update_one({"_id": f"{name}-4"}, {"$set": {"pending_until": None}, "$inc": {"rev": 1}})
+        expect(page.locator(".summary b").first).to_have_text("1")
+        assert page.evaluate("notices") == [f"warning: {name}-0 disk", f"critical: {name}-4 disk"]
