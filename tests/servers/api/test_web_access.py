@@ -128,6 +128,25 @@ def test_a_role_is_in_force_a_moment_after_it_changed(web, site_db):
     eventually(lambda: seen() == 403)
 
 
+def test_a_scope_by_facts_is_the_same_in_every_list_and_follows_its_entities(web, site_db):
+    role = {"rights": ["*:read"], "facts": ["infos.site:paris"]}
+    assert web.call("PUT", "/api/v1/roles/paris", body=role).status == 201
+    users.save(site_db, User(name="paris", roles=["paris"], authkeys=[AuthKey("main", digest("the key of paris"))]))
+    host = {"_id": id_of("db.1"), "type": "component", "name": "db.1", "component": "db.1", "infos": {"site": "paris"}}
+
+    def totals() -> set[int]:
+        lists = ("alarms", "alarm-groups?by=resource", "entities?type=resource", "metrics", "events?from=-1h")
+        headers = {"X-Canopsis-Authkey": "the key of paris"}
+        return {web.call("GET", f"/api/v1/{each}", None, headers=headers).json.get("total") for each in lists}
+
+    eventually(lambda: totals() == {0})
+    site_db[entities.COLLECTION].insert_one(host)
+    try:
+        eventually(lambda: totals() == {len(RESOURCES)})
+    finally:
+        site_db[entities.COLLECTION].delete_one(host)
+
+
 def test_each_change_is_in_the_audit_trail(web):
     web.call("POST", "/api/v1/tables", body={"id": "hosts", "rows": {"web1": {"team": "ops"}}})
     web.call("PATCH", "/api/v1/tables/hosts", body={"rows": {"web1": {"team": "net"}}})
