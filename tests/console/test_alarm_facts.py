@@ -9,12 +9,15 @@ from typing import Any
 
 import pytest
 from browser import visiting
+from console_site import check
 from playwright.sync_api import expect
+from servers import eventually
 from web import stored_alarm
 
 WINDOWS = "/api/v1/maintenance-windows"
 END = datetime(2041, 1, 1, tzinfo=UTC)
 LATER = END.timestamp()
+STORED = "stored"
 
 
 @pytest.fixture
@@ -24,43 +27,43 @@ def name(site):
     window = {"id": found, "hosts": [f"{found}-3"], "reason": "Firmware update", "stop": END.isoformat()}
     assert site.web.post(WINDOWS, window).status == 201
     yield found
-    site.db.alarms.delete_many({"tags": found})
     site.web.call("DELETE", f"{WINDOWS}/{found}")
+    site.db.alarms.delete_many({"tags": found, "connector_name": STORED})
+    site.send(*(check(f"{found}-{number}", 0) for number in range(4)))
+    eventually(lambda: site.alarms(f"&search={found}&state=1,2,3") == 0)
 
 
-def alarm(name: str, number: int, **facts: Any) -> dict[str, Any]:
+def sent(name: str, number: int, state: int = 2, **facts: Any) -> dict[str, Any]:
+    return check(f"{name}-{number}", state, tags=[name], **facts)
+
+
+def stored(name: str, number: int, **facts: Any) -> dict[str, Any]:
+    """Return an alarm with a mark that would take the engines minutes to give."""
     host = f"{name}-{number}"
-    own = {"_id": host, "entity_id": f"resource:{host}/disk", "component": host, "state": 2, "tags": [name]}
-    return stored_alarm(number, **own | facts)
-
-
-def planned(name: str) -> dict[str, Any]:
-    return {"window": name, "type": "maintenance", "reason": "Firmware update", "author": "ann", "until": LATER}
+    own = {"_id": host, "entity_id": f"resource:{host}/disk", "component": host, "connector_name": STORED}
+    return stored_alarm(number, **own | {"state": 2, "tags": [name]} | facts)
 
 
 @pytest.fixture
 def day(site, name):
     """Critical alarms of two teams: 1 is acknowledged, 3 in maintenance, 4 pending, 5 flaps, 6 is silent."""
     paris, lyon = {"site": "paris", "rack: row": 9}, {"site": "lyon", "rack: row": 10}
-    entered = {
-        "type": "pbhenter",
-        "t": 1.0,
-        "author": "ann",
-        "message": f"{name}: Firmware update",
-        "value": 0,
-        "e": "e",
-    }
-    opened = entered | {"type": "stateinc", "message": "down", "value": 2}
-    facts = [
-        {"team": "network", "infos": paris, "owner": "ann", "parents": ["sw1"]},
-        {"team": "network", "infos": lyon, "ack": {"author": "bob", "message": "", "t": 1.0}},
-        {"team": "db", "infos": lyon},
-        {"team": "network", "infos": paris, "maintenance": planned(name), "steps": [opened, entered]},
-        {"team": "network", "pending_until": LATER},
-        {"status": 3, "unstable": {"status": 3, "rule": "links", "until": LATER}},
-        {"status": 5, "silence": {"since": time.time() - 600, "rule": "pollers", "state": 0, "output": ""}},
+    site.send(
+        sent(name, 0, team="network", infos=paris, owner="ann", parents=[f"{name}-2"]),
+        sent(name, 1, team="network", infos=lyon),
+        check(f"{name}-1", 2, event_type="ack", author="bob"),
+        sent(name, 2, team="db", infos=lyon),
+        sent(name, 3, team="network", infos=paris),
+    )
+    silence = {"since": time.time() - 600, "rule": "pollers", "state": 0, "output": ""}
+    marked = [
+        stored(name, 4, team="network", pending_until=LATER),
+        stored(name, 5, status=3, unstable={"status": 3, "rule": "links", "until": LATER}),
+        stored(name, 6, status=5, silence=silence),
     ]
-    site.db.alarms.insert_many(alarm(name, number, **own) for number, own in enumerate(facts))
+    site.db.alarms.insert_many(marked)
+    counts = {"infos.site=*": 4, "maintenance=true": 1, "acked=true": 1}
+    eventually(lambda: {each: site.alarms(f"&tag={name}&{each}") for each in counts} == counts)
     return name
 
 
@@ -116,7 +119,7 @@ def test_groups_count_close_and_leave_their_rows_in_place(admin, site, day):
     page = admin.page
     admin.open(f"tag={day}&by=team&columns=state,component,output,marks,owner,infos.site")
     admin.await_live()
-    expect(page.locator(".heading .fold")).to_have_text(["db 1", "network 4", "Without Team 2"])
+    expect(page.locator(".heading .fold")).to_have_text(["db 1", "network 4", "Team: none 2"])
     network = page.locator(".heading", has_text="network")
     expect(network).to_contain_text("Unhandled: 1")
     admin.take_picture("alarm-groups")
@@ -127,11 +130,11 @@ def test_groups_count_close_and_leave_their_rows_in_place(admin, site, day):
     expect(page.locator(".row.at")).to_contain_text(f"{day}-6")
     network.get_by_role("button", name="Select").click()
     expect(page.get_by_role("toolbar")).to_contain_text("4 selected")
-    site.db.alarms.update_one({"_id": f"{day}-2"}, {"$set": {"team": "storage", "output": "moved"}, "$inc": {"rev": 1}})
-    expect(admin.row("moved")).to_be_visible()
+    site.send(sent(day, 2, team="storage", owner="carl"))
+    expect(admin.row("carl")).to_be_visible()
     expect(page.locator(".heading b").first).to_have_text("db")
     admin.press("n", "g")
-    expect(page.locator(".heading b")).to_have_text(["network", "storage", "Without Team"])
+    expect(page.locator(".heading b")).to_have_text(["network", "storage", "Team: none"])
     expect(page.locator(".row")).to_have_count(0)
 
 
@@ -156,10 +159,15 @@ def test_what_does_not_count_leaves_the_counters_the_handover_and_the_board(admi
 def test_marks_say_why_and_lead_to_the_window(admin, day):
     page = admin.page
     admin.open(f"tag={day}&sort=component")
-    marks = ["✓ bob", "maintenance: Firmware update", "pending", "flapping", "no events"]
+    marks = ["✓ bob", "maintenance", "pending", "flapping", "no events"]
     expect(page.locator(".row .tag")).to_have_text(marks)
     drawer = page.get_by_role("complementary", name="Details")
-    for number, text in {4: "it counts in", 5: "by the rule links", 6: "The last event came 1", 0: "sw1"}.items():
+    for number, text in {
+        4: "it counts in",
+        5: "by the rule links",
+        6: "The last event came 1",
+        0: f"Parents{day}-2",
+    }.items():
         admin.row(f"{day}-{number}").click()
         expect(drawer).to_contain_text(text)
     admin.row(f"{day}-3").click()
@@ -179,6 +187,8 @@ window.Notification = class { static permission = "granted"; static async reques
 
 @pytest.mark.parametrize("asked", ["", "&unhandled=true"])
 def test_a_notice_comes_when_an_alarm_begins_to_count(browser, site, session, name, asked):
+    site.send(sent(name, 3))
+    eventually(lambda: site.alarms(f"&window={name}") == 1)
     with visiting(browser, site, storage_state=session) as visitor:
         page = visitor.page
         page.add_init_script(NOTICES)
@@ -187,10 +197,9 @@ def test_a_notice_comes_when_an_alarm_begins_to_count(browser, site, session, na
         page.get_by_text("Display", exact=True).click()
         page.get_by_label("Notify me of new alarms").click()
         expect(page.get_by_label("Notify me of new alarms")).to_be_checked()
-        now = time.time()
-        held = [alarm(name, 3, maintenance=planned(name), created=now), alarm(name, 4, pending_until=LATER)]
-        site.db.alarms.insert_many([*held, alarm(name, 0, state=1, created=now)])
+        site.db.alarms.insert_one(stored(name, 4, pending_until=LATER, created=time.time()))
+        site.send(sent(name, 0, 1))
         expect(page.locator(".summary b").nth(1)).to_have_text("1")
-        site.db.alarms.update_one({"_id": f"{name}-4"}, {"$set": {"pending_until": None}, "$inc": {"rev": 1}})
+        site.web.call("DELETE", f"{WINDOWS}/{name}")
         expect(page.locator(".summary b").first).to_have_text("1")
-        assert page.evaluate("notices") == [f"warning: {name}-0 disk", f"critical: {name}-4 disk"]
+        assert page.evaluate("notices") == [f"warning: {name}-0 disk", f"critical: {name}-3 disk"]

@@ -17,7 +17,7 @@ export const COLUMNS = [
   { name: "component", title: "Component", width: "minmax(7em, 1.1fr)", sorts: true, cell: (alarm) => html`<b>${alarm.component}</b> <span class="with">${alarm.resource}</span>` },
   { name: "resource", title: "Resource", width: "minmax(4em, .7fr)", sorts: true, cell: (alarm) => alarm.resource },
   { name: "output", title: "Output", width: "minmax(9em, 2.6fr)", cell: (alarm) => alarm.output },
-  { name: "marks", title: "Handling", width: "minmax(6em, 1.1fr)", cell: (alarm) => html`<${Marks} alarm=${alarm} />${marks(alarm)}` },
+  { name: "marks", title: "Handling", width: "minmax(6em, 1.1fr)", cell: (alarm) => html`<${Marks} alarm=${alarm} />${marks(alarm)}${alarm.maintenance && html`<span class="said">${alarm.maintenance.reason}</span>`}` },
   { name: "tags", title: "Tags", width: "minmax(5em, .8fr)", cell: (alarm) => shown("tags", alarm.tags) },
   { name: "team", title: "Team", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.team },
   { name: "owner", title: "Owner", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.owner },

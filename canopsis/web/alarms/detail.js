@@ -49,8 +49,8 @@ function Known({ alarm }) {
   return html`
     <header><${State} state=${alarm.state} /><h2>${component}${resource ? html`<span>${resource}</span>` : ""}</h2>
       <p>${alarm.open ? statusOf(alarm.status) : t("resolved")} ${marks(alarm)}</p></header>
-    <${Explained} alarm=${alarm} />
     ${alarm.open && html`<${Buttons} alarm=${alarm} />`}
+    <${Explained} alarm=${alarm} />
     <pre class="output">${alarm.output}${alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
     <${Steps} alarm=${alarm} />

@@ -69,7 +69,7 @@ export function linesOf(rows, { places, gone, closed }) {
  */
 export function Heading({ group, place, top, list, selection }) {
   const { value, ids, state, unhandled } = group;
-  const name = value || t("Without {field}", { field: titleOf(list.by) });
+  const name = value || t("{field}: none", { field: titleOf(list.by) });
   return html`<div class="heading" role="row" aria-rowindex=${place + 2} style=${{ transform: `translateY(${top}px)` }}>
     <span role="gridcell">
       <button class="fold" aria-expanded=${!list.closed.has(value)} onClick=${() => list.fold([value])}><b>${name}</b> <small>${number(ids.length)}</small></button>

@@ -30,7 +30,7 @@ export const ToWindow = ({ id, children }) =>
 export function Marks({ alarm }) {
   const { maintenance, silence, unstable, pending_until: pending } = alarm;
   return html`
-    ${maintenance && html`<span class="tag planned" title=${`${maintenance.reason} (${maintenance.author}, ${untilOf(maintenance)})`}>${t(maintenance.type)}${maintenance.reason && `: ${maintenance.reason}`}</span>`}
+    ${maintenance && html`<span class="tag planned" title=${`${maintenance.reason} (${maintenance.author}, ${untilOf(maintenance)})`}>${t(maintenance.type)}</span>`}
     ${pending && html`<span class="tag planned" title=${exact(pending)}>${t("pending")}</span>`}
     ${silence && html`<span class="tag" title=${exact(silence.since)}>${t("no events")}</span>`}
     ${unstable && html`<span class="tag" title=${unstable.rule}>${statusOf(unstable.status)}</span>`}`;

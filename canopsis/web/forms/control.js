@@ -28,7 +28,7 @@ const STEPS = [
   { name: "declareticket", label: "ticket declared" },
   { name: "pbhenter", label: "maintenance began" },
   { name: "pbhleave", label: "maintenance ended" },
-  { name: "activate", label: "delay ended" },
+  { name: "activate", label: "notifications began" },
   { name: "resume", label: "notifications resumed" },
   { name: "uncancel", label: "restored" },
   { name: "unsnooze", label: "snooze ended" },
