@@ -43,7 +43,12 @@ const DIGITS = 19;
  */
 function ofInfo(name) {
   const read = grouper(name);
-  return (/** @type {Row} */ alarm) => read(alarm).replace(/^\d+$/, (digits) => digits.padStart(DIGITS, "0"));
+  /** @type {Map<Row, string>} a sort asks for each many times */
+  const keys = new Map();
+  return (/** @type {Row} */ alarm) => {
+    if (!keys.has(alarm)) keys.set(alarm, read(alarm).replace(/^\d+$/, (digits) => digits.padStart(DIGITS, "0")));
+    return keys.get(alarm) ?? "";
+  };
 }
 
 /**
