@@ -30,10 +30,11 @@ def test_a_file_is_shown_before_it_is_imported_and_comes_back_as_an_export(admin
     expect(dialog.get_by_role("alert")).to_contain_text("line 3, column enabled")
     # Blank lines make it large enough to go in parts.
     choose(dialog, HOSTS + (" " * 1000 + "\n") * 2200)
-    expect(dialog.get_by_role("row", name="facts-b")).to_contain_text('site – → "lyon"')  # noqa: RUF001
+    expect(dialog.get_by_role("row", name="facts-b")).to_contain_text('site (none) → "lyon"')
     assert site.web.get(PATH + "a").status == 404
     admin.take_picture("entities-import")
     assert admin.barriers() == []
+    page.route("**/entity-uploads/**", lambda route: route.fulfill(status=503), times=1)
     dialog.get_by_role("button", name="Import").click()
     expect(admin.said("Added: 3")).to_be_visible()
     expect(page.get_by_role("row", name="facts-a/disk /")).to_contain_text("paris")

@@ -7,6 +7,7 @@ import json
 import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from http import HTTPStatus
 from pathlib import Path
@@ -42,6 +43,8 @@ HEADER = ("ENTITY", "TYPE", "STATUS", "TEAM", "OWNER", "PARENTS", "TAGS", "INFOS
 _PATH = f"{PREFIX}/entities"
 _ENTITY = "HOST, HOST/SERVICE, or an entity id"
 _SIGNS = {"made": "+", "changed": "~", "deleted": "-", "refused": "!"}
+_PATIENCE = 300.0
+"""Seconds: the API reads a whole file, or all names of infos, before it answers."""
 
 Found = Mapping[str, Any]
 
@@ -51,7 +54,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis entities``; return its exit code."""
     args = _parse(argv)
     run: Callable[[Api, argparse.Namespace], int] = args.run
-    return run(Api(files.client(Prefix.find())), args)
+    settings = files.client(Prefix.find())
+    if args.verb in ("import", "export"):
+        settings = replace(settings, timeout=max(settings.timeout, _PATIENCE))
+    return run(Api(settings), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:

@@ -16,6 +16,7 @@ from canopsis.core.entities.facts import (
     INFO_NAMES,
     INFO_VALUES,
     INFOS,
+    MAX_INFO,
     MOST_INFOS,
     MOST_PARENTS,
     Info,
@@ -90,7 +91,7 @@ def as_parent(name: str) -> str:
 
 def _named(component: object, resource: object, entity_id: object) -> str:
     if entity_id is None:
-        return id_of(_name("component", component), _optional("resource", resource))
+        return id_of(_name("component", "" if component is None else component), _optional("resource", resource))
     found = _canonical(entity_id) if isinstance(entity_id, str) else ""
     if found != entity_id or not found:
         raise InputError("entity_id", entity_id, _IDS)
@@ -153,7 +154,7 @@ _READERS: Mapping[str, Callable[[str, object], object]] = {
 def _infos(given: object) -> Facts:
     if not isinstance(given, dict):
         raise InputError(INFOS, given, "an object with a value for each name; null as a value removes that info")
-    found = {_fact(name): None if value is None else _info(name, value) for name, value in given.items()}
+    found = {_fact(name): _info(name, value) for name, value in given.items()}
     if len(found) > MOST_INFOS:
         check_count(found)
     return found
@@ -173,7 +174,10 @@ def _fact(name: str) -> str:
     return INFO + name
 
 
-def _info(name: str, value: object) -> Info:
+def _info(name: str, value: object) -> Info | None:
+    # The usual cases first: a large file has millions of them.
+    if value is None or (type(value) is str and value.isascii() and len(value) <= MAX_INFO):
+        return value
     found = info_of(value)
     if found is None:
         raise InputError(INFO + name, value, INFO_VALUES)

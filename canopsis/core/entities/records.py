@@ -14,6 +14,8 @@ from canopsis.errors import InputError
 
 MUST_EXIST = "an entity that exists; use the action set to create it"
 
+_USUAL: Facts = {"enabled": True}
+
 
 @dataclass(frozen=True, slots=True)
 class Origin:
@@ -57,19 +59,17 @@ def nested(facts: Facts) -> dict[str, Any]:
 
 def differences(before: Facts, after: Facts) -> list[Difference]:
     """Return the facts that differ, by name."""
-    names = sorted(_changed(before, after))
-    usual = {"enabled": True}
-    return [Difference(name, before.get(name, usual.get(name)), after.get(name, usual.get(name))) for name in names]
+    old, new = _USUAL | before, _USUAL | after
+    return [Difference(name, old.get(name), new.get(name)) for name in sorted(_changed(before, after))]
 
 
 def _changed(before: Facts, after: Facts) -> set[str]:
     # To Python, True equals 1.
-    kept = {name for name, value in after.items() if (old := before.get(name)) == value and _same_kind(old, value)}
-    return (before.keys() | after.keys()) - kept
-
-
-def _same_kind(one: object, other: object) -> bool:
-    return (type(one) is bool) == (type(other) is bool)
+    return (before.keys() ^ after.keys()) | {
+        name
+        for name, old in before.items()
+        if (new := after.get(name)) != old or (type(new) is bool) != (type(old) is bool)
+    }
 
 
 def edited(record: Record | None, edit: Edit, origin: Origin) -> Record | None:

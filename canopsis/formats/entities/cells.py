@@ -17,12 +17,17 @@ _MARK = "'"
 _FORMULAS = ("=", "+", "-", "@")
 _WHOLE = re.compile("0|-?[1-9][0-9]{0,18}")
 _TRUTHS = {"true": True, "false": False}
+_SPECIAL = frozenset("'[\"tTfF-0123456789")
+"""How the cells begin that may be more than their text. A large file has millions of others."""
+
 _BETWEEN = re.compile(r"[,;|\r\n]")
 _TEXTS = msgspec.json.Decoder(str | list[str])
 
 
 def value_in(cell: str) -> Info:
     """Return the info in a cell that is not empty."""
+    if cell[0] not in _SPECIAL:
+        return cell
     typed = _typed(cell)
     return text_in(cell) if typed is None else typed
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Literal
 
 import msgspec
@@ -27,8 +28,13 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Weigh, free
 
 _ATTEMPTS = 5
+_AT_ONCE = 250
+"""Writes that even a busy database does within the web server's time limit."""
+
 _DUPLICATE = 11000
 _OURS = (*GIVEN, "pinned", "origins", "imported", "deleted")
+_escaped = lru_cache(4096)(escape)
+"""The rows of an import have the same few names."""
 
 Write = InsertOne[Document] | UpdateOne
 
@@ -69,7 +75,8 @@ def apply(db: Store, edits: Sequence[Edit], terms: Terms, weigh: Weigh = free) -
         outcomes = {each.id: earlier.get(each.id, each) if write is None else each for each, write in steps}
         if terms.dry_run or _written(db, [write for _, write in steps if write is not None]):
             if not terms.dry_run:
-                comments.delete_of(db, [each.id for each in outcomes.values() if each.outcome == "deleted"])
+                # Also of those that were gone already: the attempt before may have ended here.
+                comments.delete_of(db, [each.id for each in edits if each.action == "delete" and each.id in outcomes])
             return list(outcomes.values())
     raise StoreError("writing entities: others keep changing them at the same time")
 
@@ -128,7 +135,7 @@ def _fields(entity_id: str, record: Record | None) -> Document:
     found = nested(own.facts)
     parents = [*filter(None, [host_of(entity_id)]), *map(id_of, found.get("parents", ()))]
     optional = {
-        INFOS: {escape(name): value for name, value in found.get(INFOS, {}).items()},
+        INFOS: {_escaped(name): value for name, value in found.get(INFOS, {}).items()},
         "pinned": sorted(own.pinned),
         "origins": sorted(own.imported),
         "imported": {escape(origin): sorted(names) for origin, names in own.imported.items()},
@@ -152,8 +159,12 @@ def _update(document: Document, fields: Document) -> Write:
 
 def _written(db: Store, writes: list[Write]) -> bool:
     """Write, and tell whether nobody else was first."""
-    if not writes:
-        return True
+    # A list, so that a conflict does not hold back the later parts.
+    parts = [_written_at_once(db, writes[start : start + _AT_ONCE]) for start in range(0, len(writes), _AT_ONCE)]
+    return all(parts)
+
+
+def _written_at_once(db: Store, writes: list[Write]) -> bool:
     with store_errors("writing entities"):
         try:
             done = db[COLLECTION].bulk_write(writes, ordered=False)

@@ -23,9 +23,10 @@ export function Detail({ id, done }) {
   const [found, setFound] = useState(/** @type {{entity: Entity, etag: string} | null} */ (null));
   const read = () => get(placeOf(ONE, id)).then((answer) => setFound({ entity: answer.data[0], etag: answer.etag }), complain);
   useEffect(() => void read(), [id]);
+  const status = found && statusOf(found.entity);
   return html`<aside class="drawer entity" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
-    <header><h2>${nameOf(id)}<span>${found && title(found.entity.type)} ${found && statusOf(found.entity)}</span></h2></header>
+    <header><h2>${nameOf(id)}<span>${found && title(found.entity.type)}${status && " · "}${status}</span></h2></header>
     ${found && html`<${Buttons} ...${found} after=${() => (read(), done())} done=${done} />
       <${Facts} entity=${found.entity} /><${Availability} id=${id} /><${Comments} id=${id} /><${Related} entity=${found.entity} />`}
   </aside>`;

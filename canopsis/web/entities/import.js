@@ -11,6 +11,8 @@ import { nameOf, titleOf } from "./facts.js";
 export const IMPORTS = "/api/v1/entity-imports";
 /** Bytes of a part of a large file; the API takes no more. */
 const PART = 2 << 20;
+const ATTEMPTS = 6;
+const PAUSE = 2000;
 /** Entities of each outcome that are shown. */
 const SHOWN = 100;
 const OUTCOMES = [
@@ -24,13 +26,28 @@ const OUTCOMES = [
 /** @param {() => void} after */
 export const begin = (after) => open(t("Import entities"), (close) => html`<${Import} after=${after} close=${close} />`);
 
+/**
+ * Sends a request of an import. Each is safe to repeat, so a busy moment does not end a long import.
+ * @param {Parameters<typeof call>} request
+ */
+async function patiently(...request) {
+  for (let left = ATTEMPTS - 1; ; left--) {
+    try {
+      return await call(...request);
+    } catch (error) {
+      if (!left || !(error instanceof Problem) || error.status !== 503) throw error;
+    }
+    await new Promise((resume) => setTimeout(resume, PAUSE));
+  }
+}
+
 /** @param {File} file @param {Record<string, unknown>} query */
 async function send(file, query) {
-  if (file.size <= PART) return call("POST", IMPORTS, { query, body: file });
+  if (file.size <= PART) return patiently("POST", IMPORTS, { query, body: file });
   const upload = crypto.getRandomValues(new Uint32Array(3)).join("-");
   const parts = Math.ceil(file.size / PART);
-  for (let at = 0; at < parts; at++) await call("PUT", `/api/v1/entity-uploads/${upload}/${at + 1}`, { body: file.slice(at * PART, (at + 1) * PART) });
-  return call("POST", IMPORTS, { query: { ...query, upload, parts } });
+  for (let at = 0; at < parts; at++) await patiently("PUT", `/api/v1/entity-uploads/${upload}/${at + 1}`, { body: file.slice(at * PART, (at + 1) * PART) });
+  return patiently("POST", IMPORTS, { query: { ...query, upload, parts } });
 }
 
 /**
@@ -41,7 +58,7 @@ async function send(file, query) {
 async function run(file, query, progress) {
   const [sum] = (await send(file, query)).data;
   for (let at = 1; at <= sum.batches; at++) {
-    const [batch] = (await call("POST", `${IMPORTS}/${sum.id}/batches/${at}`)).data;
+    const [batch] = (await patiently("POST", `${IMPORTS}/${sum.id}/batches/${at}`)).data;
     sum.entities.push(...batch.entities.filter((/** @type {any} */ each) => sum.counts[each.outcome] < SHOWN));
     for (const { name } of OUTCOMES) sum.counts[name] += batch.counts[name];
     progress(at / sum.batches);
@@ -93,7 +110,7 @@ function Import({ after, close }) {
 }
 
 /** @param {any} value */
-const quoted = (value) => (value === null ? "–" : JSON.stringify(value));
+const quoted = (value) => (value === null ? t("(none)") : JSON.stringify(value));
 
 /** @param {{report: Report}} props */
 function Changes({ report }) {

@@ -11,6 +11,7 @@ from web import key_of
 
 from canopsis.api.handlers.inventory import imports
 from canopsis.cli.daily import entities as command
+from canopsis.errors import StoreError
 from canopsis.ops.client import apiclient, entity_imports
 from canopsis.store import entities
 from canopsis.store.inventory import edits
@@ -333,6 +334,20 @@ def test_the_command_changes_shows_and_deletes(api, run):
     assert run("set", "web1", "paris")[0] == 2
     assert run("enable", "web1") == (0, f"{WEB1}: enabled\n")
     assert (run("delete", "web1")[0], run("show", "web1")[0]) == (0, 1)
+
+
+def test_the_command_repeats_a_batch_when_the_site_is_busy(api, run, monkeypatch, tmp_path):
+    monkeypatch.setattr(imports, "BATCH", 2)
+    write, failures = edits._written, [StoreError("too slow")]
+
+    def slow_once(db, writes):
+        if failures:
+            raise failures.pop()
+        return write(db, writes)
+
+    monkeypatch.setattr(edits, "_written", slow_once)
+    (tmp_path / "hosts.csv").write_text(HOSTS)
+    assert (run("import", tmp_path / "hosts.csv")[0], failures, len(stored(api))) == (0, [], 3)
 
 
 def test_the_command_imports_a_large_file_in_parts_and_batches(api, run, monkeypatch, tmp_path):

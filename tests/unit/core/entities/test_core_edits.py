@@ -28,6 +28,10 @@ def test_an_id_names_an_entity_too(entity_id):
     assert edit_of({"entity_id": entity_id, "component": None}).id == entity_id
 
 
+def test_a_list_is_sorted():
+    assert edit_of({"entity_id": HOST, "infos": {"a": ["y", "x"]}}).facts == {"infos.a": ["x", "y"]}
+
+
 def test_an_id_may_stand_beside_the_same_names():
     assert edit_of({"entity_id": HOST, "component": "web1"}).id == HOST
 
