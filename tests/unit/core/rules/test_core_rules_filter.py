@@ -9,11 +9,11 @@ from typing import Any
 
 import msgspec
 import pytest
-from core_samples import TYPES, good, needed
+from core_samples import good, needed
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.event_types import EVENT_TYPES
+from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.events.envelope import decode_batch
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.normalise import normalise
@@ -292,10 +292,10 @@ def test_events_of_the_alarm_engine_itself_are_let_alone():
     assert judge(filters(rule(kind="drop")), resolve, NOW) is None
 
 
-@pytest.mark.parametrize("kind", TYPES, ids=lambda kind: str(kind.__struct_config__.tag))
+@pytest.mark.parametrize("kind", SENT_BY_SOURCES)
 @pytest.mark.parametrize("state", [0, 2])
 def test_a_draft_that_nothing_changes_is_the_event(kind, state):
-    declared = EVENT_TYPES[str(kind.__struct_config__.tag)]
+    declared = EVENT_TYPES[kind]
     some = {"event_type": declared.name, "state": state, "author": "ann", "ticket": "T1", "alarm_id": "a1"}
     own = needed(declared.name) | some
     fields = {"perf_data": "time=3s;1;5", "tags": ["a"], "labels": {"team": "ops"}, "level": "high"}
