@@ -27,7 +27,8 @@ ADDED = ("rev", "author", "created", "updated", "counts", "unusable", "last_call
 
 _ID = re.compile(r"[A-Za-z0-9_.-]{1,64}")
 _IDS = "1 to 64 letters, digits or any of _ . -"
-_PERIOD = "a time in RFC 3339 with its zone, such as 2026-05-01T22:00:00Z"
+_PERIOD = "a time in RFC 3339, such as 2026-05-01T22:00:00Z, or a local time and a timezone"
+_TIMES = {"start", "stop"}
 
 Time = Annotated[datetime, msgspec.Meta(tz=True)]
 
@@ -140,7 +141,7 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
         rule.check()
     except msgspec.ValidationError as error:
         field, value, allowed = refusal(error, document, struct)
-        raise InvalidRule(name, field or "rule", value, allowed) from None
+        raise InvalidRule(name, field or "rule", value, _PERIOD if field in _TIMES else allowed) from None
     except InputError as error:
         raise InvalidRule.of(name, error) from None
     return rule
@@ -150,7 +151,7 @@ def _in_zone(document: object) -> object:
     """Return a rule that names its zone with that zone's offset in local times. Raises InputError."""
     if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone"), str):
         return document
-    given, recurs = document.keys() & {"start", "stop"}, bool(document.get("rrule"))
+    given, recurs = document.keys() & _TIMES, bool(document.get("rrule"))
     return {**document, **{name: with_zone(document[name], name, zone, recurs=recurs) for name in given}}
 
 

@@ -40,7 +40,7 @@ REFUSED = [
     (rule(priority="1"), "priority", "expected `int`"),
     (rule(nope=1), "nope", "the fields id, description, pattern"),
     (rule(start=DAY, stop=DAY), "stop", "after start"),
-    (rule(start="2026-05-01"), "start", "RFC3339"),
+    (rule(start="2026-05-01"), "start", "RFC 3339"),
     (rule(start="2026-05-01T22:00:00"), "start", "timezone"),
     (rule(on_success="drop"), "on_success", "nothing, as type is drop"),
     (rule(component="x"), "component", "nothing, as type is drop"),
