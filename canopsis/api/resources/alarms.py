@@ -10,7 +10,7 @@ from flask import Response
 from canopsis.api.handlers import alarm_actions, bulk_actions
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource, Thing
-from canopsis.api.http.responses import part_of
+from canopsis.api.http.responses import page_of, part_of
 from canopsis.core import parameters
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.errors import RequestError
@@ -35,14 +35,19 @@ class StepsQuery(msgspec.Struct, frozen=True):
 resource.listing(
     "/alarms", "List alarms, by default the open ones, the newest first.", alarms.listing, AlarmQuery, answer=Alarm
 )
-resource.listing(
+resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", WHOLE, answer=Alarm)
+
+
+@resource.get(
     "/alarm-groups",
     "Count alarms by the values of a field, the largest group first.",
-    groups.listing,
-    groups.GroupQuery,
+    query=groups.GroupQuery,
+    bounded=True,
     answer=groups.Group,
 )
-resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", WHOLE, answer=Alarm)
+def grouped(call: Call) -> Response:
+    """Return a page of groups."""
+    return page_of(call.ask(groups.listing, call.query))
 
 
 @resource.get(
