@@ -50,7 +50,8 @@ def stored(site_db):
     for number, place in enumerate(PLACES):
         facts = {"component": place.component, "resource": place.resource, "source_type": "resource"}
         site_db[alarms.COLLECTION].insert_one(stored_alarm(number, entity_id=place.entity_id, **facts))
-        site_db[entities.COLLECTION].insert_one({"_id": place.entity_id, "type": "resource", "created": now} | facts)
+        entity = {"_id": place.entity_id, "type": "resource", "name": place.resource, "created": now}
+        site_db[entities.COLLECTION].insert_one(entity | facts)
         measured: dict[str, Any] = {"event_type": "perf", "perf_data_array": [{"metric": "m", "value": 1.0}]}
         log(site_db, [made(f"e{number}", now - 60, **facts | measured)], now - 60)
 
