@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from math import inf
+from time import monotonic
 
 from canopsis.core.alarms.timers import own_event
 from canopsis.core.entities.entity import connector_id, entities_of, names_in
@@ -30,6 +31,7 @@ MOST_LOOKED = 3000
 """Entities that one beat looks at because they are due, and again because the silence rules changed."""
 
 RENEW_SECONDS = 5.0
+"""Between two notes that the beat runs. Not by the host's clock, which may be slowed: the database times outages."""
 
 
 class EntityTimers:
@@ -41,11 +43,11 @@ class EntityTimers:
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Return the events that are due, and the writes that follow them. Raises StoreError."""
-        renew = not 0 <= now - self._renewed < RENEW_SECONDS
+        renew = monotonic() - self._renewed >= RENEW_SECONDS
         progress = ctx.ask(entity_timers.progress, now, renew=renew)
         if renew and self._is_upgrading(ctx):
             return Effects()
-        self._renewed = now if renew else self._renewed
+        self._renewed = monotonic() if renew else self._renewed
         self._watching.refresh(ctx)
         swept, advance = self._swept(progress, now, ctx)
         looked = [*{each["_id"]: each for each in (*swept, *ctx.ask(entity_timers.due, now, MOST_LOOKED))}.values()]

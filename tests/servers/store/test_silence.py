@@ -124,6 +124,14 @@ def test_an_outage_of_the_site_itself_is_not_the_silence_of_its_sources(site):
     assert site.alarm(OF_SOURCE)["status"] == 5
 
 
+def test_the_beat_notes_that_it_runs_though_the_clock_of_its_host_stands_still(site, monkeypatch):
+    site.wait(0)
+    site.db["entity_timers"].update_one({"_id": "silence"}, {"$unset": {"beat": ""}})
+    monkeypatch.setattr("canopsis.engines.context.timers.monotonic", lambda: 1e12)
+    site.wait(0)
+    assert "beat" in site.db["entity_timers"].find_one({"_id": "silence"})
+
+
 def test_events_that_waited_in_a_queue_come_before_the_word_that_they_are_missing(site):
     poll(site, 12)
     site.now += 600
