@@ -124,7 +124,9 @@ def waiting(rule: str, alert: dict[str, Any], happened: Sequence[str], now: floa
     document: Document = {"_id": key_of(rule, alert["alarm_id"], alert["event_id"]), "rule": rule}
     document |= {name: alert[name] for name in names} | {"happened": list(happened)}
     document |= {"state": "waiting", "attempts": 0, "queued": now, "order": now, "wake_at": now}
-    return Insert(document | {"created": datetime.fromtimestamp(now, UTC), "alert": _ENCODER.encode(alert)})
+    document |= {"created": datetime.fromtimestamp(now, UTC), "alert": _ENCODER.encode(alert)}
+    # With the alarm or not at all: after a crash, nobody knows how the alarm was between two events of a batch.
+    return Insert(document, guarded=True, may_exist=True)
 
 
 def add(db: Store, notification: Insert) -> None:

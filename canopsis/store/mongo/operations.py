@@ -13,11 +13,12 @@ class Insert:
     """Insert ``document`` (it has an ``_id``). The same ``_id`` again changes nothing.
 
     One that is ``guarded`` is written in the transaction of its batch, as ``Guarded`` is; a document in its way
-    means that another instance was first: that raises ``Fenced``.
+    means that another instance was first: that raises ``Fenced``, unless the document ``may_exist``.
     """
 
     document: Document
     guarded: bool = False
+    may_exist: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -107,7 +107,8 @@ def _together(db: Store, writes: Writes, claim: Claim, session: ClientSession) -
     fences.hold(db, claim, session)
     for collection, operations in writes.items():
         updates = [_guarded(each) for each in operations if isinstance(each, Guarded)]
-        inserts = [each.document for each in operations if isinstance(each, Insert)]
+        inserts = [each.document for each in operations if isinstance(each, Insert) and not each.may_exist]
+        unsure = [_if_absent(each) for each in operations if isinstance(each, Insert) and each.may_exist]
         try:
             if updates:
                 found = db[collection].bulk_write(updates, session=session).matched_count
@@ -115,8 +116,15 @@ def _together(db: Store, writes: Writes, claim: Claim, session: ClientSession) -
                     raise Fenced(f"{len(updates) - found} of {len(updates)} documents of {collection} are not there")
             if inserts:
                 db[collection].insert_many(inserts, session=session)
+            if unsure:
+                db[collection].bulk_write(unsure, session=session)
         except BulkWriteError as error:
             raise _why_not(collection, error) from error
+
+
+def _if_absent(operation: Insert) -> UpdateOne:
+    # An insert that finds a document in its way would end the transaction.
+    return UpdateOne({"_id": operation.document["_id"]}, {"$setOnInsert": operation.document}, upsert=True)
 
 
 def _guarded(operation: Guarded) -> UpdateOne:
