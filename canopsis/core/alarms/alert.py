@@ -7,19 +7,21 @@ from typing import Any
 from msgspec import to_builtins
 
 from canopsis.core.alarms.alarm import Alarm, builtins_of
-from canopsis.core.alarms.change import Change
+from canopsis.core.alarms.change import MOVES, Change
 from canopsis.core.alarms.lifecycle import kind_of
 from canopsis.core.events.event import Event, event_type, routing_key
 
 _KEPT_BACK = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
 _KEPT_BACK |= {"entity_tags", "resolve_delay", "swings"}
 _OF_ALARM = tuple(name for name in Alarm.__struct_fields__ if name not in _KEPT_BACK)
+_MOVED = {kind: name for (name, _), kind in MOVES.items()}
 
 
 def alert_body(change: Change, event: Event) -> dict[str, Any]:
     """Return the alert of ``change``: the alarm as it is now, the event and the steps that it made.
 
-    ``kind`` is ``opened``, ``changed`` or ``resolved``, also when the event is a repeat.
+    ``kind`` is ``opened``, ``changed`` or ``resolved``, also when the event is a repeat. A repeat has the state and
+    the status that its steps moved to, or a rule for a later state would notify a second time.
     """
     alarm = change.alarm
     kind = kind_of(change.steps, alarm) if change.kind == "repeat" else change.kind
@@ -27,8 +29,19 @@ def alert_body(change: Change, event: Event) -> dict[str, Any]:
     body["event_type"] = event_type(event)
     body["timestamp"] = event.timestamp
     body |= facts_of(alarm)
+    if change.kind == "repeat":
+        body |= _moved_to(change)
     body["steps"] = to_builtins(list(change.steps))
     return body
+
+
+def _moved_to(change: Change) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    for step in change.steps:
+        name = _MOVED.get(step.type)
+        if name is not None and step.value != getattr(change.alarm, name):
+            found |= {name: step.value, "output": step.message}
+    return found
 
 
 def facts_of(alarm: Alarm) -> dict[str, Any]:

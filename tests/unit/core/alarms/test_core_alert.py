@@ -74,6 +74,15 @@ def test_a_repeat_is_told_as_it_was_the_first_time():
     assert alert_body(again, event) == alert_body(first, event)
 
 
+def test_a_repeat_has_the_state_that_its_event_made_and_not_a_later_one():
+    events = [check(1, 0, "e1", "warm"), check(2, 1, "e2", "hot"), check(0, 2, "e3", "fine")]
+    for alarm in (alarm_after(*events[:2]), alarm_after(*events)):
+        again = apply(events[0], alarm, RULES)
+        assert again is not None
+        body = alert_body(again, events[0])
+        assert (body["state"], body["status"], body["output"]) == (1, 1, "warm")
+
+
 def test_a_repeat_of_a_later_event_is_told_as_it_was():
     events = [check(2, 0, "e1"), check(0, 1, "e2"), act(Resolve, 100, "r1")]
     alarm = alarm_after(*events)
