@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -65,8 +66,8 @@ class ConsoleSite:
 
 
 @contextmanager
-def running(folder: Path) -> Iterator[ConsoleSite]:
-    """Start a site; nothing of it is left at the end."""
+def serving(folder: Path, python: tuple[str, ...] = (sys.executable,)) -> Iterator[ConsoleSite]:
+    """Start a site but its engines; ``python`` runs the web servers. Nothing of it is left at the end."""
     with ExitStack() as stack:
         broker = stack.enter_context(RabbitMQ(folder / "rabbitmq").running())
         database = stack.enter_context(MongoDB(folder / "mongodb").running())
@@ -74,19 +75,27 @@ def running(folder: Path) -> Iterator[ConsoleSite]:
         migrations.ensure(db)
         add_users(db)
         add_server_user(db)
-        stream = Web(folder / "stream", serves="stream", options=("--workers", "1", "--threads", "60"))
+        stream = Web(folder / "stream", serves="stream", options=("--workers", "1", "--threads", "60"), python=python)
         own = FILES["webserver.conf"].replace("[server]", f"[server]\nstream_port = {stream.port}")
-        web = Web(folder / "web", files={**FILES, "webserver.conf": own})
+        web = Web(folder / "web", files={**FILES, "webserver.conf": own}, python=python)
         for server in (stream, web):
             server.start(broker, database)
             stack.callback(server.stop)
-        write_files(web.prefix, broker, database, {"amqp2engines.conf": SHORT_CHAIN})
+        yield ConsoleSite(web, stream, broker, database, db)
+
+
+@contextmanager
+def running(folder: Path) -> Iterator[ConsoleSite]:
+    """Start a site; nothing of it is left at the end."""
+    with serving(folder) as site, ExitStack() as stack:
+        web = site.web
+        write_files(web.prefix, site.broker, site.database, {"amqp2engines.conf": SHORT_CHAIN})
         for name in ENGINES:
             engine = start_engine(web.prefix, name)
             stack.callback(engine.wait, 60)
             stack.callback(engine.terminate)
         eventually(lambda: _is_whole(web))
-        yield ConsoleSite(web, stream, broker, database, db)
+        yield site
 
 
 def _is_whole(web: Web) -> bool:

@@ -104,13 +104,15 @@ class Web:
     """Those of gunicorn."""
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     files: Mapping[str, str] = field(default_factory=lambda: FILES, repr=False)
+    python: tuple[str, ...] = (sys.executable,)
+    """The command that runs gunicorn's module."""
     signals: int = field(default=0, init=False)
     """Those of its broker and database when it started."""
 
     def start(self, broker: RabbitMQ, database: MongoDB):
         """Write the files, start gunicorn, wait until it answers."""
         write_files(self.prefix, broker, database, self.files, self.user)
-        command = [sys.executable, "-m", "gunicorn", "-c", "python:canopsis.api.gunicorn_conf", *self.options]
+        command = [*self.python, "-m", "gunicorn", "-c", "python:canopsis.api.gunicorn_conf", *self.options]
         command += ["-b", f"{HOST}:{self.port}", "--access-logfile", str(self.prefix / "access.log")]
         with (self.prefix / "web.log").open("ab") as log:
             self.process = subprocess.Popen(

@@ -45,10 +45,12 @@ class EngineProcess:
     log: Path
     program: Path = PROGRAM
     popen: subprocess.Popen[bytes] | None = field(default=None, repr=False)
+    python: tuple[str, ...] = (sys.executable,)
+    """The command that runs ``program``."""
 
     def start(self):
         """Start it and do not wait."""
-        command = [sys.executable, str(self.program), msgspec.json.encode(self.settings).decode()]
+        command = [*self.python, str(self.program), msgspec.json.encode(self.settings).decode()]
         environment = os.environ | {"PYTHONPATH": f"{ROOT}:{os.environ.get('PYTHONPATH', '')}", "PYTHONUNBUFFERED": "1"}
         with self.log.open("ab") as log:
             self.popen = subprocess.Popen(command, env=environment, stdout=log, stderr=log, stdin=subprocess.DEVNULL)

@@ -1,0 +1,165 @@
+"""A whole site whose clock the test moves, and whose engines it kills and starts again."""
+
+from __future__ import annotations
+
+import itertools
+import signal
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from math import inf
+from pathlib import Path
+
+from chain_processes import EngineProcess
+from console_site import ConsoleSite, serving
+from logged import logged
+from servers import eventually
+from story_launcher import Controls
+
+from canopsis.core.entities.entity import id_of, partition_of
+from canopsis.engines.chain import default_chain
+from canopsis.engines.notification_sender import CLAIM_SECONDS
+from canopsis.runtime.messages.poison_messages import MOST_DEATHS, RETURNED
+from canopsis.runtime.settings import ProcessSettings
+from canopsis.store import alarms, entities, entity_timers, notifications
+from canopsis.store.coordination import leases
+
+PARTITIONS = 2
+PATIENCE = 240.0
+
+Point = tuple[int, int]
+"""The number of a move of the clock, and how many points were passed since that move."""
+
+Kills = dict[str, list[Point]]
+"""For each kind of work, the points at which all engines die, in order."""
+
+MOST_KILLS = RETURNED + MOST_DEATHS - 1
+"""At one time of the clock. A message that is under way at more deaths is rightly taken for their cause."""
+
+
+class StorySite:
+    """``kills`` are those yet to come; ``deaths`` counts those that are done."""
+
+    def __init__(self, site: ConsoleSite, controls: Controls, folder: Path, kills: Kills):
+        self.site, self.web, self.controls = site, site.web, controls
+        self.kills, self.deaths, self._deaths_before = kills, 0, 0
+        self._moves: list[dict[str, int]] = []
+        self._beat_before: object = None
+        chain = default_chain(PARTITIONS)
+        quick = (replace(each, beat_interval=1.0) if each.process == "sender" else each for each in chain.engines)
+        chain, store = replace(chain, engines=tuple(quick)), replace(site.database.settings(), database=site.db.name)
+        self.engines = {
+            name: EngineProcess(ProcessSettings(name, chain, site.broker.settings(), store), folder / f"{name}.log")
+            for name in chain.processes()
+        }
+
+    def start(self):
+        for name, engine in self.engines.items():
+            # What a dead sender had in hand waits for two minutes, which the story does not have.
+            engine.python = self.controls.python(self.deaths * (CLAIM_SECONDS + 1) if name == "sender" else 0)
+            engine.start()
+
+    def kill(self):
+        for engine in self.engines.values():
+            engine.kill()
+
+    def crash(self):
+        """Kill all engines wherever they are, and start them again."""
+        self.kill()
+        ahead = {work: self._fatal(work) - len(self.controls.points(work)) for work in self.kills if self.kills[work]}
+        self.kills[min(ahead, key=ahead.__getitem__)].pop(0)
+        self.deaths += 1
+        self._arm()
+        # The database times outages by its own clock; by ours, a restart takes no time.
+        self.site.db[entity_timers.PROGRESS].update_many({}, {"$currentDate": {"beat": True}})
+        self.start()
+
+    def move_to(self, moment: float):
+        """Move the clock; the points count from here to the next rest."""
+        self._moves.append(self._passed())
+        self._deaths_before = self.deaths
+        self._arm()
+        self.controls.move_to(moment)
+        self._beat_before = self._beat_of_alarms()
+
+    def points(self, work: str) -> list[Point]:
+        """Return the points that a kind of work has passed."""
+        counts = itertools.pairwise(each[work] for each in (*self._moves, self._passed()))
+        return [(move, place) for move, (before, after) in enumerate(counts) for place in range(after - before)]
+
+    def wait_for(self, probe: Callable[[], object]):
+        """Wait for a condition; when an engine dies meanwhile, so do the others."""
+
+        def tended() -> object:
+            ends = {name: each.popen.returncode for name, each in self.engines.items() if not each.is_running()}
+            if ends:
+                if set(ends.values()) != {-signal.SIGKILL}:
+                    raise RuntimeError(f"engines have ended by themselves: {ends}")
+                self.crash()
+            return probe()
+
+        eventually(tended, PATIENCE)
+
+    def await_events(self, ids: Sequence[str]):
+        self.wait_for(lambda: set(ids) <= {each["_id"] for each in logged(self.site.db)})
+
+    def come_to_rest(self):
+        """Wait until no timer is due, no notification waits and the queues are worked off: nothing more happens."""
+        self.wait_for(lambda: self._beat_of_alarms() != self._beat_before and self._is_nothing_due())
+        self.controls.kill_at({})
+        while True:
+            deaths = self.deaths
+            self.await_events(self._send_markers())
+            if self._is_nothing_due() and deaths == self.deaths:
+                return
+            self.wait_for(self._is_nothing_due)
+
+    def _arm(self):
+        may_die = self.deaths - self._deaths_before < MOST_KILLS
+        self.controls.kill_at({work: self._fatal(work) if may_die else inf for work in self.kills})
+
+    def _fatal(self, work: str) -> float:
+        """Return the number of the next fatal point. One that an earlier move did not reach is made up for at once."""
+        move, place = next(iter(self.kills[work]), (inf, 0))
+        last = len(self._moves) - 1
+        return inf if move > last else max(1, self._moves[last][work] + (place if move == last else 0))
+
+    def _passed(self) -> dict[str, int]:
+        return {work: len(self.controls.points(work)) for work in self.kills}
+
+    def _beat_of_alarms(self) -> object:
+        """Return what changes whenever the alarm engine begins a beat."""
+        return self.site.db[leases.COLLECTION].find_one({"_id": "beat:alarm"})
+
+    def _is_nothing_due(self) -> bool:
+        db, due = self.site.db, {"wake_at": {"$gt": 0, "$lte": self.controls.now()}}
+        timers = [db[name].find_one(due, ["wake_at"]) for name in (entities.COLLECTION, alarms.COLLECTION)]
+        return not any(timers) and not notifications.count_waiting(db)
+
+    def _send_markers(self) -> list[str]:
+        """Send an event through each partition: once it is stored, so is all that was queued before."""
+        source = {"connector": "Engine", "connector_name": "story", "event_type": "log"}
+        answer = self.web.post("/api/v1/events", [source | {"component": name} for name in _markers()])
+        assert answer.status == 202, answer.data
+        return [each["event_id"] for each in answer.json["data"]]
+
+
+def _markers() -> Iterator[str]:
+    for partition in range(PARTITIONS):
+        names = (f"marker{number}" for number in itertools.count())
+        yield next(name for name in names if partition_of(id_of(name), PARTITIONS) == partition)
+
+
+@contextmanager
+def story_site(folder: Path, start: float, kills: Kills) -> Iterator[StorySite]:
+    """Start a site whose clock shows ``start``; nothing of it is left at the end."""
+    controls = Controls(folder)
+    controls.move_to(start)
+    with serving(folder, controls.python()) as site:
+        found = StorySite(site, controls, folder, kills)
+        found.start()
+        try:
+            found.wait_for(lambda: site.web.get("/api/v1/status").json["data"][0]["state"] == "well")
+            yield found
+        finally:
+            found.kill()

@@ -1,0 +1,181 @@
+"""Plays the scenes on a site, and compares what the API, the receiver and the console say after each."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from browser import Visitor
+from clocked import at
+from receiver import Receiver
+from story_scenes import HOSTS, POLLERS, WEB, WINDOW, Alert, Scene, rules
+from story_site import StorySite
+
+from canopsis.core.alarms.status import STATES
+
+Json = dict[str, Any]
+
+_MARKS = {"maintenance": "maintenance", "pending_until": "pending", "silence": "silent", "unstable": "flapping"}
+_TAGS = {"silent": "no events"}
+"""The marks for which the console has other words."""
+
+_PAGE = """() => {
+  const texts = (root, selector) => [...root.querySelectorAll(selector)].map((each) => each.textContent.trim());
+  const cells = "[data-column=component] b, [data-column=resource], [data-column=state], .tag";
+  return {
+    rows: [...document.querySelectorAll(".row")].map((row) => texts(row, cells)),
+    counters: texts(document, ".summary b"),
+    badge: texts(document, ".badge [role=status], .silent-sources a"),
+  };
+}"""
+
+_OF_THE_RUN = frozenset({"_id", "alarm_id", "notification_id", "event_id", "e", "display_name"})
+_OF_BATCHES = frozenset({"rev", "written_by", "older", "wake_at", "events_count", "last_event"})
+"""These depend on where batches end, or live in memory between two writes."""
+
+
+class Telling:
+    """One telling of the story. ``shown`` and ``told`` are what the scenes so far lead people to expect."""
+
+    def __init__(self, site: StorySite, receiver: Receiver, visitor: Visitor):
+        self.site, self.web, self.receiver, self.visitor = site, site.web, receiver, visitor
+        self.states = {name: 0 for names in POLLERS.values() for name in names}
+        self.shown: dict[str, str] = {}
+        self.told: list[str] = []
+
+    def set_up(self):
+        """Import the hosts, save the rules, plan the work, and open the console: it stays open to the end."""
+        answer = self.web.call("POST", "/api/v1/entity-imports", "admin", HOSTS.encode(), kind="text/csv")
+        assert answer.status == 200, answer.data
+        for path, rule in rules(self.receiver.url):
+            answer = self.web.post(f"/api/v1/{path}", rule, "admin")
+            assert answer.status == 201, answer.data
+        [preview] = self.web.post("/api/v1/maintenance-windows/preview", WINDOW).json["data"]
+        assert preview["hosts"] == {"total": 10, "names": WEB}
+        assert [each["stop"] - each["start"] for each in preview["periods"]] == [9 * 3600]
+        assert self.web.post("/api/v1/maintenance-windows", WINDOW).status == 201
+        self.site.come_to_rest()
+        self.visitor.log_in("some-operator")
+
+    def play(self, scene: Scene):
+        self.shown = {name: text for name, text in (self.shown | scene.shown).items() if text is not None}
+        self.told = sorted([*self.told, *scene.told])
+        self.site.move_to(at(scene.at))
+        self.site.await_events([*self._poll(scene), *(name for each in scene.alerts for name in self._alert(each))])
+        self.site.wait_for(self._has_the_alarms)
+        self.site.come_to_rest()
+        self._has_the_alarms()
+        self._check_the_counts()
+        self._check_the_notifications()
+        self.site.wait_for(self._shows_the_same)
+
+    def end(self) -> Json:
+        """Return all alarms with their steps, and all notifications, as another telling must have them too."""
+        assert self._list("dead-letters") == []
+        alarms = [self._list(f"alarms/{each['_id']}")[0] for each in self._list("alarms?show=all&limit=100")]
+        return {
+            "alarms": {f"{_name(each)} {round(each['created'])}": _comparable(each) for each in alarms},
+            "notifications": {f"{_line(each)} {round(each['timestamp'])}": _comparable(each) for each in self._came()},
+        }
+
+    def _poll(self, scene: Scene) -> Iterator[str]:
+        """Send the lines of each poller as the manual has Icinga do; yield the ids of the events."""
+        for poller, names in POLLERS.items():
+            results = [(name, state) for name in names for state in scene.checks.get(name, ())]
+            results += [
+                (name, self.states[name]) for name in names if poller in scene.pollers and name not in scene.checks
+            ]
+            self.states |= dict(results)
+            lines = [
+                "\t".join([*name.split("/"), str(state), f"it is {STATES[state]}|load={state}\n"])
+                for name, state in results
+            ]
+            yield from self._send(f"nsca/{poller}", "".join(lines).encode(), "text/plain") if lines else ()
+
+    def _alert(self, alert: Alert) -> list[str]:
+        host, name = alert.name.split("/")
+        labels = {"alertname": name, "instance": f"{host}:9100", "severity": alert.severity}
+        said = {"labels": labels, "annotations": {"summary": f"{name} on {host}"}, "fingerprint": alert.name}
+        if alert.ends:
+            return self._send("alertmanager/prom1/api/v2/alerts", [said | {"endsAt": alert.ends}])
+        return self._send("alertmanager/am1", {"version": "4", "alerts": [said | {"status": alert.status}]})
+
+    def _send(self, source: str, body: object, kind: str = "application/json") -> list[str]:
+        answer = self.web.call("POST", f"/api/v1/sources/{source}", "operator", body, kind=kind)
+        assert answer.status in (200, 202), answer.data
+        return [each["event_id"] for each in answer.json["data"]]
+
+    def _list(self, path: str) -> list[Json]:
+        answer = self.web.get(f"/api/v1/{path}", "admin")
+        assert answer.status == 200, answer.data
+        return answer.json["data"]
+
+    def _has_the_alarms(self) -> bool:
+        found = [(_name(each), _words(each)) for each in self._list("alarms?limit=100")]
+        assert sorted(found) == sorted(self.shown.items())
+        return True
+
+    def _counting(self) -> dict[str, str]:
+        """Return the state of each alarm that needs somebody."""
+        found = {name: text.split() for name, text in self.shown.items()}
+        return {name: words[0] for name, words in found.items() if not {"ok", "maintenance", "pending"} & {*words}}
+
+    def _with(self, mark: str) -> list[str]:
+        return sorted(name for name, text in self.shown.items() if mark in text.split())
+
+    def _check_the_counts(self):
+        assert sorted(map(_name, self._list("alarms?unhandled=true"))) == sorted(self._counting())
+        assert sorted(map(_name, self._list("alarms?maintenance=true"))) == self._with("maintenance")
+        silent = [f"{each['connector_name']}/{each['connector']} events" for each in self._list("silent-sources")]
+        assert silent == self._with("silent")
+
+    def _came(self) -> list[Json]:
+        """Return what the receiver got. A crash may repeat a delivery, but only with the same id and content."""
+        bodies = list(self.receiver.bodies)
+        once = {each["notification_id"]: each for each in bodies}
+        assert [each for each in bodies if each != once[each["notification_id"]]] == []
+        assert len(bodies) == len(once) or self.site.deaths
+        return list(once.values())
+
+    def _check_the_notifications(self):
+        came = self._came()
+        assert sorted(map(_line, came)) == self.told
+        listed = {each["_id"]: each["state"] for each in self._list("notifications?limit=100")}
+        assert listed == {each["notification_id"]: "sent" for each in came}
+
+    def _shows_the_same(self) -> bool:
+        page = self.visitor.page
+        # The operator comes back to the tab, and lets the new rows in.
+        page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+        self.visitor.press("n")
+        seen = page.evaluate(_PAGE)
+        rows = ((name.split("/"), text.split()) for name, text in self.shown.items())
+        expected = [[state, *names, *(_TAGS.get(mark, mark) for mark in marks)] for names, (state, *marks) in rows]
+        assert sorted([state.lower(), *rest] for state, *rest in seen["rows"]) == sorted(expected)
+        states, planned = Counter(self._counting().values()), len(self._with("maintenance"))
+        counters = [states["critical"], states["warning"], states["unknown"], *([planned] if planned else [])]
+        assert seen["counters"] == [str(each) for each in counters]
+        assert seen["badge"] == ["live", *(["1 silent source"] if self._with("silent") else [])]
+        return True
+
+
+def _name(alarm: Json) -> str:
+    return f"{alarm['component']}/{alarm['resource']}"
+
+
+def _words(alarm: Json) -> str:
+    return " ".join([STATES[alarm["state"]].lower(), *(word for field, word in _MARKS.items() if alarm[field])])
+
+
+def _line(body: Json) -> str:
+    return f"{body['rule']}: {_name(body)} {STATES[body['state']].lower()}: {' '.join(body['happened'])}"
+
+
+def _comparable(value: Any) -> Any:
+    """Return ``value`` without what differs between two runs by design, and with times to the second."""
+    if isinstance(value, dict):
+        return {name: _comparable(each) for name, each in value.items() if name not in _OF_THE_RUN | _OF_BATCHES}
+    if isinstance(value, list):
+        return [_comparable(each) for each in value]
+    return round(value) if isinstance(value, float) else value

@@ -1,0 +1,92 @@
+"""An operator's weekend on a whole site, once in peace and once with engines that keep dying."""
+
+from __future__ import annotations
+
+import os
+import random
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import pytest
+from browser import visiting
+from clocked import at
+from config_site import assert_export_makes_the_same_site
+from receiver import Receiver
+from story_scenes import SATURDAY, SCENES, START, WINTER
+from story_site import Kills, Point, story_site
+from story_telling import Telling
+
+KILLS = {"batch": 28, "beat": 15, "delivery": 7}
+"""Fifty in all. Beats and deliveries have few points, so chance alone would spare them."""
+
+SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
+
+
+@contextmanager
+def told(browser, folder: Path, kills: Kills) -> Iterator[Telling]:
+    """Play all scenes on a new site, and check the export of its configuration."""
+    with closing(Receiver()) as receiver, story_site(folder, at(START), kills) as site:
+        with visiting(browser, site.site) as visitor:
+            telling = Telling(site, receiver, visitor)
+            telling.set_up()
+            for scene in SCENES:
+                sys.stdout.write(f"{scene.at}, after {site.deaths} kills\n")
+                telling.play(scene)
+            visitor.take_picture("story")
+        whole = assert_export_makes_the_same_site(site.web, folder / "copy", site.site.broker, site.site.database)
+        assert [name for name in ("on-call", "dba", "lag", "links", "patches") if f"id: {name}\n" not in whole] == []
+        yield telling
+
+
+def spread(count: int, points: list[Point], chance: random.Random) -> list[Point]:
+    """Return a random point from each of ``count`` equal parts, so that no part of the story is spared."""
+    return [points[int((part + chance.random()) * len(points) / count)] for part in range(count)]
+
+
+@pytest.fixture(scope="module")
+def peace(browser, tmp_path_factory):
+    """The end of the story without kills, and the points that its engines passed."""
+    with told(browser, tmp_path_factory.mktemp("story"), {work: [] for work in KILLS}) as telling:
+        return telling.end(), {work: telling.site.points(work) for work in KILLS}
+
+
+def test_the_console_the_notifications_and_the_api_agree_all_weekend(peace):
+    end, _ = peace
+    opened, back = at(SATURDAY.format("19:00")), at(WINTER.format("11:00"))
+    steps = end["alarms"][f"web02/DiskFull {opened:.0f}"]["steps"]
+    assert [(each["type"], each["t"]) for each in steps] == [
+        ("stateinc", opened),
+        ("statusinc", opened),
+        ("pbhenter", at(SATURDAY.format("22:00"))),
+        ("stateinc", at(WINTER.format("02:00"))),
+        ("pbhleave", at(WINTER.format("06:00"))),
+        ("resume", at(WINTER.format("06:00"))),
+        ("statedec", back),
+        ("statusdec", back),
+        ("resolve", at(WINTER.format("12:00"))),
+    ]
+
+
+@pytest.mark.long
+@pytest.mark.timeout(3600)
+def test_the_end_is_the_same_though_every_engine_is_killed_fifty_times(browser, tmp_path, peace):
+    end, points = peace
+    sys.stdout.write(f"CANOPSIS_TEST_SEED={SEED}\n")
+    chance = random.Random(SEED)
+    kills = {work: spread(count, points[work], chance) for work, count in KILLS.items()}
+    with told(browser, tmp_path, kills) as telling:
+        site = telling.site
+        # The last scene can have fewer points than the first time: batches are not always the same.
+        while any(site.kills.values()):
+            site.crash()
+            site.controls.kill_at({})
+            site.come_to_rest()
+        fatal = Counter((work, each[1:]) for work in KILLS for each in site.controls.points(work) if each[0] == "!")
+        sys.stdout.writelines(
+            f"{count} killed in a {work}, {where}\n" for (work, where), count in sorted(fatal.items())
+        )
+        assert telling.end() == end
+    assert {work for work, _ in fatal} == set(KILLS)
