@@ -54,6 +54,7 @@ class Case:
     rate: int = 0
     grouping: str = "two hops"
     entities: int = ENTITIES
+    connector: str = ""
 
     def title(self) -> str:
         kind = "single" if self.size == 1 else f"arrays of {self.size}"
@@ -65,7 +66,7 @@ class Run:
 
     def __init__(self, site: Site, db: Store, case: Case) -> None:
         self.site, self.db, self.case = site, db, case
-        self.name = f"bench{uuid.uuid4().hex[:8]}"
+        self.name = case.connector or f"bench{uuid.uuid4().hex[:8]}"
         self.mix = Mix(case.mix, bodies(self.name, case.entities), MIXES[case.mix])
         self.connection = connect(site.amqp, "benchmark")
         self.begin = self.settled = segments.position(time.time() - 1.0)
@@ -93,10 +94,8 @@ class Run:
     def _is_calm(self) -> bool:
         """Tell whether the context engine's beat has looked at all new entities."""
         self.connection.serve()
-        return (
-            not entity_timers.due(self.db, time.time(), 1)
-            and entity_timers.progress(self.db, time.time(), renew=False).after is None
-        )
+        now = time.time()
+        return not entity_timers.due(self.db, now, 1) and not entity_timers.progress(self.db, now, renew=False).after
 
     def measure(self) -> dict[str, Any]:
         """Warm up, load, wait for the end, and return all figures."""

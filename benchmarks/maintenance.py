@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +22,7 @@ from figures import table
 from rules import ratios, save, shown
 from site_of_benchmark import Site, own_engines, own_servers
 
-from canopsis.core.entities.entity import id_of
+from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.ops import wait
 from canopsis.store import alarms, entities
 from canopsis.store.mongo import client
@@ -32,6 +33,7 @@ ENTITIES = 100_000
 HOSTS = ENTITIES // load.RESOURCES
 COVERED = ENTITIES // 2
 WINDOW = "maintenance-window"
+CONNECTOR = "bench"
 
 
 def host(number: int) -> str:
@@ -50,7 +52,13 @@ def stored_entities(*, with_facts: bool) -> Iterator[Document]:
     for number in range(ENTITIES):
         component, resource = load.names(number)
         own = {"component": component, "created": 1.0, "rev": 1} | (facts(number) if with_facts else {})
-        yield own | {"_id": id_of(component, resource), "type": "resource", "name": resource}
+        own |= {"connectors": [connector_id(CONNECTOR, "bench")]}
+        yield own | {
+            "_id": id_of(component, resource),
+            "type": "resource",
+            "name": resource,
+            "parents": [id_of(component)],
+        }
         if number % load.RESOURCES == 0:
             yield own | {"_id": id_of(component), "type": "component", "name": component}
 
@@ -81,12 +89,14 @@ def rules_by_kind() -> dict[str, list[Document]]:
     }
 
 
-def plain(db: Store) -> None:
-    db[entities.COLLECTION].insert_many(stored_entities(with_facts=False))
+def plain(db: Store, *, with_facts: bool = False) -> None:
+    documents = stored_entities(with_facts=with_facts)
+    while part := [*islice(documents, 5000)]:
+        db[entities.COLLECTION].insert_many(part)
 
 
 def full(db: Store) -> None:
-    db[entities.COLLECTION].insert_many(stored_entities(with_facts=True))
+    plain(db, with_facts=True)
     for kind, documents in (rules_by_kind() | {WINDOW: [*windows()]}).items():
         save(db, documents, kind)
 
@@ -104,7 +114,7 @@ def effect(site: Site, open_alarms: int) -> dict[str, Any]:
     """Return the seconds from saving a window over 50,000 services until their open alarms have its mark."""
     with own_engines(site, site.chain, full) as running, client.opened(running.store) as db:
         running.await_ready(db)
-        Run(running, db, Case("normal", 50, 0.0, entities=ENTITIES)).warm(open_alarms)
+        Run(running, db, Case("normal", 50, 0.0, entities=ENTITIES, connector=CONNECTOR)).warm(open_alarms)
         began = time.monotonic()
         save(db, [{"id": "large", "type": "pause", "pattern": {"infos.region": "north"}}], WINDOW)
         found: dict[str, Any] = {"open alarms in the window": open_alarms}
@@ -127,7 +137,7 @@ def main() -> int:
     parser.add_argument("--alarms", type=int, nargs="*", default=[1000, 10_000, COVERED], help="open in the window")
     parser.add_argument("--folder", type=Path, help="where the servers keep their data")
     arguments = parser.parse_args()
-    case = Case("normal", arguments.size, arguments.seconds, entities=ENTITIES)
+    case = Case("normal", arguments.size, arguments.seconds, entities=ENTITIES, connector=CONNECTOR)
     found: dict[str, list[dict[str, Any]]] = {name: [] for name in SITES}
     with own_servers(arguments.folder) as site:
         for name in [*SITES] * arguments.rounds:
