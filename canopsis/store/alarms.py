@@ -228,12 +228,11 @@ def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, flo
     with store_errors("reading alarms"):
         due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
         ids = [each["_id"] for each in due if (each["_id"], each["wake_at"]) not in but]
-        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, _TIMERS, sort=_BY_WAKE_AT)) if ids else []
+        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, _STANDING, sort=_BY_WAKE_AT)) if ids else []
     return [alarm for alarm in map(_readable, found) if alarm is not None]
 
 
 _BY_WAKE_AT = [("wake_at", ASCENDING)]
-_TIMERS = _STANDING | {"infos": False}
 
 
 def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, Swings]:

@@ -23,8 +23,6 @@ PROGRESS, _OWN = "entity_timers", "silence"
 OUTAGE = 30.0
 """Seconds without a beat, by the database's clock, that count as an outage of the site."""
 
-_WITHOUT = {"comments": False}
-
 
 @dataclass(frozen=True, slots=True)
 class Progress:
@@ -64,13 +62,13 @@ def due(db: Store, now: float, limit: int) -> list[Document]:
     """Return entities whose ``wake_at`` has come, the earliest first. Raises StoreError."""
     wanted = {"wake_at": {"$gt": 0, "$lte": now}}
     with store_errors("reading the timers of entities"):
-        return list(db[COLLECTION].find(wanted, _WITHOUT, sort=[("wake_at", ASCENDING)], limit=limit))
+        return list(db[COLLECTION].find(wanted, sort=[("wake_at", ASCENDING)], limit=limit))
 
 
 def page(db: Store, after: str, limit: int) -> list[Document]:
     """Return the entities that follow the id ``after``. Raises StoreError."""
     with store_errors("reading entities"):
-        return list(db[COLLECTION].find({"_id": {"$gt": after}}, _WITHOUT, sort=[("_id", ASCENDING)], limit=limit))
+        return list(db[COLLECTION].find({"_id": {"$gt": after}}, sort=[("_id", ASCENDING)], limit=limit))
 
 
 def heirs(db: Store, hosts: Sequence[str]) -> list[Document]:

@@ -6,6 +6,7 @@ It publishes first and marks the entity as done afterwards, so a crash repeats a
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import filterfalse
 from math import inf
 from time import monotonic
 
@@ -28,7 +29,7 @@ from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document, Operation
 
 MOST_LOOKED = 3000
-"""Entities that one beat looks at because they are due, and again because the silence rules changed."""
+"""Entities that one beat looks at because they are due or inherit, and again because the silence rules changed."""
 
 RENEW_SECONDS = 5.0
 """Between two notes that the beat runs. Not by the host's clock, which may be slowed: the database times outages."""
@@ -40,6 +41,7 @@ class EntityTimers:
     def __init__(self) -> None:
         self._watching = Watching()
         self._renewed = -inf
+        self._most = MOST_LOOKED
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Return the events that are due, and the writes that follow them. Raises StoreError."""
@@ -50,9 +52,11 @@ class EntityTimers:
         self._renewed = monotonic() if renew else self._renewed
         self._watching.refresh(ctx)
         swept, advance = self._swept(progress, now, ctx)
-        looked = [*{each["_id"]: each for each in (*swept, *ctx.ask(entity_timers.due, now, MOST_LOOKED))}.values()]
+        due, heirs = self._due(now, ctx)
+        # What the sweep finds with news is due anyway, and waits for its turn.
+        looked = [*{each["_id"]: each for each in (*filterfalse(_has_news, swept), *due)}.values()]
         operations = self._decided(looked, progress, now, ctx)
-        effects = Effects(publish=to_the_chain([*_events(looked, now, ctx)]))
+        effects = Effects(publish=to_the_chain([*_events(due, heirs, now)]))
         if progress.heartbeats != self._watching.heartbeats_version:
             advance["heartbeats"] = self._watching.heartbeats_version
             effects.write = {entities.COLLECTION: self._of_heartbeats(now, ctx)}
@@ -62,6 +66,23 @@ class EntityTimers:
     def _is_upgrading(self, ctx: Context) -> bool:
         """Tell whether an older engine runs: it would refuse our events, and all that travel with them."""
         return any(each.get("schema", 0) < migrations.VERSION for each in ctx.ask(leases.instances, LIFE_SECONDS))
+
+    def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
+        """Return due entities and what inherits their changes: so few that the workers keep up with other events."""
+        found = ctx.ask(entity_timers.due, now, self._most)
+        hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
+        below: dict[str, list[Document]] = {}
+        for each in ctx.ask(entity_timers.heirs, [*hosts.values()]) if hosts else ():
+            below.setdefault(_names(each)["component"], []).append(each)
+        due: list[Document] = []
+        heirs: list[Document] = []
+        for each in found:
+            if len(due) + len(heirs) >= MOST_LOOKED:
+                break
+            due.append(each)
+            heirs += below.get(hosts.get(each["_id"], ""), ())
+        self._most = min(MOST_LOOKED, 2 * (len(due) if len(due) < len(found) else self._most))
+        return due, heirs
 
     def _swept(self, progress: Progress, now: float, ctx: Context) -> tuple[list[Document], Document]:
         """Return the next entities that have not met the silence rules as they are now, and the progress then."""
@@ -89,14 +110,22 @@ class EntityTimers:
         return [*writes.operations(), entity_timers.woken(connector_id(**source))]
 
 
-def _events(looked: Sequence[Document], now: float, ctx: Context) -> Iterator[Event]:
-    changed = {each["_id"]: each for each in looked if each.get("changed") or each.get("deleted")}
-    names = map(names_in, changed)
-    hosts = [component for kind, component, _ in names if kind == "component"]
-    heirs = {each["_id"]: each for each in ctx.ask(entity_timers.heirs, hosts)} if hosts else {}
-    for each in (heirs | changed).values():
+def _is_changed(document: Document) -> bool:
+    return bool(document.get("changed") or document.get("deleted"))
+
+
+def _is_changed_host(document: Document) -> bool:
+    return _is_changed(document) and names_in(document["_id"])[0] == "component"
+
+
+def _has_news(document: Document) -> bool:
+    return _is_changed(document) or bool(document.get("announce"))
+
+
+def _events(due: Sequence[Document], heirs: Sequence[Document], now: float) -> Iterator[Event]:
+    for each in {each["_id"]: each for each in (*heirs, *filter(_is_changed, due))}.values():
         yield own_event(EntityDeleted if each.get("deleted") else EntityUpdated, _names(each), now)
-    for each in looked:
+    for each in due:
         if each.get("announce") and not each.get("deleted"):
             event = own_event(NoEvents, _names(each), now)
             event.extra[WATCHED] = each["_id"]

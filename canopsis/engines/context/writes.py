@@ -11,7 +11,7 @@ from canopsis.store.entities import AT_ONCE, CHANGED
 from canopsis.store.mongo.field_names import escape
 from canopsis.store.mongo.operations import Document, Operation, Upsert
 
-_OF_A_FORMER_LIFE = ("deleted", "enabled", "pinned", "comments", *(name for name in FACTS if name != "parents"))
+_OF_A_FORMER_LIFE = ("deleted", "enabled", "pinned", *(name for name in FACTS if name != "parents"))
 
 
 class EntityWrites:
