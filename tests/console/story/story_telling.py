@@ -17,12 +17,12 @@ from canopsis.core.alarms.status import STATES
 Json = dict[str, Any]
 
 _MARKS = {"maintenance": "maintenance", "pending_until": "pending", "silence": "silent", "unstable": "flapping"}
-_TAGS = {"silent": "no events"}
-"""The marks for which the console has other words."""
+_TEXTS = {"maintenance": ["maintenance", WINDOW["reason"]], "silent": ["no events"]}
+"""The marks for which the console has more or other words."""
 
 _PAGE = """() => {
   const texts = (root, selector) => [...root.querySelectorAll(selector)].map((each) => each.textContent.trim());
-  const cells = "[data-column=component] b, [data-column=resource], [data-column=state], .tag";
+  const cells = "[data-column=component] b, [data-column=resource], [data-column=state], .tag, .said";
   return {
     rows: [...document.querySelectorAll(".row")].map((row) => texts(row, cells)),
     counters: texts(document, ".summary b"),
@@ -151,7 +151,7 @@ class Telling:
         self.visitor.press("n")
         seen = page.evaluate(_PAGE)
         rows = ((name.split("/"), text.split()) for name, text in self.shown.items())
-        expected = [[state, *names, *(_TAGS.get(mark, mark) for mark in marks)] for names, (state, *marks) in rows]
+        expected = [[state, *names, *_texts(marks)] for names, (state, *marks) in rows]
         assert sorted([state.lower(), *rest] for state, *rest in seen["rows"]) == sorted(expected)
         states, planned = Counter(self._counting().values()), len(self._with("maintenance"))
         counters = [states["critical"], states["warning"], states["unknown"], *([planned] if planned else [])]
@@ -166,6 +166,10 @@ def _name(alarm: Json) -> str:
 
 def _words(alarm: Json) -> str:
     return " ".join([STATES[alarm["state"]].lower(), *(word for field, word in _MARKS.items() if alarm[field])])
+
+
+def _texts(marks: list[str]) -> list[str]:
+    return [text for mark in marks for text in _TEXTS.get(mark, [mark])]
 
 
 def _line(body: Json) -> str:
