@@ -15,7 +15,7 @@ from checkout import ROOT, files
 DEFAULT, GUEST, KEY = "change" + "me", "guest" + ":guest", "PRIVATE" + " KEY"
 TEXTS = {
     "a private key": re.compile(rf"-----BEGIN [A-Z ]*{KEY}"),
-    "a password to change": re.compile(DEFAULT, re.IGNORECASE),
+    "a password to change": re.compile(rf"{DEFAULT}(?!nt)", re.IGNORECASE),  # but for the French word for a change
     "the user of every broker": re.compile(GUEST, re.IGNORECASE),
 }
 REFUSES = "plugins/module_utils/canopsis_values.py"

@@ -66,7 +66,8 @@ def _of_all_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert
     return structs.replace(event, state=found.state, output=output, long_output=more), alerts
 
 
-def _opens(event: Check, now: float) -> Change | None:
+def opened(event: Check, now: float) -> Change | None:
+    """Return the change that opens an alarm; None for a check that is OK."""
     return opening(event, event.state, now, alerts=_of_all_alerts(event, None)[1]) if event.state else None
 
 
@@ -120,6 +121,6 @@ DECLARED = (
         {"state": STATE, "state_type": _STATE_TYPE, "alert_fingerprint": _FINGERPRINT, "alert_ends": _ENDS},
         required=("state",),
         act=_check,
-        opens=_opens,
+        opens=opened,
     ),
 )

@@ -38,7 +38,9 @@ WORKERS = 2
 TAP = "tap"
 """A queue that gets whatever comes to the exchange of events."""
 
-_USERS = Path(__file__).parents[3] / "roles" / "rabbitmq" / "tasks" / "users.yml"
+_ROOT = Path(__file__).parents[3]
+_PYTHONPATH = os.pathsep.join(filter(None, (str(_ROOT), os.environ.get("PYTHONPATH"))))
+_USERS = _ROOT / "roles" / "rabbitmq" / "tasks" / "users.yml"
 FILES = {
     "amqp.conf": """
 [master]
@@ -117,7 +119,7 @@ class Web:
         with (self.prefix / "web.log").open("ab") as log:
             self.process = subprocess.Popen(
                 [*command, f"canopsis.cli.webserver:{self.serves}()"],
-                env=os.environ | {"CANOPSIS_PREFIX": str(self.prefix)},
+                env=os.environ | {"CANOPSIS_PREFIX": str(self.prefix), "PYTHONPATH": _PYTHONPATH},
                 stdout=log,
                 stderr=log,
                 stdin=subprocess.DEVNULL,

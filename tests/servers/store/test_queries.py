@@ -222,8 +222,8 @@ def test_what_is_due_is_found_by_its_time_alone(watched):
     store, commands = watched
     store.alarms.insert_many([alarm(number, wake_at=1000.0 + number if number % 2 else None) for number in range(600)])
     commands.sent.clear()
-    assert len(alarms.due(store, 1009.0)) == 5
-    (command,) = [command for command in commands.sent if command["command"] == "find"]
+    assert len(alarms.due(store, 1009.0, but={("a001", 1001.0), ("a003", 7.0)})) == 4
+    command, _by_id = [command for command in commands.sent if command["command"] == "find"]
     asked = {"find": command["find"]} | {k: command[k] for k in EXPLAINED if k in command}
     plan = store.command("explain", asked, verbosity="executionStats")
     assert "by_wake_at" in str(plan["queryPlanner"]["winningPlan"])

@@ -112,7 +112,7 @@ def test_times_come_back_as_they_were_stored(store):
     put(store, "a", start=start)
     found = rules.changed(store, KINDS, {})
     assert found is not None
-    assert make(KIND, found.of_kind[FILTER], {}).rules[0].starts == start.timestamp()
+    assert make(KIND, found.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
 
 
 def test_counts_are_added_up_and_go_with_the_rule(store):

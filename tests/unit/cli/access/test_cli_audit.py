@@ -60,9 +60,10 @@ def test_the_help_on_roles_speaks_of_roles(capsys):
 def test_roles_need_not_say_that_they_are(api, capsys, tmp_path):
     file = tmp_path / "roles.yml"
     file.write_text("{id: web-team, rights: ['*:read'], perimeter: [web*]}")
-    api.answer([], 201, "Created")
+    made = {"kind": "role", "id": "web-team", "action": "create"}
+    api.answer([{"changes": [made], "unchanged": 0, "spared": 0, "fingerprint": "f", "applied": True}])
     assert role.main(["apply", str(file)]) == 0
-    assert (api.asked[0].method, api.asked[0].path) == ("PUT", "/api/v1/roles/web-team")
+    assert [(each["kind"], each["id"]) for each in api.asked[0].json["items"]] == [("role", "web-team")]
     api.answer([{"id": "web-team", "rights": ["*:read"], "perimeter": ["web*"]}])
     assert role.main(["list"]) == 0
     assert capsys.readouterr().out.splitlines()[-1].split() == ["web-team", "*:read", "web*"]
