@@ -15,7 +15,7 @@ import uuid
 from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
-from itertools import pairwise
+from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
@@ -85,10 +85,13 @@ class Run:
     def warm(self, alarms: int = REPEATING) -> int:
         """Send one event of each entity, so many of which open an alarm; return their number once all is calm."""
         sender = Sender(ConfirmingPublisher(self.connection, window=4000), self.name, 50)
-        sender.send(warm_up(self.mix, alarms), len(self.mix.bodies))
-        sender.flush()
-        self._await_stored(sender.sent)
-        wait.until(self._is_calm, DRAIN_SECONDS)
+        count = len(self.mix.bodies)
+        # The second part queues behind the events of that beat.
+        for first in (0, count - 200):
+            sender.send(islice(warm_up(self.mix, alarms), first, None), count - first)
+            sender.flush()
+            self._await_stored(sender.sent)
+            wait.until(self._is_calm, DRAIN_SECONDS)
         return sender.sent
 
     def _is_calm(self) -> bool:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from sys import intern
 from typing import Annotated, Any, get_args
 
@@ -223,14 +224,15 @@ def own_facts(document: Document | None) -> KnownEntity:
         return UNKNOWN
     given = {name: document[name] for name in KnownEntity.__struct_fields__ if document.get(name) is not None}
     # Many entities have the same few names and values.
-    infos = {intern(unescape(name)): _shared(value) for name, value in given.get("infos", {}).items()}
+    infos = {
+        _name(key): intern(value) if type(value) is str else value for key, value in given.get("infos", {}).items()
+    }
     parents = hosts_above(document["_id"], given.get("parents", ()))
     found = KnownEntity(**given | {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))})
     return UNKNOWN if found == UNKNOWN else found
 
 
-def _shared(value: object) -> object:
-    return intern(value) if type(value) is str else value
+_name = lru_cache(10_000)(unescape)
 
 
 def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.entity import id_of, names_in
+from canopsis.core.entities.entity import names_in
 from canopsis.core.text import MAX_NAME, is_name
 
 INFOS = "infos"
@@ -67,8 +67,8 @@ def hosts_above(entity_id: str, parents: Iterable[str]) -> tuple[str, ...]:
 
 def host_of(entity_id: str) -> str | None:
     """Return the id of the host of a service; None for other entities."""
-    kind, component, _ = names_in(entity_id)
-    return id_of(component) if kind == "resource" else None
+    kind, _, names = entity_id.partition(":")
+    return f"component:{names.partition('/')[0]}" if kind == "resource" else None
 
 
 def is_info_name(name: object) -> bool:

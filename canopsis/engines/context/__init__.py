@@ -97,13 +97,14 @@ class ContextEngine(Engine):
             if (key := (event.entity_id, event.connector, event.connector_name)) not in seen
         }
         new = {key: event for key, event in unseen.items() if _registers(event)}
-        stale = {key[0] for key in unseen if key in new or key[0] not in facts} | {each.entity_id for each in news}
+        stale = [*(event for key, event in unseen.items() if key in new or key[0] not in facts), *news]
+        read = self._entities.to_read(stale)
         said = [fact for event in new.values() for fact in entities_of(event)]
         said += [fact for event in sources.values() for fact in entities_of(event) if fact.type == "connector"]
         watched = {str(event.extra.get(WATCHED)) for event in news if type(event) is NoEvents}
-        wanted = {*entities.and_hosts(stale), *(fact.id for fact in said), *watched}
+        wanted = {*read, *(fact.id for fact in said), *watched}
         stored = ctx.ask(entities.known, sorted(wanted)) if wanted else {}
-        self._entities.take(stale, stored)
+        self._entities.take(stale, read, stored)
         writes.register(said, stored)
         seen.update(new)
         if gone := {event.entity_id for event in news if type(event) is EntityDeleted}:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 import msgspec
 
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity, host_of, inherited
 from canopsis.core.entities.silence import Watch
-from canopsis.core.event_types.entities.changes import EntityDeleted, EntityUpdated
+from canopsis.core.event_types.entities.changes import INHERITED, EntityDeleted, EntityUpdated
 from canopsis.core.event_types.entities.noevents import NoEvents
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
@@ -36,32 +36,48 @@ class KnownEntities:
         self.pinned: dict[str, frozenset[str]] = {}
         self.watched: dict[str, tuple[tuple[str, float], ...]] = {}
         self._pins: dict[frozenset[str], frozenset[str]] = {}
+        self._slack: dict[str, float] = {}
 
     def recall(self, events: Iterable[Event], ctx: Context) -> None:
         """Read the entities of ``events`` that are unknown or out of date. Raises StoreError."""
         if len(self.facts) >= MOST_REMEMBERED:
             self.forget(None)
         facts = self.facts
-        if stale := {each.entity_id for each in events if each.entity_id not in facts or type(each) in NEWS}:
-            self.take(stale, ctx.ask(entities.known, entities.and_hosts(stale)))
+        if stale := [each for each in events if each.entity_id not in facts or type(each) in NEWS]:
+            wanted = self.to_read(stale)
+            self.take(stale, wanted, ctx.ask(entities.known, sorted(wanted)))
 
-    def take(self, entity_ids: Collection[str], documents: Mapping[str, Document]) -> None:
-        """Remember entities; ``documents`` has those of them and of their hosts that are stored."""
-        for name in entities.and_hosts(entity_ids):
-            own = entities.own_facts(documents.get(name))
-            if own is UNKNOWN:
-                self.own.pop(name, None)
-            elif self.own.get(name) != own:
-                # An equal one stays: the services of a host share it.
-                self.own[name] = own
-        for name in entity_ids:
+    def to_read(self, stale: Iterable[Event]) -> set[str]:
+        """Return the ids to read for these events: only the host of a known service that inherits a change."""
+        wanted: set[str | None] = set()
+        for event in stale:
+            name = event.entity_id
+            is_heir = type(event) is EntityUpdated and INHERITED in event.extra and name in self.facts
+            wanted.update((host_of(name), None if is_heir else name))
+        return {name for name in wanted if name is not None}
+
+    def take(self, stale: Iterable[Event], read: Iterable[str], documents: Mapping[str, Document]) -> None:
+        """Remember the entities of ``stale``; ``documents`` has those of the ids ``read`` that are stored."""
+        for name in read:
+            self._take(name, documents.get(name))
+        for name in {event.entity_id for event in stale}:
             self.set(name, self.own.get(name, UNKNOWN))
-            pins = frozenset(documents.get(name, {}).get("pinned", ()))
-            self.pinned[name] = self._pins.setdefault(pins, pins)
-            watches = ((each, documents.get(each, {}).get("watch")) for each in (name, host_of(name) or ""))
             self.watched.pop(name, None)
-            if found := tuple((each, msgspec.convert(watch, Watch).slack) for each, watch in watches if watch):
+            if found := tuple((each, self._slack[each]) for each in (name, host_of(name) or "") if each in self._slack):
                 self.watched[name] = found
+
+    def _take(self, name: str, document: Document | None) -> None:
+        own = entities.own_facts(document)
+        if own is UNKNOWN:
+            self.own.pop(name, None)
+        elif self.own.get(name) != own:
+            # An equal one stays: the services of a host share it.
+            self.own[name] = own
+        pins = frozenset(document.get("pinned", ()) if document else ())
+        self.pinned[name] = self._pins.setdefault(pins, pins)
+        self._slack.pop(name, None)
+        if document and document.get("watch"):
+            self._slack[name] = msgspec.convert(document["watch"], Watch).slack
 
     def set(self, entity_id: str, own: KnownEntity) -> None:
         """Remember the facts that an entity has itself."""
@@ -72,7 +88,8 @@ class KnownEntities:
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Forget the entities of ``partitions``; None: all."""
         if partitions is None:
-            self.facts, self.own, self.pinned, self.watched, self._pins = {}, {}, {}, {}, {}
+            for each in (self.facts, self.own, self.pinned, self.watched, self._pins, self._slack):
+                each.clear()
             return
         # Their own facts stay until they are read again: services of other partitions inherit them.
         for name in [name for name in self.facts if partition_of(name, self._partitions) in partitions]:

@@ -10,11 +10,13 @@ from itertools import filterfalse
 from math import inf
 from time import monotonic
 
+from msgspec import structs
+
 from canopsis.core.alarms.timers import own_event
 from canopsis.core.entities.entity import connector_id, entities_of, names_in
 from canopsis.core.entities.silence import names_of_alarm
 from canopsis.core.event_types.check import Check
-from canopsis.core.event_types.entities.changes import EntityDeleted, EntityUpdated
+from canopsis.core.event_types.entities.changes import INHERITED, EntityDeleted, EntityUpdated
 from canopsis.core.event_types.entities.noevents import WATCHED, NoEvents
 from canopsis.core.events.event import Event
 from canopsis.core.rules.timing import heartbeat
@@ -123,13 +125,15 @@ def _has_news(document: Document) -> bool:
 
 
 def _events(due: Sequence[Document], heirs: Sequence[Document], now: float) -> Iterator[Event]:
-    for each in {each["_id"]: each for each in (*heirs, *filter(_is_changed, due))}.values():
+    changed = {each["_id"]: each for each in due if _is_changed(each)}
+    for each in heirs:
+        if each["_id"] not in changed:
+            yield structs.replace(own_event(EntityUpdated, _names(each), now), extra={INHERITED: True})
+    for each in changed.values():
         yield own_event(EntityDeleted if each.get("deleted") else EntityUpdated, _names(each), now)
     for each in due:
         if each.get("announce") and not each.get("deleted"):
-            event = own_event(NoEvents, _names(each), now)
-            event.extra[WATCHED] = each["_id"]
-            yield event
+            yield structs.replace(own_event(NoEvents, _names(each), now), extra={WATCHED: each["_id"]})
 
 
 def _names(document: Document) -> Document:

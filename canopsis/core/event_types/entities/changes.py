@@ -5,6 +5,9 @@ from __future__ import annotations
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
+INHERITED = "inherited"
+"""The extra field of an ``entityupdated`` event that says that only the host of its entity has changed."""
+
 
 class EntityUpdated(Event, tag="entityupdated"):
     """The context engine's own: what is known of the entity, or of its host, has changed."""
