@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.entities.facts import FACTS, UNKNOWN
+from canopsis.core.entities.facts import FACTS, UNKNOWN, KnownEntity
 from canopsis.core.events.envelope import Decision, Envelope
 from canopsis.core.events.event import Event
-from canopsis.core.rules.event_filter import KIND, Verdict, judge
+from canopsis.core.matching.prefilter import Prefilter
+from canopsis.core.rules.event_filter import KIND, Filters, Verdict, judge, with_facts
 from canopsis.engines.context.memory import KnownEntities
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.rules import RuleCount
+
+_LASTING = frozenset({"component", "resource", "entity_id", *FACTS}) - {"tags"}
+"""The fields that all events of an entity have in common, unless they carry facts of their own."""
 
 
 class EventFilter(Engine):
@@ -21,10 +25,16 @@ class EventFilter(Engine):
         self._partitions = partitions
         self._rules = LiveRules(KIND)
         self._entities = KnownEntities(partitions)
+        self._filters: Filters | None = None
+        self._prefilter: Prefilter | None = None
+        self._concerned: dict[str, tuple[KnownEntity, bool]] = {}
+        """Whether any rule concerns an entity, with the facts by which that was decided."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward, move or drop each event. Raises StoreError when the rules cannot be read."""
         filters = self._rules.current(ctx)
+        if filters is not self._filters:
+            self._filters, self._prefilter, self._concerned = filters, _prefilter_of(filters), {}
         if filters.fields.intersection(FACTS):
             self._entities.recall(batch.events, ctx)
         else:
@@ -33,7 +43,8 @@ class EventFilter(Engine):
             return Effects(forward=list(batch.events))
         effects, facts = Effects(), self._entities.facts
         for event in batch.events:
-            verdict = judge(filters, event, ctx.now, facts.get(event.entity_id, UNKNOWN))
+            known = facts.get(event.entity_id, UNKNOWN)
+            verdict = judge(filters, event, ctx.now, known) if self._may_match(event, known) else None
             if verdict is None:
                 effects.forward.append(event)
             else:
@@ -43,6 +54,20 @@ class EventFilter(Engine):
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Forget the entities of ``partitions``."""
         self._entities.forget(partitions)
+        self._concerned = {}
+
+    def _may_match(self, event: Event, known: KnownEntity) -> bool:
+        prefilter = self._prefilter
+        if (
+            prefilter is None
+            or known is UNKNOWN
+            or (event.extra and any(key.partition(".")[0] in _LASTING for key in event.extra))
+        ):
+            return True
+        found = self._concerned.get(event.entity_id)
+        if found is None or found[0] is not known:
+            found = self._concerned[event.entity_id] = known, prefilter.concerns_entity(with_facts(event, known))
+        return found[1] or prefilter.concerns_event(event)
 
     def _carry_out(self, verdict: Verdict, event: Event, effects: Effects, now: float) -> None:
         left = verdict.event
@@ -59,6 +84,14 @@ class EventFilter(Engine):
 
     def _partition(self, event: Event) -> int:
         return partition_of(event.entity_id, self._partitions)
+
+
+def _prefilter_of(filters: Filters) -> Prefilter | None:
+    """Return what spares an event the merging of its facts; None if no rule asks for any, or some always does."""
+    if not filters.fields.intersection(FACTS):
+        return None
+    found = Prefilter([each.rule.pattern for each in filters.rules], _LASTING)
+    return None if found.other_fields.intersection(FACTS) else found
 
 
 def _tell(verdict: Verdict, envelope: Envelope) -> None:

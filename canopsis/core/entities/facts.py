@@ -97,5 +97,10 @@ def subject_of(entity_id: str, known: KnownEntity, connectors: Iterable[str] = (
 
 def fields_of(known: KnownEntity) -> dict[str, Any]:
     """Return the ``FACTS`` of an entity as alarms have them."""
-    lists = {"tags": list(known.tags), "parents": list(known.parents)}
-    return {INFOS: known.infos, "team": known.team or None, "owner": known.owner or None} | lists
+    return {
+        INFOS: known.infos,
+        "tags": [*known.tags],
+        "team": known.team or None,
+        "owner": known.owner or None,
+        "parents": [*known.parents],
+    }

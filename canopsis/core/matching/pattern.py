@@ -117,10 +117,13 @@ def reader(path: str) -> Reader:
     first, *rest = path.split(".")
     if not rest:
         return _top(first)
-    steps = [(name, ".".join([name, *rest[index:]])) for index, name in enumerate([first, *rest])]
+    steps = [(name, ".".join(rest[index:])) for index, name in enumerate(rest)]
+
+    read_whole, read_first = _top(path), _top(first)
 
     def read(subject: object) -> object:
-        value = subject
+        if (found := read_whole(subject)) is not ABSENT or (value := read_first(subject)) is ABSENT:
+            return found
         for name, whole in steps:
             found = _inside(value, whole)
             if found is not ABSENT:
@@ -152,6 +155,8 @@ def _reader_of(kind: type, name: str) -> Reader:
             return lambda _subject: tag
         if name in kind.__struct_fields__:
             return attrgetter(name)
+        if "extra" in kind.__struct_fields__:
+            return lambda subject: subject.extra.get(name, ABSENT)  # type: ignore[attr-defined]
     return lambda subject: _field(subject, name)
 
 
@@ -171,6 +176,8 @@ def _field(subject: object, name: str) -> object:
 
 def _inside(value: object, name: str) -> object:
     """Return the field ``name`` of ``value``, or of each thing in it when it is a list."""
+    if type(value) is dict and name in value:
+        return value[name]
     if isinstance(value, list):
         found = [inner for inner in (_inside(item, name) for item in value) if inner is not ABSENT]
         return found or ABSENT

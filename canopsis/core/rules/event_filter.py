@@ -153,7 +153,7 @@ def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNO
     A rule sees the event as the rules before it left it, with what is ``known`` of the entity that it came for. What
     moved here from another partition has met them already, and what an engine says to itself is nobody's to drop.
     """
-    matching = filters.matching(_with_facts(event, known), now)
+    matching = filters.matching(with_facts(event, known), now)
     rule = next(matching, None)
     if rule is None or event.moved_by or event_type(event) not in SENT_BY_SOURCES:
         return None
@@ -168,19 +168,20 @@ def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNO
             verdict.reason = (did.failure or rule.rule.description or f"type {did.type}") if verdict.dropped else ""
             return verdict
         if did.event is not before:
-            matching = filters.matching(_with_facts(did.event, known), now, rule.place)
+            matching = filters.matching(with_facts(did.event, known), now, rule.place)
         rule = next(matching, None)
     return verdict
 
 
-def _with_facts(event: Event, known: KnownEntity) -> Event:
+def with_facts(event: Event, known: KnownEntity) -> Event:
     """Return an event as patterns see it; what it says itself wins."""
     if known is UNKNOWN:
         return event
-    extra, said = fields_of(known) | event.extra, event.extra.get(INFOS)
-    if isinstance(said, dict):
-        extra[INFOS] = known.infos | said
-    return msgspec.structs.replace(event, tags=[*event.tags, *known.tags], extra=extra)
+    extra = fields_of(known)
+    if event.extra:
+        said = event.extra.get(INFOS)
+        extra |= event.extra | ({INFOS: known.infos | said} if isinstance(said, dict) else {})
+    return msgspec.structs.replace(event, tags=event.tags + extra["tags"], extra=extra)
 
 
 def _apply(ready: Ready[FilterRule, Act], event: Event, now: float) -> Did:

@@ -102,3 +102,28 @@ def test_rules_survive_a_lost_partition():
     engine.process(Batch([event()]), ctx)
     assert len(ctx.reads) == 1
     assert engine.beat(NOW, ctx) == Effects()
+
+
+@pytest.mark.parametrize(
+    ("pattern", "dropped"),
+    [
+        ({"infos.site": "lab", "state": 1}, ["lab", "says so"]),
+        ({"team": {"$exists": False}, "component": {"$like": "p*"}}, ["prod", "says so", "tagged"]),
+        ({"$or": [{"infos.site": "lab"}, {"output": "loud"}]}, ["lab", "says so", "tagged"]),
+        ({"tags": "old"}, ["lab", "tagged"]),
+        ({"output": "loud"}, ["tagged"]),
+    ],
+)
+def test_rules_see_the_facts_of_the_entity_or_those_of_the_event(pattern, dropped):
+    facts = {"lab": {"infos": {"site": "lab"}, "tags": ["old"]}, "prod": {"infos": {"site": "paris"}}}
+    stored = {f"component:{name}": {"_id": f"component:{name}"} | each for name, each in facts.items()}
+    patterns = {"ours": pattern, "other": {"owner": "nobody"}}
+    filters = [{"id": name, "type": "drop", "pattern": each} for name, each in patterns.items()]
+    events = {
+        "lab": event("lab", state=1),
+        "prod": event("prod", state=1),
+        "says so": event("prod", state=1, infos={"site": "lab"}),
+        "tagged": event("prod", tags=["old"], output="loud"),
+    }
+    engine, ctx = EventFilter(4), FakeContext(entities=stored, rules_of={"event-filter": filters})
+    assert [name for name, each in events.items() if engine.process(Batch([each]), ctx).drop] == dropped
