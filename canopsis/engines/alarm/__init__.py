@@ -108,7 +108,7 @@ class AlarmEngine(Engine):
         self._rules = LifecycleRules(**structs.asdict(options))
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping.KIND)
         self._delays = LiveRules(delay.KIND)
-        self._timers, self._sweep = Timers(self._rules), WindowSweep()
+        self._timers, self._sweep = Timers(self._rules), WindowSweep(self._windows)
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event; write and tell what it changes. Raises StoreError before anything is remembered."""

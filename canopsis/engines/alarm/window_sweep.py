@@ -14,7 +14,7 @@ from msgspec import to_builtins
 from canopsis.core.alarms.timers import own_event
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Event
-from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow, Windows, covering
+from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow, Windows, covering
 from canopsis.core.schedules.schedule import Period
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms
@@ -43,10 +43,13 @@ class _Look:
 
 
 class WindowSweep:
-    """Compares the running windows from one beat to the next. For the beat's thread."""
+    """Compares the running windows from one beat to the next. For the beat's thread.
 
-    def __init__(self) -> None:
-        self._live = LiveRules(KIND)
+    It shares ``live`` with the engine, which any thread may ask: thousands of windows are compiled once.
+    """
+
+    def __init__(self, live: LiveRules[MaintenanceWindow, None]) -> None:
+        self._live = live
         self._windows: Windows | None = None
         self._running: Running = {}
         self._last, self._next_change = -inf, inf
