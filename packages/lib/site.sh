@@ -420,6 +420,9 @@ keep_data() {
 
 remove_user() {
     ((EUID == 0)) && [[ ${MADE_USER:-} ]] || return 0
-    userdel "$MADE_USER" 2>/dev/null || warn "userdel $MADE_USER failed"
-    say "Removed the user $MADE_USER"
+    if userdel "$MADE_USER" 2>/dev/null; then
+        say "Removed the user $MADE_USER"
+    else
+        warn "the user $MADE_USER stays, perhaps because another site uses it; to remove it: userdel $MADE_USER"
+    fi
 }
