@@ -75,4 +75,6 @@ def shown(start: float, stop: float | None, zone: ZoneInfo) -> str:
     last = datetime.fromtimestamp(stop, zone)
     begins = f"{first:%a %Y-%m-%d %H:%M}" + ("" if first.tzname() == last.tzname() else f" {first:%Z}")
     day = "" if first.date() == last.date() else f"{last:%a} " if stop - start < 86_400 else f"{last:%a %Y-%m-%d} "
-    return f"{begins} to {day}{last:%H:%M %Z} ({text_of(stop - start)})"
+    # As the times, in minutes: the site sets a start of "now" a moment after the command computed the end.
+    length = 60 * round((stop - start) / 60) if stop - start >= 60 else stop - start
+    return f"{begins} to {day}{last:%H:%M %Z} ({text_of(length)})"
