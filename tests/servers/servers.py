@@ -19,6 +19,7 @@ from typing import Self
 
 import pymongo
 from pymongo.errors import PyMongoError
+from pymongo.read_concern import ReadConcern
 
 from canopsis.errors import CanopsisError, TransportError
 from canopsis.ops import wait
@@ -361,13 +362,34 @@ class MongoDB(Server):
         """Give an empty database, dropped at the end."""
         with opened(patient(self.settings())) as db:
             empty = db.client[name]
-            db.client.drop_database(name)
+            drop(empty)
             yield empty
-            db.client.drop_database(name)
+            drop(empty)
+
+
+def drop(db: Store):
+    """Drop a database."""
+    _end_orphans(db)
+    db.client.drop_database(db.name)
+
+
+def _end_orphans(db: Store):
+    """End the transactions of killed processes: MongoDB would keep their locks for a minute or more."""
+    admin = db.client.get_database("admin", read_concern=ReadConcern("local"))
+    stages = [{"$currentOp": {"allUsers": True}}, {"$match": {"type": "idleSession", "transaction": {"$exists": True}}}]
+
+    def is_none_left() -> bool:
+        found = list(admin.aggregate(stages))
+        if dead := [each["lsid"] for each in found if each["transaction"]["timeInactiveMicros"] > 2e6]:
+            admin.command("killSessions", dead)
+        return not found
+
+    eventually(is_none_left)
 
 
 def emptied(db: Store) -> Store:
     """Return a database in the shape of this release without a document; only its first use takes long."""
+    _end_orphans(db)
     for name in db.list_collection_names():
         if name != migrations.META:
             db[name].delete_many({})

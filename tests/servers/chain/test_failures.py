@@ -12,7 +12,7 @@ from uuid import uuid4
 import pytest
 from chain_processes import one_process_each
 from feeding import Feed, check
-from servers import eventually
+from servers import drop, eventually
 from whole_alarm import steps_of
 
 from canopsis.store.coordination import leases
@@ -279,7 +279,7 @@ def test_stop_while_waiting_for_a_broker(site):
 
 def test_a_database_without_its_shape_is_waited_for(site):
     with opened(site.chain.store) as db:
-        db.client.drop_database(db.name)
+        drop(db)
     site.chain.start()
     eventually(lambda: site.chain.logs().count("canopsis migrate") == 3)
     assert site.chain.stop() == {"cleaner": 0, "sender": 0, "worker": 0}

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from scratch_host import Host
-from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, free_port
+from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, drop, free_port
 
 from canopsis.engines.registry import registry
 from canopsis.ops.wait import until
@@ -107,7 +107,7 @@ def add_user(mongodb: MongoDB):
         if USER not in known:
             role = {"role": "readWrite", "db": DATABASE}
             db.client.admin.command("createUser", USER, pwd=PASSWORD, roles=[role])
-        db.client.drop_database(DATABASE)
+        drop(db.client[DATABASE])
 
 
 def prepare(site: Site):
