@@ -62,12 +62,15 @@ class Notifier:
 
     It returns once the receiver has the message, or raises DeliveryError. It may take ``timeout`` seconds of the
     settings, where they have one, and at most a minute: others of the same rule wait for it.
+
+    One that ``tracks`` alarms opens and closes something for each, like a pager or a ticket system: it gets no digests.
     """
 
     kind: str
     summary: str
     settings: type[Settings]
     deliver: Callable[[Message, Any], Receipt]
+    tracks: bool = False
 
     def __post_init__(self) -> None:
         """Have threads find the struct ready."""

@@ -40,6 +40,9 @@ def _listed(name: str, *fields: str, **options: Any) -> IndexModel:  # noqa: ANN
     return IndexModel([(field, ASCENDING) for field in ("open", *fields, "_id")], name=name, **options)
 
 
+LEADING: Document = {"open": True, "followers.alarms": {"$gt": 0}}
+"""The open alarms that are the cause of others."""
+
 INDEXES = (
     IndexModel([("entity_id", ASCENDING)], name="one_open", unique=True, partialFilterExpression={"open": True}),
     IndexModel([("entity_id", ASCENDING), ("created", ASCENDING), ("_id", ASCENDING)], name="by_entity"),
@@ -48,6 +51,8 @@ INDEXES = (
     _listed("by_component", "component", "resource"),
     _listed("by_state_and_created", "state", "created", partialFilterExpression={"open": True}),
     IndexModel([("maintenance.window", ASCENDING)], name="by_window", sparse=True),
+    IndexModel([("cause.alarm_id", ASCENDING)], name="by_cause", sparse=True),
+    IndexModel([("followers.alarms", ASCENDING)], name="leading", partialFilterExpression=LEADING),
     # Only opening and resolving an alarm write to it: 0.1 ms each with twenty infos.
     IndexModel(
         [("$**", ASCENDING)],

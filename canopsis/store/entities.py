@@ -228,7 +228,8 @@ def own_facts(document: Document | None) -> KnownEntity:
         _name(key): intern(value) if type(value) is str else value for key, value in given.get("infos", {}).items()
     }
     parents = hosts_above(document["_id"], given.get("parents", ()))
-    found = KnownEntity(**given | {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))})
+    given |= {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))}
+    found = KnownEntity(**given | {"needs": parents if host_of(document["_id"]) else ()})
     return UNKNOWN if found == UNKNOWN else found
 
 

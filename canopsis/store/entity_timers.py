@@ -121,7 +121,16 @@ def _change(fields: Document) -> Document:
 
 def announce_infos(db: Store) -> None:
     """Have the alarms of entities get the infos that an earlier release stored. Raises StoreError."""
-    wanted = {"infos": {"$exists": True}, "changed": {"$exists": False}}
+    _announce(db, {"infos": {"$exists": True}})
+
+
+def announce_needs(db: Store) -> None:
+    """Have the alarms of services with parents beside their host get these as ``needs``. Raises StoreError."""
+    _announce(db, {"type": "resource", "parents.1": {"$exists": True}})
+
+
+def _announce(db: Store, condition: Document) -> None:
+    wanted = condition | {"changed": {"$exists": False}}
     with store_errors("marking entities"):
         ids = [each["_id"] for each in db[COLLECTION].find(wanted, ["_id"])]
         for start in range(0, len(ids), _PART):

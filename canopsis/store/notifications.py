@@ -76,6 +76,7 @@ class Notification(msgspec.Struct, kw_only=True):
     wake_at: float | None = None
     sent: datetime | None = None
     failed: datetime | None = None
+    receiver: str = ""
     receipt: str = ""
     reason: str = ""
     retried_by: str = ""
@@ -118,10 +119,15 @@ def key_of(rule: str, alarm_id: str, event_id: str) -> str:
     return blake2b(f"{rule}\0{alarm_id}\0{event_id}".encode(), digest_size=16).hexdigest()
 
 
-def waiting(rule: str, alert: dict[str, Any], happened: Sequence[str], now: float) -> Insert:
-    """Return the write of a notification that is due at once; ``now`` tells in which order those of an alarm go."""
+def waiting(rule: str, alert: dict[str, Any], happened: Sequence[str], now: float, receiver: str = "") -> Insert:
+    """Return the write of a notification that is due at once; ``now`` tells in which order those of an alarm go.
+
+    ``receiver`` is the id of one or a mail address; without it, the rule has a notifier of its own.
+    """
     names = ("alarm_id", "entity_id", "event_id")
     document: Document = {"_id": key_of(rule, alert["alarm_id"], alert["event_id"]), "rule": rule}
+    if receiver:
+        document |= {"_id": key_of(rule, alert["alarm_id"], f"{alert['event_id']}\0{receiver}"), "receiver": receiver}
     document |= {name: alert[name] for name in names} | {"happened": list(happened)}
     document |= {"state": "waiting", "attempts": 0, "queued": now, "order": now, "wake_at": now}
     document |= {"created": datetime.fromtimestamp(now, UTC), "alert": _ENCODER.encode(alert)}

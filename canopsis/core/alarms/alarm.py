@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from types import UnionType
-from typing import Any, get_args
+from typing import Any, Literal, get_args
 
 import msgspec
 
@@ -110,6 +110,51 @@ class Muted(msgspec.Struct, frozen=True):
     status: int = 0
 
 
+class Assignee(Mark, frozen=True):
+    """The person or team that an alarm belongs to."""
+
+    name: str
+
+
+Link = Literal["parent", "host", "cause", "field", "hand"]
+"""Why an alarm follows another: its parent or host is down, a rule names a cause or a shared field, or by hand."""
+
+
+class Cause(msgspec.Struct, frozen=True):
+    """The alarm that leads the group of this one ``since`` a time; ``name`` is its host, or host/service.
+
+    It follows the alarm ``via``, which is the cause or follows it. ``detail`` is the host, rule or person of ``by``.
+    """
+
+    alarm_id: str
+    name: str
+    by: Link
+    detail: str
+    via: str
+    since: float = 0.0
+
+
+class Followers(msgspec.Struct, frozen=True):
+    """The open alarms that this one is the cause of, and their hosts besides its own.
+
+    ``burning`` of them are neither OK nor cancelled, the worst with this ``state``. ``by`` and ``detail`` say why most
+    of those next to it follow it.
+    """
+
+    alarms: int
+    hosts: int
+    burning: int
+    state: int
+    by: Link
+    detail: str
+
+
+class Placed(Mark, frozen=True):
+    """An operator has put an alarm behind the alarm ``cause``; if that is empty, out of all groups."""
+
+    cause: str
+
+
 class Alarm(msgspec.Struct, kw_only=True, gc=False):
     """One problem of one entity, from its first non-OK check until it is resolved.
 
@@ -125,6 +170,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     in a crash.
     ``infos``, ``team``, ``owner``, ``parents`` and the ``entity_tags`` among its ``tags`` follow its entity while it is
     open. Its problem does not count before ``pending_until``. ``resolve_delay`` is that of a delay rule, in seconds.
+    ``needs`` are the ``parents`` that a service has itself, not from its host. An alarm has a ``cause`` or
+    ``followers``, never both; a resolved one keeps them.
     """
 
     id: str = msgspec.field(name="_id")
@@ -162,6 +209,11 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     team: str | None = None
     owner: str | None = None
     parents: list[str] = msgspec.field(default_factory=list)
+    needs: list[str] = msgspec.field(default_factory=list)
+    assignee: Assignee | None = None
+    cause: Cause | None = None
+    followers: Followers | None = None
+    placed: Placed | None = None
     maintenance: Maintenance | None = None
     silence: Silence | None = None
     unstable: Unstable | None = None

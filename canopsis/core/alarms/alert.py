@@ -12,7 +12,7 @@ from canopsis.core.alarms.lifecycle import kind_of
 from canopsis.core.events.event import Event, event_type, routing_key
 
 _KEPT_BACK = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
-_KEPT_BACK |= {"entity_tags", "resolve_delay", "swings"}
+_KEPT_BACK |= {"entity_tags", "resolve_delay", "swings", "needs", "placed"}
 _OF_ALARM = tuple(name for name in Alarm.__struct_fields__ if name not in _KEPT_BACK)
 _MOVED = {kind: name for (name, _), kind in MOVES.items()}
 
@@ -47,6 +47,12 @@ def _moved_to(change: Change) -> dict[str, Any]:
 def facts_of(alarm: Alarm) -> dict[str, Any]:
     """Return what an alert says of an alarm."""
     return builtins_of(alarm, _OF_ALARM)
+
+
+def standing_alert(alarm: Alarm) -> dict[str, Any]:
+    """Return an alert in which nothing happens to an alarm."""
+    event = {"event_id": "", "event_type": "check", "timestamp": alarm.last_event}
+    return {"kind": "changed", "alarm_id": alarm.id, **event, "steps": []} | facts_of(alarm)
 
 
 def alert_routing_key(change: Change, event: Event) -> str:  # noqa: ARG001 - keys may come to tell more

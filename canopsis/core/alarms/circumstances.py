@@ -73,7 +73,7 @@ def _take_facts(draft: Draft, known: KnownEntity) -> None:
     alarm = draft.alarm
     own = [tag for tag in alarm.tags if tag not in alarm.entity_tags] if alarm.entity_tags else alarm.tags
     added = [tag for tag in known.tags if tag not in own]
-    draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added})
+    draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added, "needs": [*known.needs]})
 
 
 def _time(draft: Draft, alarm: Alarm, state_before: int, around: Circumstances) -> None:

@@ -84,7 +84,7 @@ def _timed(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> C
 
 
 WAKE_AT = frozenset({"wake_at"})
-UNTOLD = WAKE_AT | {"alerts", "last_event", "events_count", "muted", "swings", "resolve_delay"}
+UNTOLD = WAKE_AT | {"alerts", "last_event", "events_count", "muted", "swings", "resolve_delay", "followers", "needs"}
 """The fields of a change that nobody is told of: when the alarm is to be looked at again, and what it is the sum of."""
 
 

@@ -27,7 +27,10 @@ Info = str | int | bool | list[str]
 
 
 class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An entity as it is known now. ``parents`` are the names of the hosts that it is behind; ``impact`` is 1 to 10."""
+    """An entity as it is known now. ``parents`` are the names of the hosts that it is behind; ``impact`` is 1 to 10.
+
+    ``needs`` are the parents of a service itself: it needs each, whereas a host needs only one of its parents.
+    """
 
     infos: dict[str, Any] = msgspec.field(default_factory=dict)
     enabled: bool = True
@@ -37,6 +40,7 @@ class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
     team: str = ""
     owner: str = ""
     parents: tuple[str, ...] = ()
+    needs: tuple[str, ...] = ()
 
 
 UNKNOWN = KnownEntity()
@@ -56,6 +60,7 @@ def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
         own.team or host.team,
         own.owner or host.owner,
         tuple(dict.fromkeys((*own.parents, *host.parents))),
+        own.needs,
     )
 
 

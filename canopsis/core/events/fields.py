@@ -148,11 +148,11 @@ def event_id(value: object, warnings: Warnings) -> str:
     return ""
 
 
-def alarm_id(value: object, _warnings: Warnings) -> str:
+def alarm_id(value: object, _warnings: Warnings, field: str = "alarm_id") -> str:
     """Return the id of an alarm; an empty one is none. A wrong one is refused: it would act on another alarm."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
-    raise InvalidEvent("alarm_id", value, f"the id of an alarm: {EVENT_IDS}")
+    raise InvalidEvent(field, value, f"the id of an alarm: {EVENT_IDS}")
 
 
 def computed_check(field: str) -> FieldCheck:

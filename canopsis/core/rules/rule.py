@@ -25,7 +25,7 @@ MOST_INTEGER = (1 << 63) - 1
 ADDED = ("rev", "author", "created", "updated", "counts", "unusable", "last_call", "overdue", "active", "next")
 """What is added to a rule where it is stored and shown."""
 
-_ID = re.compile(r"[A-Za-z0-9_.-]{1,64}")
+ID = re.compile(r"[A-Za-z0-9_.-]{1,64}")
 _IDS = "1 to 64 letters, digits or any of _ . -"
 _PERIOD = "a time in RFC 3339, such as 2026-05-01T22:00:00Z, or a local time and a timezone"
 _TIMES = {"start", "stop"}
@@ -43,7 +43,7 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell. The base checks the id."""
-        if not _ID.fullmatch(self.id):
+        if not ID.fullmatch(self.id):
             raise InputError("id", self.id, _IDS)
 
 
@@ -179,4 +179,4 @@ def demand_storable(value: object, path: str, depth: int = 0) -> None:
 
 def _name_of(document: object, where: str) -> str:
     found = document.get("id") if isinstance(document, Mapping) else None
-    return found if isinstance(found, str) and _ID.fullmatch(found) else where or "without an id"
+    return found if isinstance(found, str) and ID.fullmatch(found) else where or "without an id"

@@ -76,6 +76,12 @@ class RuleSet(Generic[R, A]):
             if place > after and rule.is_active(now) and rule.matches(subject):
                 yield rule
 
+    def matching_ever(self, subject: object) -> Iterator[Ready[R, A]]:
+        """Yield the rules that ``subject`` matches, in order, whether they are in force now or not."""
+        for place in self._index.places(subject) if self.rules else ():
+            if self.rules[place].matches(subject):
+                yield self.rules[place]
+
 
 def make(
     kind: Kind[R, A], documents: Sequence[object], tables: Tables, before: RuleSet[R, A] | None = None

@@ -75,6 +75,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (7, "alarms of renamed alerts expire in a day", alarms.end_renamed),
     (8, "rules are listed in their order", rules.fill_in_order),
     (9, "open alarms get the infos of their entities", entity_timers.announce_infos),
+    (10, "open alarms of services learn which parents they need", entity_timers.announce_needs),
 )
 """Changes of stored documents: version, what it does, the function. A step may run twice."""
 

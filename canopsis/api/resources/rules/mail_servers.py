@@ -44,7 +44,7 @@ def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) 
 
 def _server_of(rule: Document) -> str | None:
     settings = rule.get("settings", {})
-    return None if rule["notifier"] != NOTIFIER.kind or settings.get("host") else settings.get("server") or DEFAULT
+    return None if rule.get("notifier") != NOTIFIER.kind or settings.get("host") else settings.get("server") or DEFAULT
 
 
 SERVERS = replace(crud_of(KIND, Masked(KIND.name, NOTIFIER.shown, _restored)), parse=_parsed, allow=_demand_unused)

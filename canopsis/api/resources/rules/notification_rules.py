@@ -18,7 +18,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import facts_of
+from canopsis.core.alarms.alert import standing_alert
 from canopsis.core.config.items import without_defaults
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
@@ -44,11 +44,15 @@ class NotifierInfo(msgspec.Struct):
 
 
 def _restored(rule: NotificationRule, before: Document) -> NotificationRule:
+    if not rule.notifier:
+        return rule
     kept = before.get("settings", {}) if before.get("notifier") == rule.notifier else {}
     return structs.replace(rule, settings=notifier_of(rule.notifier).restored(rule.settings, kept))
 
 
 def _shown(rule: Document) -> Document:
+    if "notifier" not in rule:
+        return rule
     settings = rule.get("settings", {})
     known = notifiers().things.get(rule["notifier"])
     return rule | {"settings": known.shown(settings) if known else dict.fromkeys(settings, MASK)}
@@ -68,18 +72,21 @@ def _parsed(sent: Mapping[str, Any]) -> NotificationRule:
 def _demand_settings(rule: NotificationRule) -> None:
     """Raise InvalidRule unless the notifier of ``rule`` takes its settings."""
     try:
-        notifier_of(rule.notifier).read(rule.settings)
+        if rule.notifier:
+            notifier_of(rule.notifier).read(rule.settings)
     except InputError as error:
         raise InvalidRule.of(rule.id, error) from None
 
 
 def _demand_complete(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
     """Raise InputError when the site lacks what ``rule`` leaves to it; a rule can always be turned off."""
-    if rule is not None and rule.enabled:
+    if rule is not None and rule.enabled and rule.notifier:
         notifier_of(rule.notifier).read(rule.settings).completed(partial(stored_rule, call))
 
 
 def _normal(rule: NotificationRule) -> NotificationRule:
+    if not rule.notifier:
+        return rule
     return structs.replace(rule, settings=without_defaults(rule.settings, notifier_of(rule.notifier).settings))
 
 
@@ -122,7 +129,7 @@ def _try(call: Call, found: RuleSet[NotificationRule, Telling]) -> list[Told]:
     trial: RuleTrial = call.body
     for rule in trial.rules:
         _demand_settings(parse(NotificationRule, rule))
-    alerts = [_alert(alarm) for alarm in _alarms(call, trial.alarm_ids)]
+    alerts = [standing_alert(alarm) for alarm in _alarms(call, trial.alarm_ids)]
     return [_told(each.act, alert) for alert in alerts for each in found.matching(alert, call.now)]
 
 
@@ -137,12 +144,6 @@ def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
         if name not in found:
             raise InputError("alarm_ids", name, "ids of alarms; GET /api/v1/alarms lists them")
     return [found[name] for name in alarm_ids]
-
-
-def _alert(alarm: Alarm) -> dict[str, Any]:
-    """Return an alert in which nothing happens to an alarm."""
-    event = {"event_id": "", "event_type": "check", "timestamp": alarm.last_event}
-    return {"kind": "changed", "alarm_id": alarm.id, **event, "steps": [], "infos": {}} | facts_of(alarm)
 
 
 def _told(telling: Telling, alert: Mapping[str, Any]) -> Told:
@@ -194,6 +195,6 @@ def test(call: Call) -> Response:
     event_id = call.backend.new_id()
     facts = {"alarm_id": f"{TEST}-{event_id}", "event_id": event_id, "timestamp": now, "steps": [{"type": TEST}]}
     times = {"created": now, "updated": now}
-    write = notifications.waiting(rule["id"], _alert(_SAMPLE) | facts | times, [TEST], now)
+    write = notifications.waiting(rule["id"], standing_alert(_SAMPLE) | facts | times, [TEST], now)
     call.ask(notifications.add, write)
     return one(Queued(write.document["_id"]), status=202)

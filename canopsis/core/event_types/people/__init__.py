@@ -1,0 +1,1 @@
+"""Event types about who is in charge of an alarm."""

@@ -1,0 +1,60 @@
+"""Assign: an alarm belongs to a person or a team, or no longer."""
+
+from __future__ import annotations
+
+from canopsis.core.alarms.alarm import Alarm, Assignee
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.event_types.declaration import EventType, Field, never
+from canopsis.core.events import fields
+from canopsis.core.events.event import Action
+
+
+class Assign(Action, tag="assign"):
+    """The open alarm belongs to ``assignee``."""
+
+    assignee: str = ""
+
+
+class Unassign(Action, tag="unassign"):
+    """The open alarm belongs to nobody."""
+
+
+def _assign(event: Assign, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+    if alarm.assignee is not None and alarm.assignee.name == event.assignee:
+        return None
+    draft = Draft(event, alarm, now)
+    draft.set(assignee=Assignee(speaker(event), event.output, draft.t, event.assignee))
+    draft.step("assign", speaker(event), alarm.state, ": ".join(filter(None, (event.assignee, event.output))))
+    return draft.change()
+
+
+def _unassign(event: Unassign, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+    if alarm.assignee is None:
+        return None
+    draft = Draft(event, alarm, now)
+    draft.set(assignee=None)
+    draft.step("unassign", speaker(event), alarm.state)
+    return draft.change()
+
+
+def _not_assigned(alarm: Alarm) -> str:
+    return "" if alarm.assignee else "it is not assigned"
+
+
+_ASSIGNEE = Field(
+    fields.label_check("assignee"),
+    {"type": "string", "description": "A person or a team; for assign events."},
+    "name of a person or a team",
+)
+
+DECLARED = (
+    EventType(
+        Assign,
+        "Assign an alarm to a person or a team.",
+        {"assignee": _ASSIGNEE},
+        ("assignee",),
+        act=_assign,
+        objection=never,
+    ),
+    EventType(Unassign, "Remove the assignment of an alarm.", act=_unassign, objection=_not_assigned),
+)

@@ -1,0 +1,1 @@
+"""Finds the causes among the open alarms."""

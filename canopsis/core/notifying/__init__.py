@@ -1,0 +1,1 @@
+"""Who is told of an alarm, and when: the stages of a notification."""

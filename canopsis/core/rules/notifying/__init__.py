@@ -1,0 +1,1 @@
+"""What notification rules send to: receivers, contacts and rotas."""
