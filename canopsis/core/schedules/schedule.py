@@ -17,7 +17,7 @@ from canopsis.core.schedules.recurrence import Recurrence
 from canopsis.core.schedules.zones import earliest, is_skipped, latest, local, zone_of
 from canopsis.errors import InputError
 
-_YEARS = range(1970, 2200)
+YEARS = range(1970, 2200)
 _HORIZON = 32_503_680_000.0
 """The year 3000: nothing recurs after it."""
 
@@ -54,8 +54,8 @@ class Schedule:
         if not rrule:
             return
         for name, given in (("start", start), ("stop", stop)):
-            if given is None or given.year not in _YEARS:
-                allowed = f"the {name} of the first period, from {_YEARS[0]} to {_YEARS[-1]}, as there is an rrule"
+            if given is None or given.year not in YEARS:
+                allowed = f"the {name} of the first period, from {YEARS[0]} to {YEARS[-1]}, as there is an rrule"
                 raise InputError(name, given and given.isoformat(), allowed)
         first, last = (local(each, zone) for each in self._once)
         self._length = last - first if last > first else timedelta(seconds=self._once.stop - self._once.start)
@@ -126,7 +126,7 @@ def with_zone(text: object, field: str, timezone: str, *, recurs: bool) -> objec
         wall = datetime.fromisoformat(text) if isinstance(text, str) else None
     except ValueError:
         return text
-    if wall is None or wall.tzinfo is not None or wall.year not in _YEARS:
+    if wall is None or wall.tzinfo is not None or wall.year not in YEARS:
         return text
     if recurs and is_skipped(wall, zone):
         raise InputError(field, text, f"a time that exists in {timezone}: let the first period be on another day")

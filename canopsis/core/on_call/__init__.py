@@ -1,0 +1,1 @@
+"""Who is on call: the shifts of rotas, and their calendars."""
