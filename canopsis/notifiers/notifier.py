@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, Self, get_args, get_type_hints
@@ -21,6 +22,10 @@ GROUP = "canopsis.notifiers"
 
 MASK = "********"
 """What stands in the place of a secret wherever settings are shown."""
+
+_SECRET_PART = re.compile(r"[^\s/?&=#@:,]{8,}")
+_SHORTEST_SECRET = 4
+"""A shorter one would be found in any text."""
 
 Lookup = Callable[[str, str], Mapping[str, Any] | None]
 """Returns what the site stores under a kind and an id, or None."""
@@ -133,6 +138,24 @@ def _masked(value: object, is_url: bool) -> object:
         return value
     parts = urlsplit(value) if is_url else None
     return f"{parts.scheme}://{host_of(value)}/{MASK}" if parts is not None and parts.scheme else MASK
+
+
+def without_secrets(text: str, settings: Settings, more: Iterable[str] = ()) -> str:
+    """Return ``text`` with a mask for the secrets of ``settings``, for ``more``, and for each long word of them."""
+    whole = [*_secret_texts(settings), *more]
+    parts = {*whole, *(part for each in whole for part in _SECRET_PART.findall(each))}
+    for part in sorted((each for each in parts if len(each) >= _SHORTEST_SECRET), key=len, reverse=True):
+        text = text.replace(part, MASK)
+    return text
+
+
+def _secret_texts(settings: Settings) -> Iterator[str]:
+    for name, is_url in _secrets_of(type(settings)).items():
+        value = getattr(settings, name)
+        if isinstance(value, dict):
+            yield from map(str, value.values())
+        elif isinstance(value, str):
+            yield value.partition(host_of(value) or "/")[2] if is_url else value
 
 
 def unmasked(given: object, shown: object, stored: object, field: str) -> object:
