@@ -20,6 +20,9 @@ VIEW = "view"
 USUAL_KIND = "event-filter"
 """The kind of an item that names none."""
 
+_NAMING = ("receiver", "contact", "rota")
+"""Kinds that are no rules but name others, each after those that it names most."""
+
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
 
 
@@ -43,7 +46,11 @@ class Item(NamedTuple):
 
 def kind_names() -> list[str]:
     """Return all kinds in the order of writing: what rules refer to, then rules, then views."""
-    return [*sorted(kinds(), key=lambda name: (issubclass(kinds()[name].struct, Rule), name)), VIEW]
+    return [*sorted(kinds(), key=_place), VIEW]
+
+
+def _place(kind: str) -> tuple[bool, int, str]:
+    return issubclass(kinds()[kind].struct, Rule), _NAMING.index(kind) if kind in _NAMING else -1, kind
 
 
 def item_of(document: object, where: str, usual: str = USUAL_KIND) -> Item:

@@ -37,6 +37,9 @@ HAPPENINGS = (
 ESCALATED, REPEATED = "escalation", "reminder"
 """What a message tells of when nothing has happened but that nobody acknowledged."""
 
+TEST = "test"
+"""What a test message tells of."""
+
 USUALLY_ON = (OPENED, MOVES["state", True], MOVES["state", False], RESOLVED)
 
 GATHER = "5s"
@@ -150,6 +153,11 @@ class Message:
     def is_end(self) -> bool:
         """Whether it tells that its alarm is resolved."""
         return not self.folded and RESOLVED in self.happened
+
+    @property
+    def is_test(self) -> bool:
+        """Whether it only tests a rule or a receiver: its alarm does not exist, and no end will follow."""
+        return not self.folded and TEST in self.happened
 
     @property
     def text(self) -> str:

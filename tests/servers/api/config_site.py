@@ -45,6 +45,7 @@ EVERY_KIND: list[dict[str, Any]] = [
         "user": "ops",
         "password": SECRETS[0],
     },
+    {"kind": "receiver", "id": "hook", "notifier": "webhook", "settings": {"url": f"https://b.invalid/{SECRETS[1]}"}},
     {"kind": "table", "id": "hosts", "rows": {"007": {"country": "NO", "os": "1.10", "load": 1.5, "code": "1e3"}}},
     {
         "kind": "event-filter",

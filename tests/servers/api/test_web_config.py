@@ -174,7 +174,7 @@ def test_pruning_keeps_to_the_kinds_that_are_given_or_asked_for(full):
 
 
 def test_a_mail_server_is_pruned_only_with_its_rules(full):
-    assert "first change by-mail" in reasons(send(full, "apply", [], prune=True, kinds=["mail-server"]))["default"]
+    assert "rule by-mail" in reasons(send(full, "apply", [], prune=True, kinds=["mail-server"]))["default"]
     done = send(full, "apply", [BY_ID["by-chat"]], prune=True, kinds=["mail-server", "notification-rule"])
     assert deeds(done) == ["delete by-mail", "delete default"]
 

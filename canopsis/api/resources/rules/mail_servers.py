@@ -8,12 +8,12 @@ from typing import Any
 
 from msgspec import structs
 
-from canopsis.api.handlers.rules import Masked, crud_of, parsed, stored_rules
+from canopsis.api.handlers.notifying.references import demand_unused
+from canopsis.api.handlers.rules import Masked, crud_of, parsed
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.core.rules import notification
-from canopsis.core.rules.mail_server import DEFAULT, KIND, MailServer
-from canopsis.errors import InputError, bounded
+from canopsis.core.rules.mail_server import KIND, MailServer
+from canopsis.errors import InputError
 from canopsis.notifiers.mail import NOTIFIER
 from canopsis.notifiers.notifier import MASK, unmasked
 from canopsis.store.mongo.operations import Document
@@ -34,17 +34,8 @@ def _restored(server: MailServer, before: Document) -> MailServer:
 
 
 def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) -> None:
-    """Raise InputError when a server is to be deleted that rules send by."""
-    if sent is not None or found is None:
-        return
-    (rules,) = stored_rules(call, notification.KIND.name).values()
-    if using := ", ".join(sorted(rule["id"] for rule in rules if _server_of(rule) == found["id"])):
-        raise InputError("id", found["id"], f"a mail server that no rule uses; first change {bounded(using)}")
-
-
-def _server_of(rule: Document) -> str | None:
-    settings = rule.get("settings", {})
-    return None if rule.get("notifier") != NOTIFIER.kind or settings.get("host") else settings.get("server") or DEFAULT
+    if sent is None and found is not None:
+        demand_unused(call, KIND.name, found["id"])
 
 
 SERVERS = replace(crud_of(KIND, Masked(KIND.name, NOTIFIER.shown, _restored)), parse=_parsed, allow=_demand_unused)

@@ -10,6 +10,7 @@ import pytest
 from api_fakes import NOW
 from api_fakes import alarm as alarm_document
 
+from canopsis.api.handlers.notifying import notifier_settings
 from canopsis.api.resources.rules import notification_rules
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.notifiers.notifier import MASK, notifiers
@@ -39,7 +40,7 @@ def stored(api):
     found: list[Document] = []
     api.database.answers |= {
         notification_rules.RULES.thing.get: lambda name: next(
-            (notification_rules._shown(each | FACTS) for each in found if each["id"] == name), None
+            (notifier_settings.shown(each | FACTS) for each in found if each["id"] == name), None
         ),
         rules.changed: lambda _kinds, _known: Rules({}, {"notification-rule": found}),
         alarms.by_ids: lambda ids: [stored_alarm()] if "a1" in ids else [],

@@ -30,7 +30,8 @@ def form(document: dict[str, Any], kind: str = "event-filter") -> dict[str, Any]
 def test_what_rules_refer_to_is_written_first():
     order = kind_names()
     assert order.index("table") < order.index("event-filter")
-    assert order.index("mail-server") < order.index("notification-rule") < order.index("view")
+    places = [order.index(kind) for kind in ("mail-server", "receiver", "contact", "notification-rule", "view")]
+    assert places == sorted(places)
 
 
 def test_an_item_loses_what_the_site_adds_and_what_has_no_value():

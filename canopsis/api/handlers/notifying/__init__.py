@@ -1,0 +1,1 @@
+"""What the routes of notification rules, receivers, contacts and rotas share."""

@@ -1,0 +1,72 @@
+"""The routes of what has a notifier and its settings: the notifier checks them and hides their secrets."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any, TypeVar
+
+from msgspec import structs
+
+from canopsis.api.handlers.rules import Masked, crud_of, parsed, stored_rule
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Crud
+from canopsis.core.config.items import without_defaults
+from canopsis.core.rules.notification import NotificationRule
+from canopsis.core.rules.notifying.receiver import Receiver
+from canopsis.core.rules.rule import DeclaredKind, parse
+from canopsis.errors import InputError, InvalidRule
+from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
+from canopsis.store.mongo.operations import Document
+from canopsis.store.rules import RuleQuery
+
+N = TypeVar("N", NotificationRule, Receiver)
+
+
+def crud_with_settings(kind: DeclaredKind[N]) -> Crud[N, RuleQuery]:
+    """Return the calls for what is stored of ``kind``."""
+    return replace(crud_of(kind, Masked(kind.name, shown, _restored)), parse=partial(_parsed, kind), normal=_normal)
+
+
+def shown(item: Document) -> Document:
+    """Return a stored item without its secrets."""
+    if "notifier" not in item:
+        return item
+    settings = item.get("settings", {})
+    known = notifiers().things.get(item["notifier"])
+    return item | {"settings": known.shown(settings) if known else dict.fromkeys(settings, MASK)}
+
+
+def demand_settings(item: NotificationRule | Receiver) -> None:
+    """Raise InvalidRule unless the notifier of ``item`` takes its settings."""
+    try:
+        if item.notifier or isinstance(item, Receiver):
+            notifier_of(item.notifier).read(item.settings)
+    except InputError as error:
+        raise InvalidRule.of(item.id, error) from None
+
+
+def demand_complete(call: Call, item: NotificationRule | Receiver) -> None:
+    """Raise InputError when the site lacks what the settings of ``item`` leave to it."""
+    if item.notifier:
+        notifier_of(item.notifier).read(item.settings).completed(partial(stored_rule, call))
+
+
+def _parsed(kind: DeclaredKind[N], sent: Mapping[str, Any]) -> N:
+    # The notifier first: what it refuses shows no secret.
+    demand_settings(parse(kind.struct, sent))
+    return parsed(kind, sent)
+
+
+def _restored(item: N, before: Document) -> N:
+    if not item.notifier:
+        return item
+    kept = before.get("settings", {}) if before.get("notifier") == item.notifier else {}
+    return structs.replace(item, settings=notifier_of(item.notifier).restored(item.settings, kept))
+
+
+def _normal(item: N) -> N:
+    if not item.notifier:
+        return item
+    return structs.replace(item, settings=without_defaults(item.settings, notifier_of(item.notifier).settings))

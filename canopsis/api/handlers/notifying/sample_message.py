@@ -1,0 +1,49 @@
+"""The test message of a rule or a receiver."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from canopsis.api.http.call import Call
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.rules.notification import TEST
+from canopsis.store import notifications
+
+_SAMPLE = Alarm(
+    id=TEST,
+    display_name="TEST-TEST",
+    entity_id="component:test",
+    source_type="component",
+    connector="canopsis",
+    connector_name="test",
+    component="test",
+    state=2,
+    status=1,
+    output="This is a test of a notification rule: nothing is wrong.",
+    created=0.0,
+    updated=0.0,
+    last_event=0.0,
+)
+
+
+class Queued(msgspec.Struct):
+    """The test message: ``GET /api/v1/notifications/ID`` shows its result."""
+
+    notification_id: str
+
+
+def queue_test(call: Call, rule: str, receivers: Sequence[str] = ("",), output: str = _SAMPLE.output) -> list[Queued]:
+    """Put a message about an alarm that is none into the outbox, for each receiver or the rule's own notifier.
+
+    Raises StoreError.
+    """
+    now, event_id = call.now, call.backend.new_id()
+    facts = {"alarm_id": f"{TEST}-{event_id}", "event_id": event_id, "timestamp": now, "steps": [{"type": TEST}]}
+    alert = standing_alert(_SAMPLE) | facts | {"created": now, "updated": now, "output": output}
+    writes = [notifications.waiting(rule, alert, [TEST], now, receiver) for receiver in receivers]
+    for write in writes:
+        call.ask(notifications.add, write)
+    return [Queued(write.document["_id"]) for write in writes]

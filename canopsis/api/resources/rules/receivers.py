@@ -1,0 +1,46 @@
+"""Routes to manage receivers and send them a test message."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from flask import Response
+
+from canopsis.api.handlers.notifying.notifier_settings import crud_with_settings, demand_complete
+from canopsis.api.handlers.notifying.references import demand_unused
+from canopsis.api.handlers.notifying.sample_message import Queued, queue_test
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
+from canopsis.core.rules.notification import BY_HAND
+from canopsis.core.rules.notifying.receiver import KIND, Receiver
+from canopsis.store.mongo.operations import Document
+
+resource = Resource("receivers", service="receivers")
+
+
+def _allow(call: Call, sent: Receiver | None, found: Document | None) -> None:
+    if sent is not None:
+        demand_complete(call, sent)
+    elif found is not None:
+        demand_unused(call, KIND.name, found["id"])
+
+
+RECEIVERS = replace(crud_with_settings(KIND), allow=_allow)
+RECEIVERS.declare(resource)
+
+
+@resource.post(
+    "/receivers/<rule_id>/test",
+    "Send a test message to a receiver.",
+    role="admin",
+    verb="update",
+    segments=RECEIVERS.thing.segments,
+    answer=Queued,
+    answers={202: "The message is queued; its notification shows the result.", 404: RECEIVERS.thing.none},
+)
+def test(call: Call) -> Response:
+    """Put a test message into the outbox."""
+    name = RECEIVERS.thing.find(call)["id"]
+    (queued,) = queue_test(call, BY_HAND, [name], f"This is a test of the receiver {name}: nothing is wrong.")
+    return one(queued, status=202)
