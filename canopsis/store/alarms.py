@@ -19,8 +19,8 @@ from canopsis.core.alarms.steps import unfolded
 from canopsis.core.entities import subject
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.matching.search import like
-from canopsis.core.parameters import choice, flag, moment, several, terms, text, words
+from canopsis.core.matching.search import any_of, like
+from canopsis.core.parameters import choice, flag, moment, several, terms, text, texts, words
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
 from canopsis.store.filters import SubjectQuery, of_facts
@@ -114,6 +114,8 @@ class AlarmQuery(SubjectQuery, frozen=True):
     acked: Annotated[bool | None, flag("Only alarms that are, or are not, acknowledged.")] = None
     snoozed: Annotated[bool | None, flag("Only alarms that are, or are not, snoozed.")] = None
     acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
+    assigned: Annotated[bool | None, flag("Only alarms that are, or are not, assigned.")] = None
+    assignee: Annotated[Sequence[str], texts("Only alarms of this assignee; repeat it for any of several.")] = ()
     unhandled: Annotated[bool | None, flag("Only alarms that need somebody, or only the others.")] = None
     maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
     window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
@@ -374,7 +376,7 @@ def _pattern(query: AlarmQuery) -> Condition:
 def _wanted(query: AlarmQuery) -> Condition:
     found = query.pattern(query.search, SEARCHED) | given(status=query.status, created=window(query.since, query.until))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
-    for name, wanted in (marks | {"pending_until": query.pending}).items():
+    for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
         if wanted is not None:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
@@ -382,6 +384,8 @@ def _wanted(query: AlarmQuery) -> Condition:
     if query.window is not None:
         found["maintenance.window"] = like(window=query.window)["window"]
     every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+    if query.assignee:
+        every.append(any_of("assignee.name", query.assignee))
     if query.unhandled is not None:
         every.append(_UNHANDLED if query.unhandled else {"$nor": [_UNHANDLED]})
     return found | ({"$and": every} if every else {})

@@ -26,6 +26,7 @@ canopsis act ack K7QX-27AB --message 'looking into it'
 canopsis act snooze --component web1 --duration 4h --message 'until noon'
 canopsis act ack --in-state critical --not-acked --yes
 canopsis act ack --query 'team:network infos.site:paris unhandled:yes'
+canopsis act assign K7QX-27AB --assignee network
 canopsis act assocticket K7QX-27AB --ticket INC-4711
 """
 

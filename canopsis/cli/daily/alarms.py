@@ -43,13 +43,16 @@ USUAL = ("state", "status", "age", "ack", "name", "what", "output")
 """The columns that ``row`` returns."""
 
 FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags")
-"""Further columns, beside ``maintenance`` and the infos."""
+"""Further columns, beside those of ``MARKS`` and the infos."""
+
+MARKS = {"maintenance": "window", "assignee": "name", "ticket": "number"}
+"""Columns that show one field of a mark."""
 
 STEPS_HEADER = ("TIME", "STEP", "VALUE", "AUTHOR", "MESSAGE")
 
 NONE = "no alarms"
 
-_COLUMNS = ", ".join((*USUAL, *FIELDS, "maintenance", f"{INFOS}.NAME"))
+_COLUMNS = ", ".join((*USUAL, *FIELDS, *MARKS, f"{INFOS}.NAME"))
 _EXCLUDED = re.compile("-(?!-|h$)")
 _HELD = {"maintenance": "maintenance", "pending_until": "pending"}
 _NARROWEST_OUTPUT = 20
@@ -110,7 +113,7 @@ def _columns(text: str) -> list[str]:
     """Return the names of columns. Raises InputError."""
     names = [each.strip() for each in text.split(",")]
     for name in names:
-        if name not in (*USUAL, *FIELDS, "maintenance") and not re.fullmatch(rf"{INFOS}\..+", name):
+        if name not in (*USUAL, *FIELDS, *MARKS) and not re.fullmatch(rf"{INFOS}\..+", name):
             raise InputError("--columns", name, _COLUMNS)
     return names
 
@@ -249,9 +252,9 @@ def _cut_lines(text: str, width: int) -> str:
 
 def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list[str]:
     infos = {f"{INFOS}.{name}": value for name, value in alarm.get(INFOS, {}).items()}
-    window = {"maintenance": (alarm.get("maintenance") or {}).get("window")}
+    marks = {name: (alarm.get(name) or {}).get(field) for name, field in MARKS.items()}
     usual = dict(zip(USUAL, row(alarm, now), strict=True))
-    known = {**alarm, **infos, **window, **usual}
+    known = {**alarm, **infos, **marks, **usual}
     return [_cell(known.get(name)) for name in columns]
 
 

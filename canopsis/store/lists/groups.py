@@ -18,7 +18,7 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Listing, Page, as_list, check_paging, reached, sort_order, value_of
 
 _FIELDS = {name: name for name in (*subject.NAMES, "state", "status")} | subject.ALIASES | FIELDS
-_FIELDS |= {"window": "maintenance.window", "acked_by": "ack.author"}
+_FIELDS |= {"window": "maintenance.window", "acked_by": "ack.author", "assignee": "assignee.name"}
 
 _BY_BADNESS = [0, 1, 3, 2]
 """The states, the worst last."""

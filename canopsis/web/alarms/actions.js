@@ -1,7 +1,7 @@
 /** Actions on alarms. The API describes them and their parameters. */
-import { getOne, post, Problem } from "../base/api.js";
+import { get, getOne, post, Problem } from "../base/api.js";
 import { below, operation } from "../base/document.js";
-import { may } from "../base/me.js";
+import { may, me } from "../base/me.js";
 import { number, t, title } from "../base/text.js";
 import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
@@ -14,6 +14,7 @@ import { complain, say } from "../ui/toast.js";
 
 const ONE = "/api/v1/alarms/{alarm_id}";
 const MANY = "/api/v1/alarms/actions";
+const CONTACTS = "/api/v1/contacts";
 const PAUSES = [60, 120, 250, 500];
 const NAMED = 5;
 /** For how long alarms are put off, in seconds. */
@@ -24,11 +25,13 @@ const KNOWN = [
   { name: "ack", label: "Acknowledge", key: "a", undo: "ackremove" },
   { name: "snooze", label: "Snooze", key: "s", undo: "unsnooze" },
   { name: "comment", label: "Comment", key: "c" },
+  { name: "assign", label: "Assign", key: "w" },
   { name: "assocticket", label: "Ticket", key: "t" },
   { name: "cancel", label: "Cancel alarm", key: "d", undo: "uncancel" },
   { name: "changestate", label: "Change state", key: "" },
   { name: "declareticket", label: "Declare ticket", key: "" },
   { name: "ackremove", label: "Remove acknowledgement", key: "" },
+  { name: "unassign", label: "Remove assignment", key: "" },
   { name: "unsnooze", label: "End snooze", key: "" },
   { name: "uncancel", label: "Restore alarm", key: "" },
 ];
@@ -62,6 +65,7 @@ export async function act(action, rows, asks = false) {
   const { event_id: _, message, ...own } = action.operation.body?.properties ?? {};
   const properties = { ...own, message };
   if (own.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };
+  if (own.assignee) properties.assignee = { ...own.assignee, suggested: assignees };
   const send = (/** @type {Record<string, any>} */ parameters) => begin(action, rows, parameters);
   if (!asks && Object.keys(properties).every((name) => name === "message") && !action.operation.body?.required?.length) {
     await send({}).catch(complain);
@@ -69,6 +73,12 @@ export async function act(action, rows, asks = false) {
   }
   const about = rows.length > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(rows.length) }) : action.label;
   ask(about, { ...action.operation.body, properties }, send, { button: action.label });
+}
+
+/** Returns the names that an alarm is likely to be assigned to: the reader, and the contacts if they may see those. */
+async function assignees() {
+  const contacts = may(operation("GET", CONTACTS)) ? (await get(CONTACTS, { limit: 1000 })).data : [];
+  return [...new Set([me.value?.name, ...contacts.map((/** @type {any} */ each) => each.id)])];
 }
 
 /**

@@ -21,6 +21,7 @@ export const COLUMNS = [
   { name: "tags", title: "Tags", width: "minmax(5em, .8fr)", cell: (alarm) => shown("tags", alarm.tags) },
   { name: "team", title: "Team", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.team },
   { name: "owner", title: "Owner", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.owner },
+  { name: "assignee", title: "Assignee", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.assignee?.name },
   { name: "parents", title: "Parents", width: "minmax(5em, .7fr)", cell: (alarm) => shown("parents", alarm.parents) },
   { name: "connector_name", title: "Source", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.connector_name },
   { name: "status", title: "Status", width: "6em", sorts: true, cell: (alarm) => statusOf(alarm.status) },
@@ -68,9 +69,10 @@ export const written = (columns) =>
  * @param {Row} alarm
  */
 export function marks(alarm) {
-  const { ack, cancel, snooze, ticket, last_comment: said } = alarm;
+  const { ack, assignee, cancel, snooze, ticket, last_comment: said } = alarm;
   return html`
     ${ack && html`<span class="tag" title=${`${exact(ack.t)} ${ack.message}`}>✓ ${ack.author}</span>`}
+    ${assignee && html`<span class="tag" title=${`${t("Assigned by {name}", { name: assignee.author })}, ${exact(assignee.t)} ${assignee.message}`}>→ ${assignee.name}</span>`}
     ${cancel && html`<span class="tag" title=${cancel.message}>⊘ ${t("cancelled")}</span>`}
     ${snooze && html`<span class="tag" title=${snooze.message}>⏾ <${Moment} at=${snooze.until ?? snooze.t} /></span>`}
     ${ticket && html`<span class="tag" title=${ticket.message}># ${ticket.number || t("ticket")}</span>`}

@@ -20,10 +20,10 @@ const PLANNED = ["pbhenter", "pbhleave"];
 /** Statuses that a rule gives: stealthy, flapping, no events. */
 const MARKED = [2, 3, 5];
 const PLOTS = 4;
-const QUIET = ["ackremove", "unsnooze", "uncancel", "declareticket"];
+const QUIET = ["ackremove", "unsnooze", "uncancel", "unassign", "declareticket"];
 
-/** @param {{id: string, row: Row | undefined}} props `row` is the alarm in the list, if it is there: when it changes, so does this */
-export function Detail({ id, row }) {
+/** @param {{id: string, row: Row | undefined, gone: boolean}} props `row` is the alarm in the list, if it is there: when it changes or is `gone`, so does this */
+export function Detail({ id, row, gone }) {
   const [alarm, setAlarm] = useState(/** @type {Row | null} */ (null));
   const [missing, setMissing] = useState(false);
   useEffect(() => {
@@ -33,7 +33,7 @@ export function Detail({ id, row }) {
     };
     getOne(`/api/v1/alarms/${encodeURIComponent(id)}`, ending.signal).then((found) => (setAlarm(found), setMissing(false)), failed);
     return () => ending.abort();
-  }, [id, row?.rev]);
+  }, [id, row?.rev, gone]);
   const known = alarm?._id === id ? alarm : row;
   return html`<aside class="drawer" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
@@ -68,7 +68,7 @@ function Known({ alarm }) {
  */
 function Buttons({ alarm }) {
   const makesSense = (/** @type {string} */ name) =>
-    ({ ack: !alarm.ack, ackremove: !!alarm.ack, snooze: !alarm.snooze, unsnooze: !!alarm.snooze, cancel: !alarm.cancel, uncancel: !!alarm.cancel })[name] ?? true;
+    ({ ack: !alarm.ack, ackremove: !!alarm.ack, snooze: !alarm.snooze, unsnooze: !!alarm.snooze, cancel: !alarm.cancel, uncancel: !!alarm.cancel, unassign: !!alarm.assignee })[name] ?? true;
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
     ${actions().map((each) => html`<button class=${QUIET.includes(each.name) ? "quiet" : ""} disabled=${!makesSense(each.name)}
       onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}

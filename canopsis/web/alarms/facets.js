@@ -11,9 +11,9 @@ import { FLAGS, INFO, infosOf, reader, titleOf } from "./fields.js";
 const FEW = 6;
 const MANY = 40;
 
-const FACETS = ["state", "unhandled", "maintenance", "team", "owner", "acked", "acked_by", "snoozed", "component", "resource", "parent", "connector", "connector_name", "tag"];
+const FACETS = ["state", "unhandled", "maintenance", "team", "owner", "assignee", "acked", "acked_by", "snoozed", "component", "resource", "parent", "connector", "connector_name", "tag"];
 /** @type {Record<string, string>} what parts several values, where a list takes them: all of the tags, any of the others */
-const SEVERAL = { state: ",", tag: "\t", team: "\t", owner: "\t", parent: "\t" };
+const SEVERAL = { state: ",", tag: "\t", team: "\t", owner: "\t", assignee: "\t", parent: "\t" };
 
 /**
  * Counts the values of a facet, the most frequent first.

@@ -23,10 +23,11 @@ export const FLAGS = {
   maintenance: (alarm) => alarm.maintenance,
   acked: (alarm) => alarm.ack,
   snoozed: (alarm) => alarm.snooze,
+  assigned: (alarm) => alarm.assignee,
 };
 
 /** @type {Record<string, (alarm: Row) => unknown>} those that an alarm has under another name */
-const ELSEWHERE = { acked_by: (alarm) => alarm.ack?.author, tag: (alarm) => alarm.tags, parent: (alarm) => alarm.parents };
+const ELSEWHERE = { acked_by: (alarm) => alarm.ack?.author, assignee: (alarm) => alarm.assignee?.name, tag: (alarm) => alarm.tags, parent: (alarm) => alarm.parents };
 
 /**
  * Returns what reads the values of a field as texts.

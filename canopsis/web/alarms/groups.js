@@ -13,7 +13,7 @@ import { infosOf, isHeld, isUnhandled, reader, titleOf } from "./fields.js";
  */
 /** @typedef {Row | Group} Line */
 
-const FIELDS = ["team", "owner", "parent", "component", "resource", "tag", "connector_name"];
+const FIELDS = ["team", "owner", "assignee", "parent", "component", "resource", "tag", "connector_name"];
 const { compare } = new Intl.Collator(undefined, { numeric: true });
 
 /** @param {Line} line @returns {line is Row} */

@@ -32,7 +32,7 @@ import { grouper, inGroups, isRow, linesOf } from "./groups.js";
 /** @typedef {Alarm & Record<string, any>} Row */
 
 /** @type {Record<string, (alarm: Row) => string | number>} */
-const KEYS = { state: (alarm) => RANK[alarm.state] ?? 0, resource: (alarm) => alarm.resource ?? "" };
+const KEYS = { state: (alarm) => RANK[alarm.state] ?? 0, resource: (alarm) => alarm.resource ?? "", assignee: (alarm) => alarm.assignee?.name ?? "" };
 
 /** Digits of the longest whole number that an info may be. */
 const DIGITS = 19;

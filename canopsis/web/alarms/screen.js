@@ -165,5 +165,5 @@ function Chosen({ list, selection }) {
 /** @param {{list: AlarmList, id: string}} props */
 function Opened({ list, id }) {
   useStore(list);
-  return html`<${Detail} id=${id} row=${list.known.get(id)} />`;
+  return html`<${Detail} id=${id} row=${list.known.get(id)} gone=${list.gone.has(id)} />`;
 }

@@ -25,6 +25,7 @@ const DAY = "-1d";
 const shipped = () => [
   { id: "all", title: t("All open alarms"), query: {} },
   { id: "unhandled", title: t("Unhandled"), query: { unhandled: "true", sort: "-state,-created" } },
+  { id: "mine", title: t("Assigned to me"), query: { assignee: me.value?.name ?? "" } },
   { id: "critical", title: t("Critical"), query: { state: "2" } },
   { id: "old-acks", title: t("Acknowledged for more than a day"), query: { acked: "true", to: DAY, sort: "created" } },
   { id: "resolved", title: t("Resolved in the last 24 hours"), query: { show: "resolved", from: DAY, sort: "-resolved" } },

@@ -1,5 +1,5 @@
 /** A form control: text input, checkbox or choice. */
-import { html } from "../base/html.js";
+import { html, useEffect, useState } from "../base/html.js";
 import { resolved } from "../base/document.js";
 import { span, t } from "../base/text.js";
 import { STATES, STATUSES, statusOf } from "../ui/format.js";
@@ -23,6 +23,8 @@ const STEPS = [
   { name: "snooze", label: "snoozed" },
   { name: "ackremove", label: "acknowledgement removed" },
   { name: "alertsend", label: "alert ended" },
+  { name: "assign", label: "assigned" },
+  { name: "unassign", label: "assignment removed" },
   { name: "assocticket", label: "ticket linked" },
   { name: "changestate", label: "state set manually" },
   { name: "declareticket", label: "ticket declared" },
@@ -73,7 +75,19 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
   if (kind === "number") return html`<input inputmode="decimal" ...${props} />`;
   if (kind === "moment") return html`<input type="datetime-local" step=${schema["x-zoned"] ? 60 : 1} ...${props} />`;
   if (schema.writeOnly) return html`<input type="password" autocomplete=${name === "old" ? "current-password" : "new-password"} ...${props} />`;
+  if (schema.suggested) return html`<${Suggesting} input=${props} suggested=${schema.suggested} />`;
   return html`<input ...${props} />`;
+}
+
+/**
+ * A text with suggestions. They come later: keys that are pressed before a dialog opens would be taken for shortcuts.
+ * @param {{input: Record<string, any>, suggested: () => Promise<string[]>}} props
+ */
+function Suggesting({ input, suggested }) {
+  const [texts, setTexts] = useState(/** @type {string[]} */ ([]));
+  useEffect(() => void suggested().then(setTexts, () => setTexts([])), []);
+  return html`<input ...${input} list="${input.id}-texts" autocomplete="off" />
+    <datalist id="${input.id}-texts">${texts.map((each) => html`<option value=${each} />`)}</datalist>`;
 }
 
 /** @param {{id: string, name: string, type: string, choices: any[], chosen: any[], choose: (choice: any) => void, first?: boolean}} props */

@@ -15,8 +15,8 @@ STORED = {
     "b": {"team": "db", "owner": "ann", "infos": {"site": "lyon", "floor": "3", "k8s.io/app": 7}, "ack": MARK},
     "c": {"parents": ["sw1", "sw2"], "infos": {"site": ["paris", "parma"], "k8s.io/app": ["$x", "shop"]}, "state": 1},
     "d": {"team": "network", "maintenance": WINDOW, "infos": {"backup": True}, "status": 3},
-    "e": {"pending_until": 9.0, "status": 5, "infos": {}, "team": None},
-    "f": {"state": 0, "status": 2},
+    "e": {"pending_until": 9.0, "status": 5, "infos": {}, "team": None, "assignee": MARK | {"name": "bob"}},
+    "f": {"state": 0, "status": 2, "assignee": MARK | {"name": "db"}},
 }
 
 
@@ -47,6 +47,10 @@ FOUND = {
     "parent:sw2": "c",
     "maintenance:yes": "d",
     "window:sunday": "d",
+    "assignee:bob": "e",
+    "assignee:b* assignee:db": "ef",
+    "-assignee:bob assigned:yes": "f",
+    "assigned:no": "abcd",
     "pending:yes": "e",
     "unhandled:yes": "ac",
     "unhandled:no": "bdef",
@@ -86,6 +90,7 @@ def test_groups_have_their_count_their_worst_state_and_what_is_unhandled(store):
     assert grouped(store, by="infos.site", sort="value") == by_site
     assert grouped(store, by="infos.floor", q="infos.floor:*") == [("3", 2, 2, 1)]
     assert grouped(store, by="infos.k8s.io/app", unhandled=True) == [("shop", 2, 2, 2), ("$x", 1, 1, 1)]
+    assert grouped(store, by="assignee", assigned=True) == [("bob", 1, 2, 0), ("db", 1, 0, 0)]
     assert grouped(store, by="window", sort="state", q="-pending:no") == [(None, 1, 2, 0)]
     assert grouped(store, Scope((frozenset({"c"}),)), by="parent") == [("sw1", 1, 1, 1), ("sw2", 1, 1, 1)]
 

@@ -21,6 +21,12 @@ def test_columns_are_those_that_are_asked_for(api, capsys):
     ]
 
 
+def test_the_assignee_and_the_ticket_are_columns(api, capsys):
+    api.answer([ALARM | {"assignee": {"name": "ann"}, "ticket": {"number": "OPS-7"}}, ALARM | {"assignee": None}])
+    assert alarms.main(["--columns", "what,assignee,ticket"]) == 0
+    assert words(capsys)[1:3] == [["sw1", "ann", "OPS-7"], ["sw1"]]
+
+
 def test_groups_are_counted_by_the_site(api, capsys):
     groups = [{"value": each, "count": 5, "state": 2, "unhandled": 1} for each in ("paris", None)]
     api.answer(groups, total=3)
