@@ -1,5 +1,7 @@
 """What is known of a host: the list, the form, comments, import and export."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -48,6 +50,21 @@ def test_a_file_is_shown_before_it_is_imported_and_comes_back_as_an_export(admin
     with page.expect_download() as download:
         page.get_by_role("link", name="CSV").click()
     assert download.value.path().read_text().splitlines()[1:] == ["facts-b,,true,facts-db,,,,12,lyon,"]
+
+
+def test_parents_come_from_the_definitions_of_nagios(admin, site):
+    page = admin.page
+    admin.open("screen=entities&search=facts-")
+    page.get_by_role("button", name="Import").click()
+    dialog = page.get_by_role("dialog")
+    expect(dialog.get_by_label("File", exact=True)).to_have_attribute("accept", re.compile(r"\.cache\b"))
+    choose(dialog, "define host {\nhost_name facts-a\nuse elsewhere\nparents facts-sw\n}\n")
+    expect(dialog.get_by_role("row", name="facts-a")).to_contain_text('(none) → ["facts-sw"]')
+    expect(dialog).to_contain_text("line 1: skipped the template elsewhere")
+    admin.take_picture("entities-import-parents")
+    dialog.get_by_role("button", name="Import").click()
+    expect(admin.said("Added: 2")).to_be_visible()
+    assert site.web.get(PATH + "a").json["data"][0]["parents"] == ["component:facts-sw"]
 
 
 def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):

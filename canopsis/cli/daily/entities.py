@@ -35,6 +35,7 @@ canopsis entities disable web1 web2/disk
 canopsis entities comment web1 "moves to Lyon in May"
 canopsis entities import hosts.csv --dry-run
 canopsis entities import cmdb.csv --origin cmdb --whole
+canopsis entities import /var/lib/nagios4/objects.cache --origin nagios --whole
 canopsis entities export --output hosts.csv type:component
 """
 
@@ -80,7 +81,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     verb("disable", _switch, "disable entities: resolve their alarms and drop their events", "+")
     verb("delete", _delete, "delete entities; a host with its services", "+")
     verb("comment", _comment, "comment on an entity", 1).add_argument("message", metavar="MESSAGE")
-    importing = _with_import_options(verb("import", _import, "import a CSV or JSON file"))
+    importing = _with_import_options(verb("import", _import, "import CSV or JSON, or parents from Nagios or Icinga"))
     export = _with_export_options(verb("export", _export, "write a file that import reads"))
     for each in (listing, export):
         each.add_argument("words", nargs="*", metavar="WORD", help="words to search for, or NAME:VALUE")

@@ -37,9 +37,11 @@ NAMING = ("component", "resource", "entity_id")
 GIVEN = ("enabled", "team", "owner", "tags", "parents", INFOS)
 """The fields of an entity in a request or a file: those that say which it is, and its facts."""
 
-Action = Literal["set", "create", "update", "delete", "ensure", "unlink", "release"]
-"""``set`` creates or updates. The last three follow from other edits: ``ensure`` makes a host that is only named,
-``unlink`` takes the ``parents`` of the edit away, and ``release`` takes back what the origin of an import gave."""
+Action = Literal["set", "link", "create", "update", "delete", "ensure", "unlink", "release"]
+"""``set`` creates or updates. So does ``link``, from a file that lists parents and is no inventory.
+
+The last three follow from other edits: ``ensure`` makes a host that is only named, ``unlink`` takes the ``parents`` of
+the edit away, and ``release`` takes back what the origin of an import gave."""
 
 KINDS = ("component:", "resource:", "connector:")
 """How entity ids begin."""

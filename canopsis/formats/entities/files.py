@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import chain
 from typing import Any
 
 from canopsis.errors import InputError
 from canopsis.formats import encodings, json_items
-from canopsis.formats.entities import objects, sheets
+from canopsis.formats.entities import icinga, nagios, nagios_objects, objects, sheets
 from canopsis.formats.entities.sheets import Found
 
 PART, MOST_PARTS = 2 << 20, 100
@@ -19,6 +20,9 @@ PART, MOST_PARTS = 2 << 20, 100
 _CHUNK = 1 << 18
 _WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 """How the files of Excel and LibreOffice begin."""
+
+_UNRESOLVED = re.compile(r'(object|apply|template) +[A-Z]\w+ +"|(log_file|cfg_file|cfg_dir)=')
+"""How Icinga 2's own language and nagios.cfg begin."""
 
 
 def read(parts: Iterable[bytes]) -> Iterator[Found]:
@@ -35,7 +39,19 @@ def read(parts: Iterable[bytes]) -> Iterator[Found]:
             yield from objects.read(chain([head], iter(partial(text.read, _CHUNK), "")))
         else:
             line = partial(text.readline, json_items.LARGEST)
-            yield from sheets.read(chain(io.StringIO(head + line(), newline=""), iter(line, "")))
+            yield from _reader(head)(chain(io.StringIO(head + line(), newline=""), iter(line, "")))
+
+
+def _reader(head: str) -> Callable[[Iterable[str]], Iterator[Found]]:
+    """Return what reads a text, by its first line that is no comment. Raises InputError."""
+    lines = (text for each in head.splitlines() if (text := each.strip()))
+    first = next((each for each in lines if not each.startswith(("#", ";", "//", "/*", "*"))), "")
+    if _UNRESOLVED.match(first):
+        allowed = "objects.cache of Nagios, or the output of icinga2 object list --type Dependency"
+        raise InputError("file", "a configuration that only its program can resolve", allowed)
+    if nagios_objects.DEFINE.match(first) or first.startswith(nagios_objects.INCLUDES):
+        return nagios.read
+    return icinga.read if icinga.LISTING.match(first) else sheets.read
 
 
 class _Joined(io.RawIOBase):

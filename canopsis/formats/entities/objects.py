@@ -1,4 +1,4 @@
-"""Entities as JSON: our own form, and the configuration items (``cis``) of Canopsis 4."""
+"""Entities as JSON: our own form, the configuration items (``cis``) of Canopsis 4, and the ``results`` of Icinga 2."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from canopsis.core.entities.entity import connector_id
 from canopsis.core.entities.facts import INFOS
 from canopsis.errors import InputError
 from canopsis.formats import json_items
+from canopsis.formats.entities import icinga
+from canopsis.formats.entities.links import Links
 from canopsis.formats.entities.sheets import FIELDS, Found
 
 _ACTIONS: Mapping[str, tuple[Action, Mapping[str, bool]]] = {
@@ -29,16 +31,20 @@ _AS_INFOS = ("category", "impact_level")
 
 def read(chunks: Iterator[str]) -> Iterator[Found]:
     """Yield what each item is. Raises InputError for what is no JSON."""
-    links = 0
-    for number, item in enumerate(json_items.items(chunks, ("entities", "cis", "links")), 1):
+    links, dependencies = 0, Links()
+    for number, item in enumerate(json_items.items(chunks, ("entities", "cis", "links", "results")), 1):
         if item.within == "links":
             links += 1
             continue
         place = f"line {item.line}, item {number - links}"
+        if item.within == "results":
+            icinga.take(dependencies, place, item.value)
+            continue
         try:
             yield _of_item(item, place)
         except InputError as error:
             yield located(place, error)
+    yield from dependencies.found()
     if links:
         yield f"skipped {links} links: a service belongs to its component, and a host has parents"
 

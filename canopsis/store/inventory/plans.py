@@ -38,6 +38,8 @@ class Plan:
     exists: dict[str, bool] = field(default_factory=dict)
     """Whether an entity must exist, or must not."""
     deleted: set[str] = field(default_factory=set)
+    is_inventory: bool = True
+    """False for a file of parents: what it no longer lists has lost its parents, but is still there."""
 
     def reaches(self, entity_id: str) -> bool:
         """Tell whether an entity is in the scope of who asks."""
@@ -58,7 +60,9 @@ class Plan:
             self._expect(edit)
 
     def _expect(self, edit: Edit) -> None:
-        if edit.action != "set":
+        if edit.action == "link":
+            self.is_inventory = False
+        elif edit.action != "set":
             self.exists[edit.id] = edit.action == "update"
         if "parents" in edit.facts:
             self.parents[edit.id] = [id_of(each) for each in edit.facts["parents"] or ()]
@@ -156,7 +160,8 @@ def _dropped(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], 
     for page in entities.pages(db, {"origins": plan.origin.name}, ("origins",), 5 * _AT_ONCE):
         for each in page:
             if each["_id"] not in plan.places and plan.reaches(each["_id"]):
-                (released if len(each["origins"]) > 1 or each["_id"] in needed else deleted).add(each["_id"])
+                stays = not plan.is_inventory or len(each["origins"]) > 1 or each["_id"] in needed
+                (released if stays else deleted).add(each["_id"])
     gone = deleted | plan.deleted
     in_use = {id_of(each["component"]) for each in _services_of(db, deleted) if each["_id"] not in gone}
     for host in sorted(in_use):

@@ -94,8 +94,9 @@ function Import({ after, close }) {
   };
   return html`<form class="import" onSubmit=${submit}><fieldset disabled=${share !== null}>
       <div class="field"><label class="label" for="${id}-file">${t("File")}</label>
-        <small>${t("CSV or JSON. A sheet needs a column host. It may have service, team, owner, tags, parents and enabled; other columns become infos.")}</small>
-        <input id="${id}-file" type="file" accept=".csv,.tsv,.txt,.json,.jsonl" onChange=${(/** @type {any} */ event) => set({ file: event.currentTarget.files[0] })} /></div>
+        <small>${t("CSV or JSON. A sheet needs a column host. It may have service, team, owner, tags, parents and enabled; other columns become infos.")}
+          ${" "}${t("For parents, choose objects.cache of Nagios, or the dependencies of Icinga 2.")}</small>
+        <input id="${id}-file" type="file" accept=".csv,.tsv,.txt,.json,.jsonl,.cfg,.cache,.precache" onChange=${(/** @type {any} */ event) => set({ file: event.currentTarget.files[0] })} /></div>
       <div class="field"><label class="label" for="${id}-origin">${t("Origin")}</label><small>${t("Optional: a name for where such files come from, such as cmdb.")}</small>
         <input id="${id}-origin" value=${terms.origin} required=${terms.whole} onInput=${(/** @type {any} */ event) => set({ origin: event.currentTarget.value })} /></div>
       <div class="field flag"><label class="label" for="${id}-whole">${t("Whole import")}</label><small>${t("Also delete what this origin brought before and the file no longer has.")}</small>

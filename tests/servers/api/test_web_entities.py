@@ -254,6 +254,23 @@ def test_a_whole_import_deletes_only_what_its_origin_alone_brought(api):
     assert (len(listed(api)), listed(api, "infos.site:*"), listed(api, "origin:c.1")) == (7, [], ["component:kept"])
 
 
+def test_a_whole_import_of_parents_takes_back_its_parents_and_nothing_else(api):
+    def hosts(**parents):
+        return "".join(f"define host {{\nhost_name {name}\nparents {above}\n}}\n" for name, above in parents.items())
+
+    imported(api, "host,team,parents\nmoved,web,\ngone,db,\nby-hand,,sw0\n")
+    imported(api, hosts(moved="sw1", gone="sw1", **{"by-hand": "null"}), "origin=nagios&whole=true")
+    assert listed(api, "parent:sw1") == ["component:gone", "component:moved"]
+    report = imported(api, hosts(moved="sw2", **{"by-hand": "null"}), "origin=nagios&whole=true")
+    assert outcomes(report) == {"component:moved": "changed", "component:gone": "changed", "component:sw2": "made"}
+    left = [shown(api, f"component:{each}") for each in ("moved", "gone", "by-hand")]
+    assert [(each.get("team"), each["parents"]) for each in left] == [
+        ("web", ["component:sw2"]),
+        ("db", []),
+        (None, ["component:sw0"]),
+    ]
+
+
 @pytest.mark.parametrize(
     ("text", "query", "field"),
     [

@@ -39,7 +39,8 @@ _BATCH_BYTES = 1 << 20
 _ROW_BYTES = 48
 """What a plan keeps of a row, counted as bytes of a document."""
 
-_FILE = {"type": "string", "description": "CSV or JSON, in UTF-8, UTF-16 or Windows-1252."}
+_FORMATS = "CSV, JSON, Nagios object definitions or Icinga 2 dependencies"
+_FILE = {"type": "string", "description": f"{_FORMATS}, in UTF-8, UTF-16 or Windows-1252."}
 _IMPORTS: dict[str, Any] = {"role": "admin", "subject": "entity_imports", "verb": "create", "bounded": True}
 _OUTCOMES = ("made", "changed", "unchanged", "deleted", "refused")
 
@@ -109,7 +110,7 @@ class _Batches:
 
 @resource.post(
     "/entity-imports",
-    "Import entities from CSV or JSON, or show what that would change.",
+    "Import entities from CSV or JSON, or parents from Nagios or Icinga, or show what that would change.",
     query=ImportQuery,
     body=Body(_FILE, (ANY,), optional=True, limit=MAX_BODY),
     answer=ImportReport,

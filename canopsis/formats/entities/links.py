@@ -1,0 +1,62 @@
+"""Collects who is behind whom from a monitoring tool's file, and gives each child one edit with all its parents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from canopsis.core.entities.edits import as_parent, edit_of, located
+from canopsis.core.entities.facts import MOST_PARENTS
+from canopsis.errors import InputError
+from canopsis.formats.entities.sheets import Found
+
+MOST = 1_000_000
+"""Links or definitions of a file: they are held until its end."""
+
+ON_SERVICE = "the parent is a service, and parents are hosts; write a grouping rule with by: cause"
+NOT_WHEN_DOWN = "it does not fail when the parent is down"
+AT_TIMES = "it holds only in a time period"
+ALWAYS = ("", "24x7")
+"""The periods that are known to cover all times."""
+
+
+class Links:
+    """The parents of each child, and what is skipped."""
+
+    def __init__(self) -> None:
+        self._children: dict[tuple[str, str], tuple[str, list[str]]] = {}
+        self._skipped: dict[str, tuple[str, int]] = {}
+        self._count = 0
+
+    def add(self, place: str, parent: str, host: str, service: str = "") -> None:
+        """Put a host or its service behind ``parent``. Raises InputError."""
+        self._count += 1
+        check_count(place, self._count)
+        _, parents = self._children.setdefault((host, service), (place, []))
+        # One too many is enough for the error.
+        if len(parents) <= MOST_PARENTS and parent not in parents:
+            parents.append(parent)
+
+    def skip(self, place: str, what: str, reason: str) -> None:
+        """Note something that is left out; all with one reason share a warning. Raises InputError."""
+        self._count += 1
+        check_count(place, self._count)
+        text = f"skipped {what}, because {reason}"
+        first, count = self._skipped.get(text, (place, 0))
+        self._skipped[text] = first, count + 1
+
+    def found(self) -> Iterator[Found]:
+        """Yield the warnings, then the edits. One without parents gets none: it may have them from elsewhere."""
+        for text, (place, count) in self._skipped.items():
+            yield f"{place}{f' and {count - 1} more' if count > 1 else ''}: {text}"
+        for (host, service), (place, parents) in self._children.items():
+            given = {"component": host, "resource": service, "parents": list(map(as_parent, parents))}
+            try:
+                yield edit_of(given, "link", place)
+            except InputError as error:
+                yield located(place, error)
+
+
+def check_count(place: str, count: int) -> None:
+    """Raise InputError if a file has too much to hold."""
+    if count > MOST:
+        raise InputError(place, f"more than {MOST} parents or definitions", "fewer: split the file, an origin for each")

@@ -1,0 +1,95 @@
+"""Parents from the hosts and host dependencies of Nagios and its kin."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import product
+
+from canopsis.errors import InputError
+from canopsis.formats.entities.links import ALWAYS, AT_TIMES, NOT_WHEN_DOWN, ON_SERVICE, Links, check_count
+from canopsis.formats.entities.nagios_objects import Definition, Templates, definitions, names_in
+from canopsis.formats.entities.sheets import Found
+
+_SPELLINGS = {
+    "host_name": "host master_host master_host_name",
+    "parents": "parent_hosts",
+    "dependent_host_name": "dependent_host",
+    "hostgroup_name": "hostgroup hostgroups",
+    "dependent_hostgroup_name": "dependent_hostgroup dependent_hostgroups",
+    "notification_failure_options": "notification_failure_criteria",
+    "execution_failure_options": "execution_failure_criteria",
+    "dependency_period": "",
+}
+_DIRECTIVES = {spelling: name for name, others in _SPELLINGS.items() for spelling in (name, *others.split())}
+_DOWN = frozenset({"d", "down", "a", "all"})
+_CACHE = "import objects.cache, which has everything"
+
+
+def read(lines: Iterable[str]) -> Iterator[Found]:
+    """Yield the parents in object definitions. Raises InputError."""
+    links = Links()
+    kept = _kept(lines, links)
+    templates = Templates(kept)
+    parents: dict[str, list[str]] = {}
+    for place, values in _registered(kept, "host", templates):
+        host = _required(place, values, "host_name")
+        parents[host] = names_in(values.get("parents", ""))
+        for parent in parents[host]:
+            links.add(place, parent, host)
+    for place, values in _registered(kept, "hostdependency", templates):
+        _depend(links, place, values, parents)
+    for name, line in templates.missing.items():
+        links.skip(f"line {line}", f"the template {name}", f"it is not in the file; {_CACHE}")
+    yield from links.found()
+
+
+def _kept(lines: Iterable[str], links: Links) -> list[Definition]:
+    kept = []
+    for each in definitions(lines, _DIRECTIVES):
+        if each.kind in ("host", "hostdependency"):
+            kept.append(each)
+            check_count(f"line {each.line}", len(kept))
+        elif each.kind == "include":
+            links.skip(f"line {each.line}", "an include", f"only this file is read; {_CACHE}")
+        elif each.kind == "servicedependency" or (each.kind == "service" and "parents" in each.values):
+            links.skip(f"line {each.line}", "a dependency", ON_SERVICE)
+    return kept
+
+
+def _registered(kept: list[Definition], kind: str, templates: Templates) -> Iterator[tuple[str, dict[str, str]]]:
+    for each in kept:
+        if each.kind == kind and each.values.get("register") != "0":
+            yield f"line {each.line}", templates.values(each)
+
+
+def _required(place: str, values: Mapping[str, str], name: str) -> str:
+    if not names_in(values.get(name, "")):
+        raise InputError(f"{place}, {name}", values.get(name), "a name, or register 0 in a template")
+    return values[name]
+
+
+def _depend(links: Links, place: str, values: Mapping[str, str], parents: Mapping[str, list[str]]) -> None:
+    if reason := _differs(values):
+        links.skip(place, "a dependency", reason)
+        return
+    hosts, masters = (names_in(_required(place, values, each)) for each in ("dependent_host_name", "host_name"))
+    for host, master in product(hosts, masters):
+        if not parents.get(host):
+            links.add(place, master, host)
+        elif master not in parents[host]:
+            # As one more parent, the master would keep the host from following its switch.
+            links.skip(place, "a dependency", "the host has other parents, and follows them only when all are down")
+
+
+def _differs(values: Mapping[str, str]) -> str:
+    """Return why a host dependency cannot be taken for a parent."""
+
+    def listed(*names: str) -> list[str]:
+        return [each for name in names for each in names_in(values.get(name, ""))]
+
+    is_pattern = any("*" in each or each[0] == "!" for each in listed("host_name", "dependent_host_name"))
+    if is_pattern or listed("hostgroup_name", "dependent_hostgroup_name"):
+        return f"it names host groups or patterns; {_CACHE}"
+    if _DOWN.isdisjoint(" ".join(listed("notification_failure_options", "execution_failure_options")).split()):
+        return NOT_WHEN_DOWN
+    return "" if "".join(listed("dependency_period")) in ALWAYS else AT_TIMES

@@ -1,0 +1,148 @@
+"""Parents from Nagios and Icinga. Nagios 4.4.6 wrote objects.cache, and Icinga 2.13.6 the dependencies."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from canopsis.core.entities.edits import Edit
+from canopsis.errors import InputError
+from canopsis.formats.entities import files, links
+
+SAMPLES = Path(__file__).parent / "parents"
+NAMES = {"child_host_name": "a", "child_service_name": "", "parent_host_name": "b", "parent_service_name": ""}
+
+
+def read(text, encoding="utf-8"):
+    """Return the facts of each entity, and the warnings. Raises the first error."""
+    found = list(files.read([text.encode(encoding)]))
+    for error in (each for each in found if isinstance(each, InputError)):
+        raise error
+    edits = [each for each in found if isinstance(each, Edit)]
+    assert all((each.action, [*each.facts]) == ("link", ["parents"]) for each in edits)
+    parents = {each.id.partition(":")[2]: " ".join(each.facts["parents"]) for each in edits}
+    return parents, [each for each in found if isinstance(each, str)]
+
+
+def reasons(warnings):
+    return sorted(each.partition("because ")[2][:23] for each in warnings)
+
+
+def define(kind="host", **values):
+    return "".join([f"define {kind} {{\n", *(f" {name} {value}\n" for name, value in values.items()), "}\n"])
+
+
+def dependency(**values):
+    usual = {"host_name": "b", "dependent_host_name": "a", "execution_failure_criteria": "d"}
+    return define("hostdependency", **usual | values)
+
+
+def results(**attributes):
+    return json.dumps({"results": [{"type": "Dependency", "attrs": attributes}]})
+
+
+@pytest.mark.parametrize(("end", "encoding"), [("\n", "utf-8"), ("\r\n", "utf-16")])
+@pytest.mark.parametrize("name", ["hosts.cfg", "objects.cache"])
+def test_definitions_give_the_parents_that_nagios_makes_of_them(name, end, encoding):
+    parents, warnings = read((SAMPLES / name).read_text("utf-8").replace("\n", end), encoding)
+    assert parents == {
+        "sw3": "sw1",
+        "inherits": "sw1",
+        "copies a host": "sw1",
+        "replaces": "sw2",
+        "adds": "sw1 sw2",
+        "first-wins": "sw2",
+        "adds-twice": "sw1 sw2 sw3",
+        "continué": "sw1 sw2",
+        "vm1": "sw3",
+    }
+    assert reasons(warnings) == ["it does not fail when t", "the host has other pare", "the parent is a service"]
+
+
+@pytest.mark.parametrize(("end", "encoding"), [("\n", "utf-8"), ("\r\n", "utf-16")])
+@pytest.mark.parametrize("name", ["dependencies.json", "dependencies.txt"])
+def test_icinga_gives_hosts_and_services_the_hosts_that_they_depend_on(name, end, encoding):
+    parents, warnings = read((SAMPLES / name).read_text("utf-8").replace("\n", end), encoding)
+    assert parents == {"web1": "sw1 sw2", "web1/http": "db1", 'café "2"': "sw1"}
+    assert reasons(warnings) == ["it does not fail when t", "it holds only in a time", "the parent is a service"]
+
+
+@pytest.mark.parametrize(
+    ("text", "parents"),
+    [
+        (define(host_name="a", parent_hosts="b", _FOLDER="C:\\"), "b"),
+        (define(host_name="a", parents="b\\;c ; d"), "b;c"),
+        (define(host_name="a", parents="resource:b"), "resource:b"),
+        (define(host_name="a", parents="b") + dependency(), "b"),
+        (dependency(host_name="b,c", dependency_period="24x7"), "b c"),
+        (results(**NAMES | {"parent_service_name": None}), "b"),
+    ],
+)
+def test_rarer_spellings_need_no_warning(text, parents):
+    assert read(text) == ({"a": parents}, [])
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        (define(host_name="a", use="far"), "line 1: skipped the template far, because it is not in the file"),
+        ("include_dir=hosts\ninclude_file=a.cfg\n", "line 1 and 1 more: skipped an include"),
+        (dependency(dependent_hostgroup_name="web"), "host groups or patterns; import objects.cache"),
+        (dependency(dependent_host_name="a,!c"), "host groups or patterns"),
+        (dependency(host_name="*"), "host groups or patterns"),
+        (dependency(dependency_period="nights"), "only in a time period"),
+        (define("service", host_name="a", parents="ping"), "grouping rule with by: cause"),
+    ],
+)
+def test_what_is_left_out_is_told(text, said):
+    parents, [warning] = read(text)
+    assert (parents, said in warning) == ({}, True)
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("\ndefine host {\n host_name a\n", "line 2: .*without an end"),
+        ("define host {\n host_name a\n" + define(), "line 3: .*define of line 1"),
+        (define(host_name="a").strip() + define(host_name="b"), "line 3: .*define of line 1"),
+        ("define host { host_name a }", "line 1: .*on a line of its own"),
+        (define(host_name="a") + "_PASSWORD secret", "line 4: .?_PASSWORD.? is refused"),
+        (define(parents="b"), "line 1, host_name: .*register 0"),
+        (dependency(host_name="null"), "line 1, host_name"),
+        (define(name="t", use="t", host_name="a"), "line 1, use: .*do not use themselves"),
+        (define(name="t", parents="a") + define(name="t", parents="b"), "line 5, name: .*see line 1"),
+        (define(host_name="a", parents=",".join(map(str, range(200)))), "line 1, parents: .*at most 100"),
+        (define(host_name="a", parents=("b" * 99_999 + "\\\n") * 12), "line 3: .*continued line"),
+        (
+            "".join(
+                define(name=at, use=f"{at + 1},{at + 1}", host_name="a", parents="+" + "b" * 99) for at in range(40)
+            ),
+            "use: .*less than 100 MB",
+        ),
+        ('// hosts\nobject Host "a" {\n}', "icinga2 object list"),
+        ("# main\nlog_file=/var/log/nagios.log", "objects.cache"),
+        ("Object 'a' of type 'Host':\n", "line 1, type: .*--type Dependency"),
+        ("Object 'a!b' of type 'Dependency':\n", "line 1, child_host_name"),
+        ('{"results": [\n7]}', "line 2, item 1, type"),
+        (results(child_host_name="a", child_service_name="", parent_host_name="b"), "item 1, parent_service_name"),
+        (results(**NAMES | {"child_host_name": ""}), "line 1, item 1, component"),
+    ],
+    ids=lambda each: each[:20],
+)
+def test_a_bad_file_is_refused_with_the_line(text, said):
+    with pytest.raises(InputError, match=said):
+        read(text)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        define(host_name="a") * 3,
+        dependency(host_name="b,c,d"),
+        dependency(dependency_period="nights") + "include_dir=a\n" * 2,
+    ],
+)
+def test_what_is_held_of_a_file_is_bounded(monkeypatch, text):
+    monkeypatch.setattr(links, "MOST", 2)
+    with pytest.raises(InputError, match="more than 2 parents or definitions"):
+        read(text)
