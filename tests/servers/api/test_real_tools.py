@@ -75,7 +75,7 @@ define service {{
 ICINGA = """
 object CheckerComponent "checker" {{ }}
 object CheckCommand "disk" {{ command = [ "{0}/plugin" ] }}
-object Host "db1" {{ check_command = "disk"; check_interval = 1s; max_check_attempts = 1 }}
+object Host "db1" {{ import "canopsis"; check_command = "disk"; check_interval = 1s; max_check_attempts = 1 }}
 object Service "Disk usage" {{
   import "canopsis"
   host_name = "db1"
@@ -127,14 +127,16 @@ def running(argv, **options):
 
 
 def demand_event(tap, source):
-    events = []
+    events = {}
 
     def came():
-        events.extend(event for event in tap.events() if event["connector_name"] == source and event.get("resource"))
-        return events
+        events.update({each.get("resource"): each for each in tap.events() if each["connector_name"] == source})
+        return len(events) == 2
 
     eventually(came)
-    event = events[0]
+    # Both tools number DOWN 1. As a warning, the host would be the cause of nothing.
+    assert (events[None]["component"], int(events[None]["state"])) == ("db1", 2)
+    event = events["Disk usage"]
     assert (event["component"], event["resource"], int(event["state"])) == ("db1", "Disk usage", 2)
     assert event["output"] == "DISK CRITICAL - 95% used"
     assert "/=95%" in event["perf_data"]
