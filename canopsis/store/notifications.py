@@ -3,6 +3,7 @@
 ``{_id, rule, alarm_id, entity_id, event_id, happened, state, attempts, queued, order, wake_at, created, alert}``.
 ``alert`` is JSON in bytes. What waits has ``wake_at``; who delivers one claims it first: ``attempts`` is raised, and
 ``wake_at`` moved behind the time that an attempt may take. Only who made the newest attempt says what came of it.
+One with a ``receiver`` goes there, any other by the notifier of its rule. See also ``store.outbox``.
 """
 
 from __future__ import annotations
@@ -11,12 +12,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from hashlib import blake2b
-from typing import Annotated, Any, Literal, get_args
+from typing import Annotated, Any, Literal, NamedTuple, get_args
 
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.parameters import choice, moment, text
+from canopsis.core.rules.notification import Folded
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
@@ -31,28 +33,43 @@ KEPT = 30 * 86_400
 _DUE = {"wake_at": {"$gt": 0}}
 
 _WAITING = {
-    "by_wake_at": ("wake_at", "rule"),
+    "by_wake_at": ("wake_at", "rule", "receiver"),
     "by_rule": ("rule", "wake_at", "alarm_id"),
     "by_order": ("alarm_id", "rule", "order"),
 }
+
+_WAITING_FOR_RECEIVER = {
+    "by_receiver": ("receiver", "wake_at", "alarm_id"),
+    "by_receiver_order": ("receiver", "alarm_id", "order"),
+    "in_order": ("receiver", "order"),
+}
+
+_NAMED = {"$gt": ""}
+_NEWEST = [("created", DESCENDING), ("_id", DESCENDING)]
 
 INDEXES = (
     *(
         IndexModel([(field, ASCENDING) for field in fields], name=name, partialFilterExpression=_DUE)
         for name, fields in _WAITING.items()
     ),
+    *(
+        IndexModel(list(fields), name=name, partialFilterExpression=_DUE | {"receiver": _NAMED})
+        for name, fields in _WAITING_FOR_RECEIVER.items()
+    ),
+    *(
+        IndexModel([field, *_NEWEST], name=f"newest_by_{field}", partialFilterExpression={field: some})
+        for field, some in (("receiver", _NAMED), ("digest", _NAMED), ("state", "failed"))
+    ),
+    IndexModel(_NEWEST, name="newest"),
     IndexModel([("alarm_id", ASCENDING), ("rule", ASCENDING)], name="by_alarm"),
     IndexModel([("created", DESCENDING)], name="expiry", expireAfterSeconds=KEPT),
 )
 
-State = Literal["waiting", "sent", "failed"]
+State = Literal["waiting", "sent", "failed", "folded"]
 
-MOST_LOOKED = 1000
-"""Notifications that are due, as many as are looked at to find the rules that they are of."""
+_HIDDEN = ("order", "queued", "lines", "alarms")
 
-_LIST = Listing(
-    COLLECTION, {"created": "created"}, "-created", without=("alert", "order", "queued"), entity="entity_id"
-)
+_LIST = Listing(COLLECTION, {"created": "created"}, "-created", without=("alert", *_HIDDEN), entity="entity_id")
 
 _ENCODER = msgspec.json.Encoder(enc_hook=repr)
 
@@ -61,7 +78,8 @@ class Notification(msgspec.Struct, kw_only=True):
     """A notification and the result of its delivery.
 
     ``happened`` is what it tells of; ``wake_at`` when it is tried next, in seconds since the epoch. ``receipt`` is
-    what the receiver answered, ``reason`` why the newest attempt failed.
+    what the receiver answered, ``reason`` why the newest attempt failed. A digest has the number of messages
+    ``folded`` into it, and no rule, alarm or entity; each of those messages names its ``digest``.
     """
 
     id: str = msgspec.field(name="_id")
@@ -77,6 +95,9 @@ class Notification(msgspec.Struct, kw_only=True):
     sent: datetime | None = None
     failed: datetime | None = None
     receiver: str = ""
+    subject: str = ""
+    folded: int | None = None
+    digest: str = ""
     receipt: str = ""
     reason: str = ""
     retried_by: str = ""
@@ -89,6 +110,8 @@ class NotificationQuery(TaggedQuery, frozen=True):
 
     state: Annotated[State | None, choice("Only notifications in this state.", get_args(State))] = None
     rule: Annotated[str | None, text("Only notifications of this rule.")] = None
+    receiver: Annotated[str | None, text("Only notifications to this receiver or mail address.")] = None
+    digest: Annotated[str | None, text("Only notifications folded into this digest.")] = None
     alarm_id: Annotated[str | None, text("Only notifications of this alarm.")] = None
     entity_id: Annotated[str | None, text("Only notifications of this entity.")] = None
     since: Annotated[float | None, moment("Only notifications created at this time or later.")] = msgspec.field(
@@ -99,11 +122,29 @@ class NotificationQuery(TaggedQuery, frozen=True):
     )
 
 
+class Lane(NamedTuple):
+    """Notifications that go one after the other: those of a receiver, or of a rule with a notifier of its own."""
+
+    field: Literal["receiver", "rule"]
+    name: str
+
+    @property
+    def waiting(self) -> Document:
+        """The condition for those that wait."""
+        return {"receiver": None, self.field: self.name, **_DUE}
+
+    @property
+    def by_alarm(self) -> str:
+        """The index that has those of an alarm in order."""
+        return "by_order" if self.field == "rule" else "by_receiver_order"
+
+
 @dataclass(frozen=True, slots=True)
 class Claimed:
     """A notification in the hands of who delivers it; ``queued`` is since when it waits, in seconds.
 
-    ``reached`` are those of its receivers who have it from an earlier attempt.
+    ``reached`` are those of its receivers who have it from an earlier attempt. A digest has a ``subject``, and the
+    messages ``folded`` into it.
     """
 
     id: str
@@ -112,6 +153,8 @@ class Claimed:
     attempts: int
     queued: float
     reached: frozenset[str] = frozenset()
+    subject: str = ""
+    folded: tuple[Folded, ...] = ()
 
 
 def key_of(rule: str, alarm_id: str, event_id: str) -> str:
@@ -149,44 +192,62 @@ def told(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
         return {(each["_id"]["alarm_id"], each["_id"]["rule"]) for each in db[COLLECTION].aggregate(stages)}
 
 
-def due_rules(db: Store, now: float, without: Collection[str]) -> list[str]:
-    """Return rules but ``without`` some that have notifications due, the one that waits longest first.
-
-    Raises StoreError.
-    """
-    condition = {"wake_at": {"$gt": 0, "$lte": now}, "rule": {"$nin": sorted(without)}}
+def due_lanes(db: Store, now: float) -> list[Lane]:
+    """Return the lanes that have notifications due, the one that waits longest first. Raises StoreError."""
+    stages: list[Document] = [
+        {"$match": {"wake_at": {"$gt": 0, "$lte": now}}},
+        {"$group": {"_id": {"rule": "$rule", "receiver": "$receiver"}, "since": {"$min": "$wake_at"}}},
+        {"$sort": {"since": ASCENDING}},
+    ]
     with store_errors("reading notifications"):
-        found = db[COLLECTION].find(condition, {"_id": False, "rule": True}).sort("wake_at", ASCENDING)
-        return list(dict.fromkeys(each["rule"] for each in found.limit(MOST_LOOKED)))
+        found = [each["_id"] for each in db[COLLECTION].aggregate(stages, hint="by_wake_at")]
+    lanes = (Lane("receiver", x["receiver"]) if x.get("receiver") else Lane("rule", x["rule"]) for x in found)
+    return list(dict.fromkeys(lanes))
 
 
-def claim(db: Store, rule: str, now: float, seconds: float, blocked: set[str]) -> Claimed | None:
-    """Take a notification of ``rule`` that is due, for ``seconds``; None when none is.
+def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> Claimed | None:
+    """Take a notification of ``lane`` that is due and no digest, for ``seconds``; None when none is.
 
     Of an alarm it is the first that waits: one whose first is not due yet is added to ``blocked``, and those in there
     are left alone. Raises StoreError.
     """
+    rows = db[COLLECTION]
     with store_errors("taking a notification"):
         while True:
-            due: Document = {"rule": rule, "wake_at": {"$gt": 0, "$lte": now}, "alarm_id": {"$nin": sorted(blocked)}}
-            due_one = db[COLLECTION].find_one(due, {"alarm_id": True}, sort=[("wake_at", ASCENDING)])
+            due = lane.waiting | {"wake_at": {"$gt": 0, "$lte": now}, "alarm_id": {"$nin": ["", *sorted(blocked)]}}
+            due_one = rows.find_one(due, {"alarm_id": True}, sort=[("wake_at", ASCENDING)], hint=f"by_{lane.field}")
             if due_one is None:
                 return None
-            alarm_id = due_one["alarm_id"]
-            first = db[COLLECTION].find_one({"alarm_id": alarm_id, "rule": rule, **_DUE}, sort=[("order", ASCENDING)])
+            of_alarm = lane.waiting | {"alarm_id": due_one["alarm_id"]}
+            first = rows.find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
             if first is None or first["wake_at"] > now:
-                blocked.add(alarm_id)
-                continue
-            seen = {name: first[name] for name in ("_id", "wake_at", "attempts", "state")}
-            change: Document = {"$set": {"wake_at": now + seconds}, "$inc": {"attempts": 1}}
-            if db[COLLECTION].update_one(seen, change).matched_count:
-                alert = msgspec.json.decode(first["alert"])
-                reached = frozenset(first.get("reached", ()))
-                return Claimed(first["_id"], rule, alert, first["attempts"] + 1, first["queued"], reached)
+                blocked.add(due_one["alarm_id"])
+            elif claimed := _claim(db, first, now + seconds):
+                return claimed
+
+
+def claim_one(db: Store, notification_id: str, until: float) -> Claimed | None:
+    """Take a notification that waits, due or not, ``until`` a time; None when it does not. Raises StoreError."""
+    with store_errors("taking a notification"):
+        found = db[COLLECTION].find_one({"_id": notification_id, "state": "waiting"})
+        return None if found is None else _claim(db, found, until)
+
+
+def _claim(db: Store, row: Document, until: float) -> Claimed | None:
+    seen = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
+    if not db[COLLECTION].update_one(seen, {"$set": {"wake_at": until}, "$inc": {"attempts": 1}}).matched_count:
+        return None
+    alert, reached = msgspec.json.decode(row["alert"]), frozenset(row.get("reached", ()))
+    folded = msgspec.convert(row.get("lines", ()), tuple[Folded, ...])
+    subject = row.get("subject", "")
+    return Claimed(row["_id"], row["rule"], alert, row["attempts"] + 1, row["queued"], reached, subject, folded)
 
 
 def sent(db: Store, claimed: Claimed, receipt: str) -> bool:
-    """Note that the receiver has a notification; False when another has claimed it meanwhile. Raises StoreError."""
+    """Note that the receiver has a notification, and the subject that ``claimed`` has by now.
+
+    Returns False when another has claimed it meanwhile. Raises StoreError.
+    """
     change: Document = {"$set": {"state": "sent", "receipt": receipt}, "$currentDate": {"sent": True}}
     return _settle(db, claimed, change | {"$unset": {"wake_at": True, "reason": True}})
 
@@ -205,6 +266,7 @@ def failed(db: Store, claimed: Claimed, reason: str) -> bool:
 
 def _settle(db: Store, claimed: Claimed, change: Document) -> bool:
     mine = {"_id": claimed.id, "state": "waiting", "attempts": claimed.attempts}
+    change["$set"]["subject"] = claimed.subject
     with store_errors("writing notifications"):
         return db[COLLECTION].update_one(mine, change).matched_count == 1
 
@@ -227,11 +289,12 @@ def listing(db: Store, query: NotificationQuery) -> Page:
     """Return a page of notifications, the newest first. Raises InputError, StoreError."""
     names = {"state": query.state, "rule": query.rule, "alarm_id": query.alarm_id, "entity_id": query.entity_id}
     created = window(date_of(query.since), date_of(query.until))
-    return fetch(db, _LIST, given(**names, created=created), members.narrowed(db, query))
+    condition = given(**names, receiver=query.receiver, digest=query.digest, created=created)
+    return fetch(db, _LIST, condition, members.narrowed(db, query))
 
 
 def get(db: Store, notification_id: str) -> Document | None:
     """Return a notification with its alert, or None. Raises StoreError."""
     with store_errors("reading notifications"):
-        found = db[COLLECTION].find_one({"_id": notification_id}, {"order": False, "queued": False})
+        found = db[COLLECTION].find_one({"_id": notification_id}, dict.fromkeys(_HIDDEN, False))
         return None if found is None else found | {"alert": msgspec.json.decode(found["alert"])}

@@ -30,6 +30,7 @@ from canopsis.store.inventory import comments, staging
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
+from canopsis.store.outbox import lanes
 
 META = "meta"
 _LOCK = "migration"
@@ -61,6 +62,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     poison_messages.COLLECTION: poison_messages.INDEXES,
     tasks.COLLECTION: tasks.INDEXES,
     notifications.COLLECTION: notifications.INDEXES,
+    lanes.COLLECTION: lanes.INDEXES,
     metrics.HOURLY: (),
     metrics.NAMES: (),
     event_log.PROGRESS: (),

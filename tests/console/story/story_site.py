@@ -18,7 +18,7 @@ from story_launcher import Controls
 
 from canopsis.core.entities.entity import id_of, partition_of
 from canopsis.engines.chain import default_chain
-from canopsis.engines.notification_sender import CLAIM_SECONDS
+from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
 from canopsis.runtime.messages.poison_messages import MOST_DEATHS, RETURNED
 from canopsis.runtime.settings import ProcessSettings
 from canopsis.store import alarms, entities, entity_timers, notifications
@@ -55,8 +55,8 @@ class StorySite:
 
     def start(self):
         for name, engine in self.engines.items():
-            # What a dead sender had in hand waits for two minutes, which the story does not have.
-            engine.python = self.controls.python(self.deaths * (CLAIM_SECONDS + 1) if name == "sender" else 0)
+            # What a dead sender had in hand waits for its claim to run out, and the story's clock only creeps.
+            engine.python = self.controls.python(self.deaths * 4 * CLAIM_SECONDS if name == "sender" else 0)
             engine.start()
 
     def kill(self):

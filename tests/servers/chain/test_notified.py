@@ -15,8 +15,8 @@ from servers import eventually, free_port
 from test_chain import GROUPINGS
 
 from canopsis.core.rules.notification import KIND
-from canopsis.engines import notification_sender
 from canopsis.engines.chain import default_chain
+from canopsis.engines.notification_sender import turns
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import RuleUpdate
@@ -71,7 +71,7 @@ def test_an_alarm_is_told_once_and_so_is_its_end(site, feed, receiver, grouping)
 
 
 def test_b3_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_path, monkeypatch, request):
-    monkeypatch.setattr(notification_sender, "FIRST_PAUSE", 0.2)
+    monkeypatch.setattr(turns, "FIRST_PAUSE", 0.2)
     smtp = Controller(Mailbox(tmp_path / "mail"), hostname="127.0.0.1", port=free_port())
     smtp.start()
     request.addfinalizer(smtp.stop)
@@ -90,7 +90,7 @@ def test_b3_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp
 
 @pytest.mark.long
 def test_what_a_receiver_cannot_take_now_is_sent_again_and_what_it_refuses_is_not(site, feed, receiver, monkeypatch):
-    monkeypatch.setattr(notification_sender, "FIRST_PAUSE", 0.2)
+    monkeypatch.setattr(turns, "FIRST_PAUSE", 0.2)
     receiver.statuses += [500, 0, 400]
     save(site, receiver.url, settings={"timeout": 0.5})
     site.run_in_thread("cleaner")
@@ -134,8 +134,5 @@ def test_what_a_sender_had_in_hand_when_it_died_is_sent_by_the_next_one(site, fe
     eventually(lambda: not receiver.statuses)
     site.chain.processes["sender"].kill()
     site.chain.add("sender")
-    (found,) = stored(site)
-    # Its time passes.
-    site.db[notifications.COLLECTION].update_one({"_id": found["_id"]}, {"$set": {"wake_at": found["order"]}})
     eventually(lambda: stored(site, state="sent", attempts=2))
     assert [each["component"] for each in receiver.bodies] == ["web"]

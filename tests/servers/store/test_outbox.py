@@ -4,13 +4,19 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from canopsis.store import notifications
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Paging
-from canopsis.store.notifications import Claimed, NotificationQuery
+from canopsis.store.notifications import Claimed, Lane, NotificationQuery
 
 NOW = 1_800_000_000.0
+
+
+@pytest.fixture
+def db(store):
+    return store
 
 
 def put(db: Store, event: str, alarm: str = "a", rule: str = "r", at: float = NOW) -> str:
@@ -21,7 +27,7 @@ def put(db: Store, event: str, alarm: str = "a", rule: str = "r", at: float = NO
 
 
 def claim(db: Store, now: float = NOW + 1, rule: str = "r") -> Claimed:
-    found = notifications.claim(db, rule, now, 60.0, set())
+    found = notifications.claim(db, Lane("rule", rule), now, 60.0, set())
     assert found is not None
     return found
 
@@ -36,13 +42,13 @@ def test_one_is_claimed_once_until_its_time_is_over(db):
     key = put(db, "e1")
     first = claim(db)
     assert (first.id, first.attempts, first.alert["n"]) == (key, 1, "e1")
-    assert notifications.claim(db, "r", NOW + 2, 60.0, set()) is None
+    assert notifications.claim(db, Lane("rule", "r"), NOW + 2, 60.0, set()) is None
     second = claim(db, NOW + 62)
     assert (second.id, second.attempts) == (key, 2)
     assert not notifications.sent(db, first, "late")
     assert notifications.sent(db, second, "200 OK")
     assert stored(db, key)["receipt"] == "200 OK"
-    assert notifications.claim(db, "r", NOW + 1000, 60.0, set()) is None
+    assert notifications.claim(db, Lane("rule", "r"), NOW + 1000, 60.0, set()) is None
 
 
 def test_what_happened_to_an_alarm_later_is_told_later(db):
@@ -51,27 +57,25 @@ def test_what_happened_to_an_alarm_later_is_told_later(db):
     free = claim(db)
     assert free.id == other
     assert notifications.sent(db, free, "ok")
-    assert notifications.claim(db, "r", NOW + 2, 60.0, set()) is None
-    assert notifications.claim(db, "r", NOW + 29, 60.0, set()) is None
+    assert notifications.claim(db, Lane("rule", "r"), NOW + 2, 60.0, set()) is None
+    assert notifications.claim(db, Lane("rule", "r"), NOW + 29, 60.0, set()) is None
     again = claim(db, NOW + 31)
     assert again.id == first
-    assert notifications.claim(db, "r", NOW + 31, 60.0, set()) is None
+    assert notifications.claim(db, Lane("rule", "r"), NOW + 31, 60.0, set()) is None
     assert notifications.sent(db, again, "ok")
     assert claim(db, NOW + 32).id == second
 
 
-def test_rules_that_have_something_due(db):
+def test_lanes_that_have_something_due(db):
     put(db, "e1", rule="late", at=NOW + 5)
     put(db, "e2", "b", at=NOW + 1)
     put(db, "e3", "c")
     put(db, "e4", "d", rule="first", at=NOW - 1)
-    assert notifications.due_rules(db, NOW + 2, ()) == ["first", "r"]
-    assert notifications.due_rules(db, NOW + 2, {"first"}) == ["r"]
+    assert notifications.due_lanes(db, NOW + 2) == [("rule", "first"), ("rule", "r")]
     assert notifications.told(db, ["a", "b"]) == {("a", "late"), ("b", "r")}
 
 
 def test_what_is_looked_for_reads_no_more_than_what_is_found(db):
-    migrations.ensure(db)
     for number in range(50):
         put(db, f"e{number}", at=NOW + number * 1e-6)
         assert notifications.sent(db, claim(db), "ok")

@@ -1,0 +1,93 @@
+"""Shares the sender's threads among the lanes, so that no receiver starves another."""
+
+from __future__ import annotations
+
+import threading
+from collections import Counter
+from collections.abc import Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
+
+from canopsis.core.rules.notifying import receiver
+from canopsis.engines.notification_sender.turns import LONGEST_REST, TURN_SECONDS, Round, Turn
+from canopsis.store import rules
+from canopsis.store.notifications import Lane
+
+_FAILING = "(failing)"
+
+
+class Threads:
+    """Lanes stand in line, and go to its end after a turn.
+
+    A free thread goes to the sort of lane that has the fewest: each notifier is a sort, and so are all lanes that fail.
+    A thousand mailboxes behind a dead server thus hold a pager up for no longer than one attempt.
+    """
+
+    def __init__(self, size: int) -> None:
+        self._size = size
+        self._pool = ThreadPoolExecutor(size, "notify")
+        self._lock = threading.RLock()
+        self._line: dict[Lane, str] = {}
+        self._running: dict[Lane, str] = {}
+        self._rests: dict[Lane, float] = {}
+        self._failing: set[Lane] = set()
+        self._round: Round | None = None
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no turn is under way."""
+        with self._lock:
+            return not self._running
+
+    def offer(self, due: Sequence[Lane], newest: Round) -> None:
+        """Put those of the lanes ``due`` in line that neither have a turn nor rest. Raises StoreError."""
+        with self._lock:
+            # A longer rest is of a clock that was set back.
+            self._rests = {lane: at for lane, at in self._rests.items() if 0 < at - newest.began < 2 * LONGEST_REST}
+            busy = self._line.keys() | self._running.keys() | self._rests.keys()
+            failing = set(self._failing)
+        sorts = _notifiers([lane for lane in due if lane not in busy], newest)
+        with self._lock:
+            self._line |= {lane: _FAILING if lane in failing else sort for lane, sort in sorts.items()}
+            self._round = newest
+            self._start()
+
+    def _start(self) -> None:
+        """Fill the free threads, unless the beats have stopped: another instance sends then."""
+        while self._line and len(self._running) < self._size and self._round and self._round.age < TURN_SECONDS:
+            taken = Counter(self._running.values())
+            lane = min(self._line, key=lambda each: taken[self._line[each]])
+            turn = Turn(lane, self._round)
+            try:
+                under_way = self._pool.submit(turn.run)
+            except RuntimeError:
+                # The process ends.
+                return
+            self._running[lane] = self._line.pop(lane)
+            under_way.add_done_callback(partial(self._end, turn))
+
+    def _end(self, turn: Turn, over: Future[None]) -> None:
+        try:
+            if (error := over.exception()) is not None:
+                turn.broke(error)
+        finally:
+            with self._lock:
+                del self._running[turn.lane]
+                self._rests[turn.lane] = turn.rests_until
+                (self._failing.add if turn.is_failing else self._failing.discard)(turn.lane)
+                self._start()
+
+
+def _notifiers(lanes: Sequence[Lane], newest: Round) -> dict[Lane, str]:
+    """Return the notifier of each lane; nothing for one whose receiver or rule is gone."""
+    names = [lane.name for lane in lanes if lane.field == "receiver"]
+    stored = newest.ctx.ask(rules.get_all, receiver.KIND.name, names) if names else {}
+
+    def of(lane: Lane) -> str:
+        if lane.field == "rule":
+            return newest.rules[lane.name].rule.notifier if lane.name in newest.rules else ""
+        if "@" in lane.name:
+            return receiver.mailbox(lane.name).notifier
+        return str(stored.get(lane.name, {}).get("notifier", ""))
+
+    return {lane: of(lane) for lane in lanes}

@@ -1,0 +1,253 @@
+"""A turn: the deliveries of one lane, one after the other and within the receiver's limit, in a thread."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from math import inf
+
+from canopsis.core.rules.notification import USUAL, Message, Telling
+from canopsis.core.rules.notifying import receiver
+from canopsis.core.rules.rule import parse
+from canopsis.engines.notification_sender.digests import Digests, message_of
+from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.errors import CanopsisError, DeliveryError, InputError, RuleFailure, StoreError, bounded
+from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
+from canopsis.runtime.contract import Context
+from canopsis.store import notifications, rules
+from canopsis.store.mongo.operations import Document
+from canopsis.store.notifications import Claimed, Lane
+from canopsis.store.outbox import lanes
+from canopsis.store.outbox.lanes import Held
+
+CLAIM_SECONDS = 15.0
+"""A sender that has not renewed its hold on a lane for so long is dead, and what it had in hand is due again."""
+
+RENEW_SECONDS = 3.0
+
+TURN_SECONDS = 3.0
+"""No delivery begins later in a turn: the next beat goes on, and a process that ends can end."""
+
+FIRST_PAUSE, LONGEST_PAUSE = 5.0, 600.0
+"""Seconds before a second attempt; twice as long before each further one, up to the longest."""
+
+LONGEST_REST = 60.0
+"""Seconds that a lane rests whose receiver is away: what else waits for it is not tried meanwhile."""
+
+_LOG = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Round:
+    """What a beat hands to the turns that begin before the next one: its time, and the rules by id."""
+
+    ctx: Context
+    began: float
+    options: SenderOptions
+    rules: Mapping[str, Telling]
+    _made: float = field(default_factory=time.monotonic)
+
+    @property
+    def age(self) -> float:
+        """Seconds since the beat."""
+        return time.monotonic() - self._made
+
+    @property
+    def now(self) -> float:
+        """Seconds since the epoch."""
+        return self.began + self.age
+
+
+@dataclass(frozen=True, slots=True)
+class _Way:
+    """How the messages of a lane are sent; ``per_minute`` is None for no limit."""
+
+    notifier: Notifier
+    settings: Settings
+    per_minute: int | None
+
+
+class Turn:
+    """Afterwards, the lane is to be left alone until ``rests_until``; it ``is_failing`` if its receiver is away."""
+
+    def __init__(self, lane: Lane, given: Round) -> None:
+        self.lane = lane
+        self.rests_until = 0.0
+        self.is_failing = False
+        self._round = given
+        self._ask = given.ctx.ask
+        self._digests = Digests(lane, given.rules, given.ctx)
+        self._claimed: Claimed | None = None
+        self._blocked: set[str] = set()
+        """Alarms of which an earlier notification waits."""
+        self._is_back = False
+        """Whether the receiver has just taken a message after an outage."""
+
+    def run(self) -> None:
+        """Deliver what is due. Raises StoreError, and what notifiers do."""
+        end = self._round.age + TURN_SECONDS
+        held = self._ask(lanes.take, self.lane, self._round.ctx.new_id(), self._round.now, CLAIM_SECONDS)
+        if held is None:
+            return
+        with self._holding(held):
+            way: _Way | DeliveryError
+            try:
+                way = self._way()
+            except DeliveryError as error:
+                way = error
+            while self._round.age < end and self._step(held, way):
+                self._claimed = None
+
+    def broke(self, error: BaseException) -> None:
+        """Note what ``run`` raised."""
+        if isinstance(error, CanopsisError):
+            _LOG.warning("sending for the %s %s stopped: %s", *self.lane, error)
+        else:
+            _LOG.error("the notifier of the %s %s failed", *self.lane, exc_info=error)
+        if self._claimed is not None and not isinstance(error, StoreError):
+            # Its text is for the log alone: nobody knows what is in it.
+            why = f"the notifier failed with {type(error).__name__}; see the log of the process"
+            with suppress(StoreError):  # The claim runs out.
+                self._failed(self._claimed, DeliveryError(why, again=True))
+
+    @contextmanager
+    def _holding(self, held: Held) -> Iterator[None]:
+        """Keep the lane however long a receiver takes, and give it back."""
+        over = threading.Event()
+
+        def renew() -> None:
+            while not over.wait(RENEW_SECONDS):
+                with suppress(StoreError):  # The next time may do; a lane that is lost costs a repeat.
+                    self._ask(lanes.keep, held, self._round.now + CLAIM_SECONDS)
+
+        threading.Thread(target=renew, name="renew", daemon=True).start()
+        try:
+            yield
+        finally:
+            over.set()
+            self.is_failing = held.failures > 0
+            self._ask(lanes.release, held)
+
+    def _way(self) -> _Way:
+        """Raise DeliveryError when nothing can be sent."""
+        try:
+            kind, given, per_minute = self._of_rule() if self.lane.field == "rule" else self._of_receiver()
+            notifier = notifier_of(kind)
+            settings = notifier.read(given)
+        except InputError as error:
+            raise DeliveryError(str(error), again=False) from None
+        try:
+            return _Way(notifier, settings.completed(lambda kind, name: self._ask(rules.get, kind, name)), per_minute)
+        except InputError as error:
+            # The message is good: it goes out once somebody has set what the site lacks.
+            raise DeliveryError(str(error), again=True) from None
+
+    def _of_rule(self) -> tuple[str, Document, None]:
+        name = self.lane.name
+        if name not in self._round.rules:
+            raise DeliveryError(f"there is no active rule {name}", again=True)
+        rule = self._round.rules[name].rule
+        if not rule.notifier:
+            raise DeliveryError(f"the rule {name} has no notifier of its own any more", again=False)
+        return rule.notifier, rule.settings, None
+
+    def _of_receiver(self) -> tuple[str, Document, int]:
+        name = self.lane.name
+        if "@" in name:
+            found = receiver.mailbox(name)
+        elif stored := self._ask(rules.get, receiver.KIND.name, name):
+            found = parse(receiver.Receiver, rules.written(stored))
+        else:
+            raise DeliveryError(f"there is no receiver {name}", again=True)
+        return found.notifier, found.settings, found.per_minute
+
+    def _step(self, held: Held, way: _Way | DeliveryError) -> bool:
+        """Make one attempt; False when the turn is over."""
+        room = None
+        if isinstance(way, _Way) and way.per_minute is not None:
+            room = way.per_minute - held.spent(self._round.now)
+            if room <= 0:
+                self.rests_until = held.eases
+                return False
+            # While the receiver is away, single messages try it: all the others become one digest once it is back.
+            room = None if way.notifier.tracks or held.failures else room
+        self._claimed = claimed = self._claim(room)
+        if claimed is None:
+            return False
+        try:
+            return self._attempt(claimed, held, way)
+        except DeliveryError as error:
+            self._failed(self._claimed or claimed, error)
+            if error.again:
+                self.rests_until = self._round.now + min(max(2.0 ** min(held.failures, 10), error.after), LONGEST_REST)
+            return not error.again
+
+    def _claim(self, room: int | None) -> Claimed | None:
+        """Take what goes next; what is more than ``room`` is folded first."""
+        now = self._round.now
+        digest = self._digests.claim(inf if self._is_back else now, now + CLAIM_SECONDS)
+        if digest is None and room is not None and self._digests.fold(room, now):
+            digest = self._digests.claim(now, self._round.now + CLAIM_SECONDS)
+        if digest is not None:
+            self._blocked.clear()
+            return digest
+        self._blocked |= self._digests.held_back()
+        return self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
+
+    def _attempt(self, claimed: Claimed, held: Held, way: _Way | DeliveryError) -> bool:
+        """Deliver one; False when another sender has the lane by now. Raises DeliveryError."""
+        if claimed.attempts > self._round.options.attempts:
+            raise DeliveryError("the sending process stopped without reporting a result", again=False)
+        if isinstance(way, DeliveryError):
+            held.failures += way.again
+            raise way
+        message = self._message(claimed)
+        self._claimed = claimed = replace(claimed, subject=message.subject)
+        if way.per_minute is not None and not self._ask(lanes.spend, held, self._round.now + CLAIM_SECONDS):
+            return False
+        if not self._ask(notifications.sent, claimed, bounded(self._deliver(message, held, way))):
+            _LOG.warning("the notification %s took so long that another attempt was made", claimed.id)
+        return True
+
+    def _deliver(self, message: Message, held: Held, way: _Way) -> str:
+        is_away = True
+        try:
+            receipt = way.notifier.deliver(message, way.settings)
+            is_away = False
+        except DeliveryError as error:
+            is_away = error.again
+            raise
+        finally:
+            self._is_back |= held.failures > 0 and not is_away
+            held.failures = held.failures + 1 if is_away else 0
+            if way.per_minute is not None:
+                held.count(self._round.now)
+        return receipt
+
+    def _message(self, claimed: Claimed) -> Message:
+        """Raise DeliveryError where a template cannot be filled in."""
+        link = self._round.options.link
+        if claimed.folded:
+            return replace(
+                message_of(claimed), reached=claimed.reached, link=link(screen="notifications", digest=claimed.id)
+            )
+        try:
+            message = self._round.rules.get(claimed.rule, USUAL).message(claimed.id, claimed.alert)
+        except RuleFailure as error:
+            raise DeliveryError(str(error), again=False) from None
+        page = link(screen="alarms", item=claimed.alert["alarm_id"])
+        return replace(message, rule=claimed.rule, reached=claimed.reached, link=page)
+
+    def _failed(self, claimed: Claimed, error: DeliveryError) -> None:
+        """Have another attempt made later, or give it up."""
+        reason, options, now = bounded(str(error)), self._round.options, self._round.now
+        if error.again and claimed.attempts < options.attempts and now - claimed.queued < options.give_up:
+            pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), LONGEST_PAUSE)
+            self._ask(notifications.again, claimed, reason, now + max(pause, error.after), error.reached)
+        else:
+            _LOG.warning("the notification %s of the %s %s failed: %s", claimed.id, *self.lane, reason)
+            self._ask(notifications.failed, claimed, reason)

@@ -1,0 +1,394 @@
+"""The sender over a real outbox, by the clock of the test: retries, lanes, the limit of a minute and digests."""
+
+from __future__ import annotations
+
+import itertools
+import threading
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from conftest import plans, values
+from servers import eventually
+
+from canopsis.core.rules.notification import BY_HAND, Message
+from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, turns
+from canopsis.errors import ConfigError, DeliveryError
+from canopsis.notifiers.mail import MailSettings
+from canopsis.notifiers.notifier import Notifier
+from canopsis.notifiers.webhook import WebhookSettings
+from canopsis.ops.wait import until
+from canopsis.runtime.context import StoreContext
+from canopsis.store import notifications, rules
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+from canopsis.store.notifications import Lane, NotificationQuery
+from canopsis.store.outbox import digests, lanes
+from canopsis.store.rules import RuleUpdate
+
+NOW = 1_800_000_000.0
+ROOM = Lane("receiver", "room")
+AWAY = DeliveryError("503", again=True)
+
+
+class Sending:
+    """A sender whose notifiers keep what they get; ``before`` may hold a delivery up, ``error`` fails it."""
+
+    def __init__(self, db: Store, monkeypatch: pytest.MonkeyPatch):
+        self.db, self.now = db, NOW
+        self.error: Exception | None = None
+        self.before: Callable[[Any], object] = lambda _settings: None
+        self.got: list[tuple[float, Any, Message]] = []
+        self._numbers = itertools.count()
+        kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings}
+        made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
+        monkeypatch.setattr(turns, "notifier_of", made.__getitem__)
+        # However slow the machine is, no time passes but that of the test.
+        monkeypatch.setattr(turns.Round, "age", 0.0)
+        monkeypatch.setattr(turns.Round, "now", property(lambda _round: self.now))
+        self.restart()
+
+    def restart(self, **options: Any):
+        self.sender = NotificationSender(SenderOptions(**{"attempts": 3, "give_up": 1000.0} | options))
+
+    def save(self, kind: str, name: str, **fields: Any):
+        rules.put(self.db, RuleUpdate(kind, {"id": name} | fields))
+
+    def receiver(self, name: str = "room", **fields: Any):
+        self.save("receiver", name, **{"notifier": "webhook", "settings": {"url": f"http://{name}.test"}} | fields)
+
+    def rule(self, name: str = "r", **fields: Any):
+        direct = {} if "to" in fields else {"notifier": "webhook", "settings": {"url": f"http://{name}.test"}}
+        self.save("notification-rule", name, pattern={"state": 2}, on=["opened", "resolve"], **direct, **fields)
+
+    def put(self, host: str, word: str = "opened", to: str = "room", rule: str = "r", state: int = 2) -> str:
+        number = next(self._numbers)
+        alert = {"alarm_id": host, "entity_id": f"component:{host}", "event_id": f"e{number}", "component": host}
+        facts = {"resource": None, "kind": word, "state": state, "steps": [] if word == "opened" else [{"type": word}]}
+        write = notifications.waiting(rule, alert | facts, [word], self.now - 1 + number * 1e-4, to)
+        notifications.add(self.db, write)
+        return str(write.document["_id"])
+
+    def beat(self):
+        self.sender.beat(self.now, StoreContext(self.db, self.now))
+
+    def after(self, seconds: float = 0.0) -> list[str]:
+        """Move the clock, have a beat and its turns; return the subjects of what they delivered."""
+        self.now += seconds
+        before = len(self.got)
+        self.beat()
+        self.settle()
+        return [message.subject for *_, message in self.got[before:]]
+
+    def settle(self):
+        assert until(lambda: self.sender.is_idle, 60)
+
+    def row(self, key: str) -> Document:
+        found = notifications.get(self.db, key)
+        assert found is not None
+        return found
+
+    def listed(self, **asked: Any) -> list[Document]:
+        return notifications.listing(self.db, NotificationQuery(**asked)).data
+
+    @property
+    def last(self) -> Message:
+        return self.got[-1][2]
+
+    def _deliver(self, message: Message, settings: Any) -> str:
+        self.before(settings)
+        if self.error is not None:
+            raise self.error
+        self.got.append((self.now, settings, message))
+        return "200 OK"
+
+
+@pytest.fixture
+def out(store, monkeypatch):
+    made = Sending(store, monkeypatch)
+    yield made
+    made.settle()
+
+
+def opened(*hosts: str) -> list[str]:
+    return [f"[critical] {host}: opened" for host in hosts]
+
+
+def test_a_rule_with_a_notifier_of_its_own_sends_each_message_in_order(out):
+    out.rule()
+    hosts = [f"h{number}" for number in range(12)]
+    keys = [out.put(host, to="") for host in hosts]
+    assert out.after() == opened(*hosts)
+    assert out.row(keys[0]).items() >= {"state": "sent", "receipt": "200 OK", "subject": opened("h0")[0]}.items()
+    assert out.last.link == ""
+
+
+def test_a_receiver_has_the_settings_and_the_rule_has_the_words(out):
+    out.restart(console_url="https://c.example.org/x/", threads=1)
+    out.receiver()
+    out.save("mail-server", "default", host="mx.test", sender="c@example.org")
+    out.rule(to=["room"], subject="own {{ component }}")
+    out.put("a b"), out.put("b", rule="gone"), out.put("c", rule=BY_HAND), out.put("d", to="ann@example.org")
+    assert out.after() == ["own a b", *opened("b", "c"), "own d"]
+    assert [message.rule for *_, message in out.got] == ["r", "gone", BY_HAND, "r"]
+    (_, room, first), *_, (_, mail, _) = out.got
+    assert (room.url, mail.to, mail.host) == ("http://room.test", ["ann@example.org"], "mx.test")
+    assert first.link == "https://c.example.org/x/?screen=alarms&item=a+b"
+    assert [each["alarm_id"] for each in out.listed(receiver="ann@example.org")] == ["d"]
+
+
+@pytest.mark.parametrize("url", ["c.example.org", "https://c/?screen=alarms", "https://a:b@c", "http://a b"])
+def test_an_address_that_no_link_can_begin_with_is_refused(url):
+    with pytest.raises(ConfigError, match=r"console_url: .* such as https://"):
+        MANIFEST.check(SenderOptions(console_url=url))
+
+
+@pytest.mark.parametrize(
+    ("attempts", "waited", "after", "pause"),
+    [(0, 0, 0.0, 5), (1, 0, 0.0, 10), (0, 0, 90.0, 90), (2, 0, 0.0, None), (0, 1000, 0.0, None)],
+)
+def test_it_is_tried_again_later_but_not_for_ever(out, attempts, waited, after, pause):
+    out.receiver()
+    key = out.put("a")
+    out.db.notifications.update_one({"_id": key}, {"$set": {"attempts": attempts}})
+    out.error = DeliveryError("503", again=True, after=after)
+    out.after(waited)
+    found = out.row(key)
+    assert (found["state"], found["reason"]) == ("waiting" if pause else "failed", "503")
+    assert found.get("wake_at") == (pause and out.now + pause)
+
+
+@pytest.mark.parametrize(
+    ("error", "state", "reason"),
+    [
+        (DeliveryError("400", again=False), "failed", "400"),
+        (KeyError("S3CRET"), "waiting", "the notifier failed with KeyError; see the log of the process"),
+    ],
+)
+def test_what_a_notifier_raises(out, error, state, reason):
+    out.receiver()
+    key, out.error = out.put("a"), error
+    out.after()
+    assert (out.row(key)["state"], out.row(key)["reason"]) == (state, reason)
+
+
+def test_what_cannot_be_said_fails_and_what_the_site_lacks_is_waited_for(out):
+    out.rule("bad", body="{{ nothing }}")
+    out.rule("moved", to=["room"])
+    keys = [out.put("a", to="", rule=rule) for rule in ("bad", "moved", "gone")] + [out.put("a")]
+    assert out.after() == []
+    assert [out.row(key)["state"] for key in keys] == ["failed", "failed", "waiting", "waiting"]
+    assert [out.row(key)["reason"] for key in keys[1:]] == [
+        "the rule moved has no notifier of its own any more",
+        "there is no active rule gone",
+        "there is no receiver room",
+    ]
+    out.receiver()
+    assert out.after(5) == opened("a")
+
+
+def test_one_that_ends_its_sender_each_time_is_given_up(out):
+    out.receiver()
+    key = out.put("a")
+    out.db.notifications.update_one({"_id": key}, {"$set": {"attempts": 3}})
+    assert out.after() == []
+    assert out.row(key)["reason"] == "the sending process stopped without reporting a result"
+
+
+@pytest.mark.parametrize(("asked", "rest"), [(0, 2), (30, 30), (3000, 60)])
+def test_a_lane_rests_while_its_receiver_is_away(out, asked, rest):
+    out.receiver()
+    out.put("a"), out.put("b")
+    out.error = DeliveryError("429", again=True, after=asked)
+    out.after()
+    out.error = None
+    assert out.after(rest - 1) == []
+    assert opened("b")[0] in out.after(1)
+
+
+def test_the_end_waits_for_the_message_of_another_rule(out):
+    out.receiver()
+    out.put("a", rule="first"), out.put("a", "resolve", rule="second")
+    out.error = AWAY
+    out.after()
+    out.error = None
+    assert out.after(3) == []
+    assert out.after(2) == [*opened("a"), "[resolved] a: resolve"]
+
+
+def test_one_beat_serves_many_more_receivers_than_there_are_threads(out):
+    out.save("mail-server", "default", host="mx.test", sender="c@example.org")
+    for number in range(50):
+        out.put("a", to=f"p{number}@example.org")
+    assert len(out.after()) == 50
+
+
+def test_mailboxes_behind_a_dead_server_leave_the_next_free_thread_to_a_pager(out):
+    out.restart(threads=2)
+    out.save("mail-server", "default", host="mx.test", sender="c@example.org")
+    out.receiver(notifier="pager")
+    timeouts = threading.Semaphore(0)
+    out.before = lambda settings: isinstance(settings, MailSettings) and timeouts.acquire(timeout=60)
+    for number in range(10):
+        out.put("mail", to=f"p{number}@example.org")
+    out.beat()
+    out.put("page")
+    out.beat()
+    timeouts.release()
+    try:
+        eventually(lambda: len(out.got) == 2)
+    finally:
+        timeouts.release(10)
+    assert out.got[1][2].subject == opened("page")[0]
+
+
+def test_what_the_minute_allows_goes_alone_and_more_is_one_digest(out):
+    out.restart(console_url="http://c")
+    out.receiver(per_minute=4)
+    out.rule("bad", to=["room"], subject="{{ nothing }}")
+    out.put("a"), out.put("b")
+    assert out.after() == opened("a", "b")
+    keys = [out.put("a", "resolve"), out.put("c", state=1), out.put("d", rule="bad")]
+    assert out.after(1) == ["3 messages: 1 critical, 1 warning, 1 resolved"]
+    digest = out.last
+    assert [each.notification_id for each in digest.folded] == keys
+    assert digest.details == ["- [resolved] a: resolve", "- [warning] c: opened", "- [critical] d: opened"]
+    assert (digest.alert["alarm_id"], digest.link) == ("a", f"http://c/?screen=notifications&digest={digest.id}")
+    assert out.row(digest.id).items() >= {"state": "sent", "folded": 3, "subject": digest.subject}.items()
+    found = {(each["_id"], each["state"], each["subject"]) for each in out.listed(digest=digest.id)}
+    assert found == {(each.notification_id, "folded", each.subject) for each in digest.folded}
+    assert notifications.count_waiting(out.db) == 0
+
+
+@pytest.mark.parametrize("notifier", ["webhook", "pager"])
+def test_no_minute_holds_more_than_the_limit_whoever_sends(out, notifier):
+    out.receiver(per_minute=3, notifier=notifier)
+    keys = []
+    for number in range(40):
+        keys += [out.put(f"h{number}")] if number < 14 else []
+        out.after(7.3)
+        out.restart()
+    times = [at for at, *_ in out.got]
+    assert min(later - first for first, later in zip(times, times[3:], strict=False)) >= 60
+    told = [[line.notification_id for line in each.folded] or [each.id] for *_, each in out.got]
+    assert [key for some in told for key in some] == keys
+    assert (len(told) == len(keys)) == (notifier == "pager")
+
+
+def test_an_attempt_counts_from_its_end(out):
+    out.receiver(per_minute=1)
+    out.put("a")
+    out.before = lambda _settings: setattr(out, "now", out.now + 10)
+    out.after()
+    out.put("b")
+    assert out.after(59) == []
+    assert out.after(1) == opened("b")
+
+
+def test_what_a_dead_sender_had_in_hand_counts_and_is_sent_again_when_its_claim_is_over(out):
+    out.receiver(per_minute=2)
+    out.put("a")
+    held = lanes.take(out.db, ROOM, "dead", NOW, turns.CLAIM_SECONDS)
+    assert held is not None
+    assert notifications.claim(out.db, ROOM, NOW, turns.CLAIM_SECONDS, set())
+    assert lanes.spend(out.db, held, NOW + turns.CLAIM_SECONDS)
+    assert out.after(14) == []
+    assert out.after(1) == opened("a")
+    assert not lanes.spend(out.db, held, out.now)
+    out.put("b")
+    assert out.after(59) == []
+    assert out.after(1) == opened("b")
+
+
+def test_a_sender_that_lives_keeps_its_lane_however_slow_the_receiver(out, monkeypatch):
+    monkeypatch.setattr(turns, "RENEW_SECONDS", 0.01)
+    out.receiver()
+    out.put("a")
+    asked, answer, first = threading.Event(), threading.Event(), out.sender
+    out.before = lambda _settings: asked.is_set() or (asked.set(), answer.wait(60))
+    out.beat()
+    try:
+        assert asked.wait(60)
+        out.now += 50
+        eventually(lambda: out.db[lanes.COLLECTION].find_one({"until": {"$gt": out.now}}))
+        out.restart()
+        assert out.after() == []
+    finally:
+        answer.set()
+        out.sender = first
+    out.settle()
+    assert len(out.got) == 1
+
+
+def test_a_clock_that_is_set_back_closes_no_lane_for_longer_than_a_minute(out):
+    out.receiver(per_minute=1)
+    out.put("a")
+    out.after()
+    out.now -= 3600
+    out.put("b")
+    assert (out.after(), out.after(60)) == ([], opened("b"))
+
+
+def test_after_an_outage_all_that_waited_is_one_digest(out):
+    out.restart(attempts=12)
+    out.receiver(per_minute=5)
+    out.error = AWAY
+    for number in range(8):
+        for each in "abc":
+            out.put(f"{each}{number}")
+        out.after(61)
+    out.error = None
+    assert out.after(61)[1:] == ["23 messages: 23 critical"]
+    assert notifications.count_waiting(out.db) == 0
+
+
+def test_an_end_waits_for_the_digest_of_its_alarm_and_other_alarms_do_not(out):
+    out.receiver(per_minute=5)
+    for host in "abcdef":
+        out.put(host)
+    out.error = DeliveryError("429", again=True, after=500)
+    out.after()
+    out.error = None
+    out.put("a", "resolve")
+    assert out.after(61) == []
+    out.put("z")
+    assert out.after(1) == [*opened("z"), "6 messages: 6 critical", "[resolved] a: resolve"]
+
+
+def test_a_digest_that_failed_can_be_retried(out):
+    out.receiver(per_minute=1)
+    first, _ = out.put("a"), out.put("b")
+    out.error = DeliveryError("400", again=False)
+    out.after()
+    (failed,) = out.listed(state="failed")
+    assert out.row(first)["digest"] == failed["_id"]
+    assert not notifications.retry(out.db, first, "ann", out.now)
+    assert notifications.retry(out.db, failed["_id"], "ann", out.now)
+    out.error = None
+    assert (out.after(60), out.last.id) == (["2 messages: 2 critical"], failed["_id"])
+
+
+def test_a_digest_has_a_largest_size(out, monkeypatch):
+    monkeypatch.setattr(digests, "MOST_FOLDED", 3)
+    out.receiver(per_minute=2)
+    for host, word in itertools.product("abc", ("opened", "resolve")):
+        out.put(host, word)
+    assert out.after() == ["3 messages: 2 critical, 1 resolved", "3 messages: 1 critical, 2 resolved"]
+
+
+def test_no_read_grows_with_what_was_sent(out, watched):
+    old = {"rule": "r", "receiver": "room", "alarm_id": "a", "state": "folded", "digest": "old", "order": 1.0}
+    first = out.row(out.put("a"))
+    out.db.notifications.insert_many(old | {"_id": f"n{n}", "created": first["created"]} for n in range(300))
+    out.put("a", to=""), out.put("b", to="other")
+
+    def read(db: Store):
+        notifications.due_lanes(db, NOW)
+        digests.is_crowded(db, ROOM, 10), digests.foldable(db, ROOM, ()), digests.unsent(db, ROOM)
+        for lane in (ROOM, Lane("rule", "r")):
+            assert notifications.claim(db, lane, NOW, 15.0, set())
+        for asked in ({"receiver": "other"}, {"digest": "new"}, {"state": "failed"}):
+            notifications.listing(db, NotificationQuery(**asked))
+
+    for asked, plan in plans(watched, read, "executionStats"):
+        assert max(*values(plan, "totalKeysExamined"), *values(plan, "totalDocsExamined")) <= 5, asked
