@@ -275,6 +275,23 @@ def coverable(
 _MOST_AT_ONCE = 10_000
 
 
+def for_grouping(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
+    """Return the open ones of these alarms (None: all), with their group and ``fields``. Raises StoreError."""
+    shown = {"open", "cause", "followers", *(name for name in fields if name in Alarm.__struct_fields__)}
+    # By ``_id`` alone: with ``open`` the planner may go through an index of all open alarms.
+    wanted = {"open": True} if alarm_ids is None else {"_id": {"$in": list(alarm_ids)}}
+    with store_errors("reading alarms"):
+        return [each for each in db[COLLECTION].find(wanted, sorted(shown), batch_size=_MOST_AT_ONCE) if each["open"]]
+
+
+def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
+    """Return the names and the state of some open alarms that follow one. Raises StoreError."""
+    shown = {"_id": False, **dict.fromkeys((*subject.ENTITY_NAMES, "state"), True)}
+    with store_errors("reading alarms"):
+        found = db[COLLECTION].find({"cause.alarm_id": alarm_id, "open": True}, shown, limit=most, hint="by_cause")
+        return sorted(found, key=lambda each: (each["component"], each.get("resource") or ""))
+
+
 def stored_field(name: str) -> str | None:
     """Return where an alarm stores a field of patterns, for ``narrowed``; None if the database cannot be asked."""
     first, *rest = name.split(".")

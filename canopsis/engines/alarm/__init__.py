@@ -22,6 +22,7 @@ from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Envelope, Suppression
 from canopsis.core.events.event import Action, Event
 from canopsis.core.rules.timing import delay, flapping, maintenance_window
+from canopsis.engines.alarm.grouping import Grouping
 from canopsis.engines.alarm.history import Past
 from canopsis.engines.alarm.timers import Timers
 from canopsis.engines.alarm.window_sweep import WindowSweep
@@ -109,6 +110,7 @@ class AlarmEngine(Engine):
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping.KIND)
         self._delays = LiveRules(delay.KIND)
         self._timers, self._sweep = Timers(self._rules), WindowSweep(self._windows)
+        self._grouping = Grouping()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event; write and tell what it changes. Raises StoreError before anything is remembered."""
@@ -129,12 +131,14 @@ class AlarmEngine(Engine):
                 continue
             own = event if past is None else past.identify(event)[0]
             effects.forward[place] = _let_pass(own, memory[own.entity_id], effects, now)
-        effects.write = work.writing.writes(events, [effects.forward[place] for place in acting])
+        effects.write = work.writing.writes(events, [effects.forward[place] for place in acting], now)
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Publish an event for each thing that is due to happen to an alarm by itself. Raises StoreError."""
-        return Effects(publish=to_the_chain([*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]))
+        placed, writes = self._grouping.beat(now, ctx)
+        timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
+        return Effects(publish=to_the_chain([*timed, *placed]), write=writes)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Forget the alarms of ``partitions``."""

@@ -11,13 +11,17 @@ from canopsis.core.alarms.alarm import Alarm, Step, builtins_of
 from canopsis.core.alarms.change import Change
 from canopsis.core.alarms.steps import Segment, folded
 from canopsis.core.events.event import Event
-from canopsis.store import alarm_steps, alarms
+from canopsis.core.grouping.node import READ
+from canopsis.store import alarm_steps, alarms, news
 from canopsis.store.mongo.operations import Guarded, Insert, Operation, Writes
 
 _ALWAYS = {"last_event", "events_count", "written_by"}
 """Fields that repeats move in memory alone: whenever anything is written they go along."""
 
 _FOLDED = {"steps", "older"}
+
+_REGROUPING = READ | {"open", "cause", "followers", "infos", "team", "owner"}
+"""Fields whose change may give an alarm, or others, another group."""
 
 
 MOST_STEPS = 1000
@@ -70,6 +74,7 @@ class Writing:
     def __init__(self, new_id: Callable[[], str]) -> None:
         self._pending: dict[str, _Pending] = {}
         self._segments = _Segments(new_id)
+        self._new_id = new_id
 
     def add(self, before: Alarm | None, change: Change) -> Alarm:
         """Take a change in; return the alarm as it is to be remembered."""
@@ -83,7 +88,7 @@ class Writing:
         work.steps += change.steps
         return alarm
 
-    def writes(self, events: Sequence[Event], after: Sequence[Event]) -> Writes:
+    def writes(self, events: Sequence[Event], after: Sequence[Event], now: float) -> Writes:
         """Return the writes, older steps first.
 
         ``events`` are all those of the batch that act on alarms, ``after`` the same as they go on.
@@ -96,7 +101,10 @@ class Writing:
             self._segments.fold(work.alarm, len(work.steps))
         segments = self._segments.inserts()
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
-        return older | {alarms.COLLECTION: [_operation(work) for work in works]}
+        writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
+        if moved := [work.alarm.id for work in works if not _REGROUPING.isdisjoint(work.fields)]:
+            writes[news.COLLECTION] = [news.posted(news.GROUPING, moved, self._new_id(), now)]
+        return writes
 
     def _sign(self, events: Sequence[Event], after: Sequence[Event]) -> None:
         """Note in each alarm all events of the batch on its entity: delivered again, they are known.

@@ -22,12 +22,10 @@ from canopsis.core.events.event import Event
 from canopsis.core.rules.timing import heartbeat
 from canopsis.engines.context.watching import Watching
 from canopsis.engines.context.writes import EntityWrites
+from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context, Effects, to_the_chain
-from canopsis.runtime.partitions.assignment import LIFE_SECONDS
 from canopsis.store import entities, entity_timers
-from canopsis.store.coordination import leases
 from canopsis.store.entity_timers import Progress
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document, Operation
 
 MOST_LOOKED = 3000
@@ -49,7 +47,7 @@ class EntityTimers:
         """Return the events that are due, and the writes that follow them. Raises StoreError."""
         renew = monotonic() - self._renewed >= RENEW_SECONDS
         progress = ctx.ask(entity_timers.progress, now, renew=renew)
-        if renew and self._is_upgrading(ctx):
+        if renew and is_upgrading(ctx):
             return Effects()
         self._renewed = monotonic() if renew else self._renewed
         self._watching.refresh(ctx)
@@ -64,10 +62,6 @@ class EntityTimers:
             effects.write = {entities.COLLECTION: self._of_heartbeats(now, ctx)}
         effects.afterwards = ({entities.COLLECTION: operations} if operations else {}) | entity_timers.advanced(advance)
         return effects
-
-    def _is_upgrading(self, ctx: Context) -> bool:
-        """Tell whether an older engine runs: it would refuse our events, and all that travel with them."""
-        return any(each.get("schema", 0) < migrations.VERSION for each in ctx.ask(leases.instances, LIFE_SECONDS))
 
     def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
         """Return due entities and what inherits their changes: so few that the workers keep up with other events."""

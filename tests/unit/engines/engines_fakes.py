@@ -16,7 +16,8 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import InternalMessage
-from canopsis.store import alarm_steps, alarms, entities, notifications, rules
+from canopsis.store import alarm_steps, alarms, entities, news, notifications, rules
+from canopsis.store.coordination import leases
 from canopsis.store.history import event_log, legacy_log
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Document
@@ -42,6 +43,9 @@ ANSWERS: dict[Callable[..., Any], str] = {
     entities.known: "known_entities",
     rules.changed: "changed_rules",
     notifications.told: "told_alarms",
+    news.unread: "unread_news",
+    leases.instances: "instances",
+    alarms.for_grouping: "grouped_alarms",
 }
 """What answers for each function of the store that engines ask."""
 
@@ -152,6 +156,15 @@ class FakeContext:
     def told_alarms(self, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
         self._read("told_alarms", *sorted(alarm_ids))
         return {pair for pair in self.told if pair[0] in alarm_ids}
+
+    def unread_news(self, *_arguments: Any) -> tuple[list[Any], list[Any]]:
+        return [], []
+
+    def instances(self, _age: float) -> list[Document]:
+        return []
+
+    def grouped_alarms(self, *_arguments: Any) -> list[Document]:
+        return []
 
     def _read(self, *what: Any):
         self.reads.append(what)

@@ -251,7 +251,7 @@ def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
     database.apply(engine().process(Batch([check(2, 0), disk, check(0, 1), cured]), database.context()))
     ctx = FakeContext(due=list(database.context().alarms.values()))
     effects = engine(resolve_delay=30, cancel_resolve_delay=90).beat(NOW, ctx)
-    assert ctx.reads == [("due_alarms", NOW), ("mistimed_alarms",), ("rules", "maintenance-window")]
+    assert [each for each in ctx.reads if each[0] != "rules"] == [("due_alarms", NOW), ("mistimed_alarms",)]
     assert effects.more is False
     events = [normalise(decode(message.body)[0], NOW) for message in effects.publish]
     assert all(isinstance(resolve, Resolve) for resolve in events)
@@ -503,7 +503,7 @@ def test_b4_both_in_one_batch():
 def test_b5_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segments():
     events = [check(at % 2 + 1, at / 10, f"e{at}") for at in range(1000)]
     effects = engine().process(Batch(events), FakeContext())
-    assert list(effects.write) == ["alarm_steps", "alarms"], "what an alarm points to is written first"
+    assert list(effects.write) == ["alarm_steps", "alarms", "news"], "what an alarm points to is written first"
     (insert,) = writes(effects)
     assert isinstance(insert, Insert)
     assert len(insert.document["steps"]) == KEPT + 1

@@ -361,7 +361,7 @@ class Worker(RuleBasedStateMachine):
 
     def _writes(self, effects: Effects) -> Iterator[tuple[str, Operation]]:
         """Yield single writes in the order of the runner: alarms wait for their steps, all else for alarms."""
-        order = sorted(effects.write, key=["alarm_steps", "alarms", "event_log"].index)
+        order = sorted(effects.write.keys() - {"news"}, key=["alarm_steps", "alarms", "event_log"].index)
         for collection in order:
             for operation in sorted(effects.write[collection], key=lambda each: isinstance(each, Insert)):
                 yield collection, operation
