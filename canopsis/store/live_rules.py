@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from math import inf
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar
 
 from canopsis.core.rules import table
-from canopsis.core.rules.rule import Rule
+from canopsis.core.rules.rule import DeclaredKind, Rule, parse
 from canopsis.core.rules.rule_set import Kind, RuleSet, make
+from canopsis.errors import InvalidRule
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 
@@ -88,3 +90,33 @@ class LiveKinds:
         """Return the rules of ``kind`` that are in force. Raises StoreError."""
         live: LiveRules[R, A] = self._kinds.setdefault(kind.name, LiveRules(kind))
         return live.current(asking)
+
+
+class LiveDeclared:
+    """What is stored of kinds that have no pattern, such as receivers. For one thread."""
+
+    def __init__(self, kinds: Sequence[DeclaredKind[Any]]) -> None:
+        self._kinds = {kind.name: kind for kind in kinds}
+        self._found: dict[str, dict[str, Any]] = {name: {} for name in self._kinds}
+        self._versions: dict[str, int] = {}
+        self._looked = -inf
+
+    def current(self, asking: Asking, *, fresh: bool = False) -> dict[str, dict[str, Any]]:
+        """Return them by kind and id, if ``fresh`` with every change up to now. Raises StoreError."""
+        if fresh or not 0 <= asking.now - self._looked < LOOK_SECONDS:
+            found = asking.ask(rules.changed, tuple(self._kinds), self._versions)
+            if found is not None:
+                self._found = {name: dict(_parsed(kind, found.of_kind[name])) for name, kind in self._kinds.items()}
+                self._versions = dict(found.versions)
+            self._looked = asking.now
+        return self._found
+
+
+def _parsed(kind: DeclaredKind[Any], documents: Sequence[object]) -> Iterator[tuple[str, Any]]:
+    for document in documents:
+        try:
+            found = parse(kind.struct, document)
+        except InvalidRule as error:
+            _LOG.warning("%s: left out: %s", kind.name, error)
+        else:
+            yield found.id, found

@@ -7,6 +7,7 @@ time, in a thread; the beat itself waits for nobody.
 from __future__ import annotations
 
 from canopsis.core.rules.notification import KIND
+from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import Threads
 from canopsis.engines.notification_sender.turns import Round
@@ -25,11 +26,12 @@ class NotificationSender(Engine):
         self._options = options
         self._threads = Threads(options.threads)
         self._rules = LiveRules(KIND)
+        self._dispatcher = Dispatcher(self._rules)
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Start turns. Raises StoreError."""
+        """Start turns, and fill the outbox. Raises StoreError."""
         self._start_turns(now, ctx)
-        return Effects()
+        return self._dispatcher.beat(now, ctx)
 
     @property
     def is_idle(self) -> bool:

@@ -7,13 +7,16 @@ from typing import Any
 from canopsis.core.entities.entity import id_of
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.notification import KIND
 from canopsis.core.rules.rule import parse
+from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.registry import registry
 from canopsis.ids import new_id
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.pipeline import Pipeline, Stage
 from canopsis.store import alarms, entities, notifications, rules
+from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store
 
@@ -38,6 +41,8 @@ class Clockwork:
         self._engines = {name: registry()[name].engine({}, 1) for name in ORDER}
         stages = [Stage(self._engines[name], "events", ORDER[at + 1 : at + 2]) for at, name in enumerate(ORDER)]
         self._pipeline = Pipeline(stages)
+        self.beats = {name: self._engines[name].beat for name in ("context", "alarm")}
+        self.beats["dispatcher"] = Dispatcher(LiveRules(KIND)).beat
 
     def save(self, kind: str, name: str, **fields: Any):
         """Store a rule, and wait until it is in force."""
@@ -71,20 +76,20 @@ class Clockwork:
     def send(self, *raws: dict[str, Any]):
         events = [normalise({"event_id": new_id(self.now)} | raw, self.now) for raw in raws]
         outcome = self._pipeline.run({ORDER[0]: Batch(events)}, StoreContext(self.db, self.now))
-        assert outcome.dead == []
+        assert outcome.dead == [], outcome.dead
         self.dropped += [drop.reason for _, drop in outcome.drop]
         write.apply(self.db, outcome.write)
 
     def wait(self, seconds: float):
         """Move the clock, and beat until nothing is left to do."""
         self.now += seconds
-        for _ in range(10):
-            if not sum(map(self.beat, ("context", "alarm"))):
+        for _ in range(20):
+            if not sum(map(self.beat, self.beats)):
                 return
         raise AssertionError("the beats do not come to rest")
 
     def beat(self, engine: str) -> bool:
-        effects = self._engines[engine].beat(self.now, StoreContext(self.db, self.now))
+        effects = self.beats[engine](self.now, StoreContext(self.db, self.now))
         write.apply(self.db, effects.write)
         raws = [raw for message in effects.publish for raw in decode(message.body)]
         write.apply(self.db, effects.afterwards)

@@ -1,0 +1,219 @@
+"""Storms through the engines over a real database: which lines are left, and who gets which message."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import msgspec
+import pytest
+from clockwork import Clockwork
+
+from canopsis.core.notifying.notice import Heard
+from canopsis.core.rules.notification import USUAL
+from canopsis.runtime.context import StoreContext
+from canopsis.store import alarms, news, notices, notifications
+from canopsis.store.mongo import write
+
+SWITCHES = [f"sw-par-{number:02}" for number in range(1, 7)]
+HOSTS = {f"host{number:03}": SWITCHES[0] if number < 60 else SWITCHES[1 + number % 5] for number in range(300)}
+SERVICES = [f"check{number}" for number in range(8)]
+ALL = {"connector": "icinga"}
+
+
+class Site(Clockwork):
+    """A site with a pager, and one rule that pages for every problem."""
+
+    def __init__(self, db):
+        super().__init__(db)
+        self._read = 0
+        self.save("receiver", "pager", notifier="webhook", settings={"url": "http://127.0.0.1/"})
+        self.save("notification-rule", "page", pattern=ALL | {"state": {"$gt": 0}}, to=["pager"])
+
+    def checks(self, state: int, names: Iterable[str], **fields):
+        self.send(*(self.event(name, state=state, **fields) for name in names))
+
+    def know_the_network(self, switches: Iterable[str] = SWITCHES):
+        self.checks(0, SWITCHES)
+        for switch in switches:
+            self.checks(0, (host for host in HOSTS if HOSTS[host] == switch), parents=[switch])
+
+    def run(self, seconds: int):
+        for _ in range(seconds):
+            self.wait(1)
+
+    def lines(self) -> dict[str, int]:
+        """Return the burning alarms that follow none, each with the number of its followers."""
+        found = self.db[alarms.COLLECTION].find({"open": True, "state": {"$gt": 0}, "cause": None})
+        names = (("/".join(filter(None, (each["component"], each["resource"]))), each) for each in found)
+        return {name: (each["followers"] or {}).get("alarms", 0) for name, each in names}
+
+    def messages(self) -> list[str]:
+        """Return receiver and subject of each message since the last call."""
+        rows = list(self.db[notifications.COLLECTION].find(sort=[("order", 1)]))
+        fresh, self._read = rows[self._read :], len(rows)
+        self.last = [USUAL.message(each["_id"], msgspec.json.decode(each["alert"])) for each in fresh]
+        return sorted(f"{row['receiver']}: {message.subject}" for row, message in zip(fresh, self.last, strict=True))
+
+
+@pytest.fixture
+def site(store):
+    return Site(store)
+
+
+def behind(switch: str, services: int = 8) -> list[str]:
+    hosts = [host for host in HOSTS if HOSTS[host] == switch]
+    return [*(f"{host}/{service}" for host in hosts for service in SERVICES[:services]), *hosts]
+
+
+def test_a_dead_switch_is_one_line_one_message_and_one_at_the_end(site):
+    site.know_the_network()
+    site.checks(1, ["host001/check7"])
+    site.wait(3600)
+    assert site.messages() == ["pager: [warning] host001/check7: opened"]
+    storm = [name for name in behind("sw-par-01") if name != "host001/check7"]
+    site.checks(2, storm[:300])
+    site.run(2)
+    site.checks(2, [*storm[300:], "sw-par-01", "host299/check0"])
+    site.run(1)
+    assert site.lines() == {"sw-par-01": 539, "host299/check0": 0, "host001/check7": 0}
+    site.run(6)
+    assert site.messages() == [
+        "pager: [critical] host299/check0: opened",
+        "pager: [critical] sw-par-01 is down; 60 hosts and 539 alarms behind it",
+    ]
+    assert site.last[0].text.endswith("and 519 more")
+    site.checks(0, ["sw-par-01"])
+    site.run(10)
+    site.checks(0, storm)
+    site.run(1)
+    site.wait(49)
+    site.wait(60)
+    assert site.messages() == ["pager: [resolved] sw-par-01 is over; none of 539 alarms behind it still burning"]
+    assert site.lines() == {"host299/check0": 0, "host001/check7": 0}
+    assert site.db[notices.COLLECTION].count_documents({"over": {"$ne": True}}) == 2
+    assert site.db[news.COLLECTION].count_documents({}) == 0
+
+
+def test_what_burns_on_after_its_cause_is_a_line_and_a_message_though_the_group_was_acknowledged(site):
+    site.checks(2, ["web", "web/http", "web/disk"])
+    site.run(6)
+    assert site.messages() == ["pager: [critical] web is down; 2 alarms behind it"]
+    for name in ("web", "web/http", "web/disk"):
+        site.act("ack", name)
+    site.checks(0, ["web", "web/http"])
+    site.run(1)
+    site.wait(60)
+    site.run(1)
+    assert site.lines() == {"web/disk": 0}
+    assert site.steps()[2:] == ["join 2", "ack 2", "leave 2", "ackremove 2"]
+    assert site.messages() == [
+        "pager: [critical] web/disk: opened",
+        "pager: [resolved] web is over; 1 of 2 alarms behind it still burning",
+    ]
+
+
+@pytest.mark.parametrize("by", ["parents", "rule"])
+def test_a_database_that_forty_services_need(site, by):
+    shops = [f"app{number}/shop" for number in range(40)]
+    cause, fields = ("db1", {"parents": ["db1"]}) if by == "parents" else ("db1/sql", {})
+    site.save("grouping-rule", "db", by="cause", pattern={"resource": "shop"}, cause={"resource": "sql"})
+    site.checks(2, shops, **fields)
+    site.run(2)
+    site.checks(2, [cause, "app3/disk"])
+    site.run(6)
+    assert site.lines() == {cause: 40, "app3/disk": 0}
+    said = "db1 is down; 40 hosts and 40 alarms behind it"
+    said = said if fields else "db1/sql is critical; 40 hosts and 40 alarms with it"
+    assert site.messages() == ["pager: [critical] app3/disk: opened", f"pager: [critical] {said}"]
+
+
+def test_a_poller_that_loses_its_network(site):
+    site.save("grouping-rule", "poller", by="field", pattern=ALL, same=["connector_name"], within="1m", at_least=20)
+    site.checks(2, ["far/disk"], connector_name="poller2")
+    for part in range(3):
+        site.checks(2, (f"h{part}{number}{service}" for number in range(10) for service in ("", "/ping")))
+        site.run(1)
+    site.run(5)
+    assert sorted(site.lines().values()) == [0, 59]
+    assert len(site.messages()) == 2
+    site.wait(120)
+    site.checks(2, ["later/disk"])
+    site.run(6)
+    assert site.messages() == ["pager: [critical] later/disk: opened"]
+
+
+def test_two_causes_at_once_are_two_lines_and_two_messages_whenever_the_engines_restart(site):
+    site.know_the_network(SWITCHES[:2])
+    one, two = ([*behind(switch, 1), switch] for switch in SWITCHES[:2])
+    site.checks(2, sorted([*one, *two]))
+    for _ in range(7):
+        site.restart()
+        site.run(1)
+    assert site.lines() == {"sw-par-01": 120, "sw-par-02": 96}
+    assert [each[:36] for each in site.messages()] == [f"pager: [critical] {name} is down;" for name in SWITCHES[:2]]
+    site.checks(0, one)
+    site.wait(60)
+    assert site.lines() == {"sw-par-02": 96}
+    assert [each[:27] for each in site.messages()] == ["pager: [resolved] sw-par-01"]
+
+
+def test_each_team_hears_once_of_a_cause_that_is_not_its_own(site):
+    site.delete("notification-rule", "page")
+    for team in ("dba", "web"):
+        site.save("contact", team, to=[f"{team}@example.org"])
+        site.checks(2, (f"{team}{number}/up" for number in range(5)), team=team, parents=["sw"])
+        site.checks(0, (f"{team}{number}/up" for number in range(5)))
+    site.wait(60)
+    site.save("notification-rule", "teams", pattern={"resource": "up", "state": 2}, to=["alarm:team"])
+    site.checks(2, ["sw", *(f"{team}{number}/up" for team in ("dba", "web") for number in range(5))])
+    site.run(6)
+    said = "[critical] sw is down; 10 hosts and 10 alarms behind it"
+    assert site.messages() == [f"dba@example.org: {said}", f"web@example.org: {said}"]
+
+
+def test_an_operator_puts_the_cause_right(site):
+    site.checks(2, ["web", "web/http", "ups/battery"])
+    site.run(1)
+    site.act("group", "web", cause=site.alarm("ups/battery")["_id"])
+    site.act("ungroup", "web/http")
+    site.run(1)
+    assert site.lines() == {"ups/battery": 1, "web/http": 0}
+    assert site.alarm("ups/battery")["followers"].items() >= {"by": "hand", "detail": "ann"}.items()
+
+
+def test_no_message_leaves_while_grouping_is_behind(site):
+    site.checks(2, ["web/http", "web/disk", "web"])
+    site.now += 6
+    site.beat("dispatcher")
+    assert site.messages() == []
+    site.run(1)
+    assert site.messages() == ["pager: [critical] web is down; 2 alarms behind it"]
+
+
+@pytest.mark.parametrize("written", [0, 1, 2])
+def test_a_dispatcher_that_dies_between_its_writes_sends_each_message_once(site, written):
+    site.checks(2, ["web/http", "web"])
+    site.run(4)
+    site.now += 1
+    effects = site.beats["dispatcher"](site.now, StoreContext(site.db, site.now))
+    assert list(effects.write) == [notices.COLLECTION, notifications.COLLECTION]
+    write.apply(site.db, dict(list(effects.write.items())[:written]))
+    site.checks(0, ["web/http"])
+    site.restart()
+    site.run(2)
+    assert site.messages() == ["pager: [critical] web is down; 1 alarm behind it"]
+    site.checks(0, ["web"])
+    site.wait(60)
+    assert len(site.messages()) == 1
+
+
+def test_whom_an_operator_sent_an_alarm_hears_of_its_end_without_any_rule(site):
+    site.delete("notification-rule", "page")
+    site.check(2)
+    heard = Heard(site.alarm()["_id"], "click", to=("pager",))
+    news.add(site.db, news.posted(news.NOTICES, [heard], "click", site.now))
+    site.run(1)
+    site.act("comment", output="looking")
+    site.check(0)
+    site.wait(60)
+    assert [each.rpartition(": ")[2] for each in site.messages()] == ["opened", "comment", "resolve"]
