@@ -185,17 +185,17 @@ class _Turn:
         notice.level = min(notice.level, len(delays))
         if notice.level_at is None:
             # A problem that came back starts its clocks anew.
-            notice.level_at = notice.told_at = now
+            notice.level_at = notice.urged_at = now
         so_far = self._audience([each for level in levels[: notice.level + 1] for each in level])
         self._introduce(so_far)
         while notice.level < len(delays) and (not notice.told or now >= notice.level_at + delays[notice.level]):
-            notice.level, notice.level_at = notice.level + 1, now
+            notice.level, notice.level_at, notice.urged_at = notice.level + 1, now, now
             self._address((ESCALATED,), self._audience(levels[notice.level]))
-        if rule.act.repeat and notice.told_at is not None and now >= notice.told_at + rule.act.repeat:
+        if rule.act.repeat and now >= notice.urged_at + rule.act.repeat:
             self._address((REPEATED,), so_far)
-            notice.told_at = now
+            notice.urged_at = now
         times = [notice.level_at + delay for delay in delays[notice.level : notice.level + 1]]
-        times += [notice.told_at + rule.act.repeat] if rule.act.repeat and notice.told_at is not None else []
+        times += [notice.urged_at + rule.act.repeat] if rule.act.repeat else []
         is_gap = any(each.reason == "gap" for each in so_far.missing)
         notice.wake_at = min([*times, *([now + LOOK_AGAIN] if is_gap or not notice.told else [])], default=None)
 

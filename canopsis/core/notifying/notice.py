@@ -43,8 +43,8 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     It is ``armed`` once something has happened that the rule is for; the problem has lasted ``since``, and its group
     changed at ``regrouped``. While it is folded into the notice of its cause, that is its ``under``, and ``names``
     say whom its alarm belongs to. Those ``told`` last heard of ``state``, at ``told_at``. It has escalated to
-    ``level`` at ``level_at``. ``count`` numbers its messages; ``events`` are those that it has told of.
-    ``sending`` are messages that may not be in the outbox yet.
+    ``level`` at ``level_at``, and counts the time to a reminder from ``urged_at``. ``count`` numbers its messages;
+    ``events`` are those that it has told of. ``sending`` are messages that may not be in the outbox yet.
     """
 
     id: str = msgspec.field(name="_id")
@@ -60,6 +60,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     told_at: float | None = None
     level: int = 0
     level_at: float | None = None
+    urged_at: float = 0.0
     count: int = 0
     events: list[str] = msgspec.field(default_factory=list)
     log: list[Entry] = msgspec.field(default_factory=list)
