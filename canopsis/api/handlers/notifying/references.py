@@ -6,11 +6,13 @@ from collections.abc import Callable, Iterator, Sequence
 
 from canopsis.api.handlers.rules import stored_rule, stored_rules
 from canopsis.api.http.call import Call
+from canopsis.core.notifying import who
 from canopsis.core.notifying.addresses import address_of
 from canopsis.core.rules import mail_server, notification
 from canopsis.core.rules.notifying import contact, receiver
 from canopsis.errors import InputError, bounded
 from canopsis.notifiers import mail
+from canopsis.store.live_rules import LiveDeclared
 from canopsis.store.mongo.operations import Document
 
 Reference = tuple[str, str]
@@ -24,9 +26,7 @@ def demand_known(call: Call, addresses: Sequence[str], field: str) -> None:
         if named is None or stored_rule(call, *named) is not None:
             continue
         kind, name = named
-        allowed = (
-            f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
-        )
+        allowed = f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
         if kind == mail_server.KIND.name:
             allowed = f"a mail address once the site has a mail server: make it first (kind: {kind}, id: {name})"
         raise InputError(f"{field}[{place}]", text, allowed)
@@ -43,6 +43,11 @@ def demand_unused(call: Call, kind: str, item_id: str) -> None:
     if using:
         allowed = f"a {_noun(kind)} that nothing uses; first change {bounded(', '.join(sorted(using)))}"
         raise InputError("id", item_id, allowed)
+
+
+def directory(call: Call) -> who.Directory:
+    """Return what addresses name now. Raises StoreError."""
+    return who.Directory.of(LiveDeclared(who.KINDS).current(call))
 
 
 def _noun(kind: str) -> str:

@@ -29,10 +29,11 @@ _SAMPLE = Alarm(
 )
 
 
-class Queued(msgspec.Struct):
-    """The test message: ``GET /api/v1/notifications/ID`` shows its result."""
+class Queued(msgspec.Struct, omit_defaults=True):
+    """A test message, and the ``receiver`` that it is for: ``GET /api/v1/notifications/ID`` shows its result."""
 
     notification_id: str
+    receiver: str = ""
 
 
 def queue_test(call: Call, rule: str, receivers: Sequence[str] = ("",), output: str = _SAMPLE.output) -> list[Queued]:
@@ -46,4 +47,4 @@ def queue_test(call: Call, rule: str, receivers: Sequence[str] = ("",), output: 
     writes = [notifications.waiting(rule, alert, [TEST], now, receiver) for receiver in receivers]
     for write in writes:
         call.ask(notifications.add, write)
-    return [Queued(write.document["_id"]) for write in writes]
+    return [Queued(write.document["_id"], receiver) for write, receiver in zip(writes, receivers, strict=True)]

@@ -11,18 +11,18 @@ import msgspec
 from flask import Response
 
 from canopsis.api.handlers.notifying.notifier_settings import crud_with_settings, demand_complete, demand_settings
-from canopsis.api.handlers.notifying.references import demand_known
+from canopsis.api.handlers.notifying.references import demand_known, directory
 from canopsis.api.handlers.notifying.sample_message import Queued, queue_test
 from canopsis.api.handlers.rule_trials import MOST_TRIED, TrialBody, TrialRoute
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.http.responses import many, one
+from canopsis.api.http.responses import many
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import standing_alert
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import RuleSet
-from canopsis.errors import InputError, RuleFailure
+from canopsis.errors import InputError, RequestError, RuleFailure
 from canopsis.notifiers.notifier import notifiers
 from canopsis.store import alarms
 from canopsis.store.mongo.operations import Document
@@ -120,14 +120,25 @@ def _told(telling: Telling, alert: Mapping[str, Any]) -> Told:
 
 @resource.post(
     "/notification-rules/<rule_id>/test",
-    "Send a test message with a stored rule.",
+    "Send a test message with a stored rule, to all that its `to` means now.",
     role="admin",
     verb="update",
     segments=RULES.thing.segments,
     answer=Queued,
-    answers={202: "The message is queued; its notification shows the result.", 404: RULES.thing.none},
+    answers={
+        202: "A message is queued for each receiver; its notification shows the result.",
+        404: RULES.thing.none,
+        409: "The `to` of the rule means nobody now.",
+    },
 )
 def test(call: Call) -> Response:
-    """Put a message into the outbox, of an alarm that is none."""
-    (queued,) = queue_test(call, RULES.thing.find(call)["id"])
-    return one(queued, status=202)
+    """Put messages into the outbox, of an alarm that is none."""
+    rule = RULES.thing.find(call)
+    if not rule.get("to"):
+        return many(queue_test(call, rule["id"]), status=202)
+    audience = directory(call).audience(rule["to"], (), call.now)
+    if not audience.destinations:
+        why = "; ".join(each.text for each in audience.missing) or "its contacts only name each other"
+        detail = f"the rule {rule['id']} reaches nobody now: {why}. Change its to, or test a receiver by itself"
+        raise RequestError(409, detail, {"field": "to", "value": ", ".join(rule["to"])})
+    return many(queue_test(call, rule["id"], [*audience.destinations]), status=202)

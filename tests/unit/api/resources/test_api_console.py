@@ -90,7 +90,8 @@ def helps(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterator[str
     for field in schema.get("properties", {}).values():
         if not field.get("deprecated"):
             yield from (field[name] for name in ("title", "description") if name in field)
-            for inner in field.get("items", {}).get("anyOf", []):
+            items = field.get("items", {})
+            for inner in items.get("anyOf", [items]):
                 yield from helps(inner, schemas)
 
 

@@ -24,6 +24,12 @@ FACTS = {"rev": 1, "author": "a", "created": TIME, "updated": TIME, "counts": {"
 SETTINGS = {"url": "https://chat.example.org/hooks/T0KEN", "headers": {"Authorization": "S3CRET"}}
 HIDDEN = {"url": f"https://chat.example.org/{MASK}", "headers": {"Authorization": MASK}}
 
+DIRECTORY = {
+    "receiver": [{"id": "chat", "notifier": "webhook", "settings": SETTINGS}],
+    "contact": [{"id": "ann", "to": ["ann@example.org", "chat"]}],
+    "rota": [{"id": "ops", "members": ["ann"], "start": "2001-01-01T00:00:00Z"}],
+}
+
 
 def rule(name: str = "r", **fields: Any) -> Document:
     base = {"id": name, "pattern": {"component": "web1"}, "on": ["opened", "resolve"], "notifier": "webhook"}
@@ -42,7 +48,7 @@ def stored(api):
         notification_rules.RULES.thing.get: lambda name: next(
             (notifier_settings.shown(each | FACTS) for each in found if each["id"] == name), None
         ),
-        rules.changed: lambda _kinds, _known: Rules({}, {"notification-rule": found}),
+        rules.changed: lambda _kinds, _known: Rules({}, {"notification-rule": found} | DIRECTORY),
         alarms.by_ids: lambda ids: [stored_alarm()] if "a1" in ids else [],
         notifications.add: lambda _write: None,
     }
@@ -102,6 +108,18 @@ def test_a_test_message_goes_by_the_outbox(api, stored):
     assert (write.document["rule"], write.document["happened"], write.document["wake_at"]) == ("r", ["test"], NOW)
     assert api.post(f"{PATH}/none/test").status_code == 404
     assert api.post(f"{PATH}/r/test", role="operator").status_code == 403
+
+
+def test_a_test_message_goes_to_all_that_the_addresses_mean_now(api, stored):
+    stored.append({"id": "ops", "pattern": {"state": 2}, "to": ["chat", "rota:ops", "rota:ops/2"]})
+    stored.append({"id": "void", "pattern": {"state": 2}, "to": ["rota:ops/2", "alarm:team"]})
+    queued = api.post(f"{PATH}/ops/test").json["data"]
+    rows = [write.document for (write,) in api.database.calls_of(notifications.add)]
+    assert queued == [{"notification_id": each["_id"], "receiver": each["receiver"]} for each in rows]
+    assert [(each["rule"], each["receiver"]) for each in rows] == [("ops", "chat"), ("ops", "ann@example.org")]
+    answer = api.post(f"{PATH}/void/test")
+    assert answer.status_code == 409
+    assert "nobody is on call for rota:ops/2; alarm:team names nobody" in answer.json["detail"]
 
 
 def test_the_kinds_of_notifiers_tell_their_settings(api):
