@@ -102,7 +102,8 @@ class _Outbox:
         for each in met:
             if each.rule.id not in telling and each.rule.id not in names and RESOLVED not in words:
                 verdict = stages.held(Trial(each, alert, -inf, self._now)) or Verdict("unstable")
-                self._effects.envelope.note(event, Decision("notification", "held", each.rule.id, verdict.text))
+                why = verdict.text, verdict.reason, verdict.detail
+                self._effects.envelope.note(event, Decision("notification", "held", each.rule.id, *why))
         return Heard(alert["alarm_id"], event.event_id, words, names, (), alert["state"], self._now)
 
     def _write(self, ready: Matched, event: Event, alert: Alert) -> None:

@@ -32,12 +32,17 @@ class Suppression(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An engine's decision about an event, with the rule and the reason."""
+    """An engine's decision about an event, with the rule and the reason.
+
+    Where the reason is one of a known few, ``code`` is its word and ``detail`` what it names: these can be translated.
+    """
 
     engine: str
     what: str
     rule: str = ""
     reason: str = ""
+    code: str = ""
+    detail: str = ""
 
 
 @dataclass(slots=True)

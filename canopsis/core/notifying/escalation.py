@@ -78,6 +78,14 @@ def advance(notice: Notice, case: Case) -> list[Letter]:
     return turn.letters
 
 
+def due_times(notice: Notice, telling: Telling) -> list[float]:
+    """Return when the next escalation and the next reminder are due, of those that are to come."""
+    if notice.level_at is None:
+        return []
+    times = [notice.level_at + delay for delay in telling.escalate[notice.level : notice.level + 1]]
+    return [*times, notice.urged_at + telling.repeat] if telling.repeat else times
+
+
 @dataclass(slots=True)
 class _Turn:
     notice: Notice
@@ -194,8 +202,7 @@ class _Turn:
         if rule.act.repeat and now >= notice.urged_at + rule.act.repeat:
             self._address((REPEATED,), so_far)
             notice.urged_at = now
-        times = [notice.level_at + delay for delay in delays[notice.level : notice.level + 1]]
-        times += [notice.urged_at + rule.act.repeat] if rule.act.repeat else []
+        times = due_times(notice, rule.act)
         is_gap = any(each.reason == "gap" for each in so_far.missing)
         notice.wake_at = min([*times, *([now + LOOK_AGAIN] if is_gap or not notice.told else [])], default=None)
 
