@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 from itertools import islice, takewhile
@@ -11,25 +11,19 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 import msgspec
-from icalendar import Event, Timezone, vRecur, vText
+from icalendar import Timezone, vRecur, vText
 
+from canopsis.core.calendars.writing import NO_END, OURS, event_of, file_of
 from canopsis.core.maintenance.periods import Window, recurrence_of
 from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE
 from canopsis.core.schedules.recurrence import Recurrence
 from canopsis.core.schedules.schedule import skipped_starts
 from canopsis.core.schedules.zones import latest, local, zone_of
 
-OURS = "@canopsis"
-"""What follows the id of a window in its UID."""
-
 OWN = "X-CANOPSIS-WINDOW"
 OWN_FIELDS = ("hosts", "entities", "pattern", "type", "priority", "requested_by", "timezone")
 """What iCalendar has no property for: ``OWN`` holds these as JSON."""
 
-NO_END = datetime(2199, 12, 31, tzinfo=UTC)
-"""The end of a pause that has none: an event without an end would last no time."""
-
-_HEAD = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Canopsis//Maintenance//EN\r\nX-WR-CALNAME:Canopsis maintenance\r\n"
 _MOST_SKIPPED = 5000
 _MOST_NAMED = 10
 _ZONE_YEARS = 30
@@ -42,7 +36,7 @@ def calendar_of(windows: Sequence[Window], now: float) -> str:
     last = datetime.fromtimestamp(now, UTC).year + _ZONE_YEARS
     zones = [_zone(name, min(first, last) - 1, last) for name in sorted({each["timezone"] for each in recurring})]
     events = [event_of(_texts_of(each) | times_of(each)) for each in windows]
-    return "".join([_HEAD, *zones, *events, "END:VCALENDAR\r\n"])
+    return file_of("Maintenance", "Canopsis maintenance", [*zones, *events])
 
 
 @lru_cache(100)
@@ -55,16 +49,6 @@ def _zone(name: str, first_year: int, last_year: int) -> str:
         for start in (part["DTSTART"], *(part["RDATE"].dts if "RDATE" in part else ())):
             start.dt -= jump
     text: str = zone.to_ical().decode()
-    return text
-
-
-def event_of(properties: Mapping[str, object]) -> str:
-    """Return the text of an event with those of these properties that are not empty."""
-    event = Event()
-    for name, value in properties.items():
-        if value:
-            event.add(name, value)
-    text: str = event.to_ical().decode()
     return text
 
 

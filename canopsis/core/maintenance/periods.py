@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.schedules.recurrence import Recurrence
-from canopsis.core.schedules.schedule import Period, Schedule
+from canopsis.core.schedules.schedule import Period, Schedule, derived_id, once
 from canopsis.core.schedules.zones import earliest, local, zone_of
 
 Window = Mapping[str, Any]
@@ -22,7 +22,6 @@ TIMES = ("start", "stop", "rrule", "timezone", "exceptions", "enabled")
 """The fields of a window that say when it applies."""
 
 _REMEMBERED = 20_000
-_LONGEST_ID = 64
 _NEVER = Schedule(None, datetime.fromtimestamp(0, UTC))
 
 _recurring = lru_cache(_REMEMBERED)(Schedule)
@@ -68,16 +67,6 @@ def recurrence_of(window: Window) -> Recurrence:
     """Return the local starts of a recurring window, with those that its exceptions skip."""
     zone = zone_of(window.get("timezone", "UTC"))
     return Recurrence(window["rrule"], local(window["start"].timestamp(), zone), zone)
-
-
-def once(window: Window) -> dict[str, Any]:
-    """Return a window without its recurrence."""
-    return {name: value for name, value in window.items() if name not in ("rrule", "exceptions")}
-
-
-def derived_id(window_id: str, suffix: str) -> str:
-    """Return the id of a window that stands for one period of another."""
-    return window_id[: _LONGEST_ID - len(suffix)] + suffix
 
 
 def ended(window: Window, now: float) -> list[dict[str, Any]]:

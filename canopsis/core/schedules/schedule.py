@@ -7,10 +7,10 @@ they jump, and keeps its length.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from math import inf
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 from canopsis.core.schedules.recurrence import Recurrence
@@ -23,6 +23,8 @@ _HORIZON = 32_503_680_000.0
 
 _MARGIN = timedelta(hours=3)
 """More than clocks change by."""
+
+_LONGEST_ID = 64
 
 _EXCEPTIONS = "a day (2026-12-25), days (2026-12-24/2027-01-02) or the local start of a period (2026-12-25T22:00)"
 
@@ -101,6 +103,16 @@ class Schedule:
         stop = latest(wall + self._length, self._zone)
         is_swallowed = is_skipped(wall, self._zone) and earliest(wall + self._length, self._zone) <= start
         return Period(start, start + self._length.total_seconds() if is_swallowed else stop)
+
+
+def once(rule: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fields of a rule without its recurrence."""
+    return {name: value for name, value in rule.items() if name not in ("rrule", "exceptions")}
+
+
+def derived_id(rule_id: str, suffix: str) -> str:
+    """Return the id of a rule that stands for one period of another."""
+    return rule_id[: _LONGEST_ID - len(suffix)] + suffix
 
 
 def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, datetime]:

@@ -13,8 +13,9 @@ from msgspec import Meta
 from canopsis.api.handlers.maintenance.windows import checked, find, get_all
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import many, partly
+from canopsis.core.calendars.entries import Entry
 from canopsis.core.maintenance.calendar_export import calendar_of
-from canopsis.core.maintenance.calendar_import import PART, Entry, entries_of, window_of
+from canopsis.core.maintenance.calendar_import import PART, entries_of, window_of
 from canopsis.core.parameters import text
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.timing.maintenance_window import KIND, MOST_LISTED, MaintenanceWindow

@@ -1,13 +1,13 @@
 """Finds the events of an iCalendar file, and the zones of their times.
 
 The library gets one event at a time, so a broken one spoils no other. It never sees a VTIMEZONE: it would remember
-that zone for every later file, and a window needs a zone with a name anyway.
+that zone for every later file, and a schedule needs a zone with a name anyway.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from datetime import date, datetime, time
 from zoneinfo import ZoneInfo
@@ -15,7 +15,6 @@ from zoneinfo import ZoneInfo
 from icalendar.parser import Contentlines
 from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 
-from canopsis.core.maintenance.calendar_export import OWN
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
@@ -25,7 +24,7 @@ TIME_LINES = ("DTSTART", "DTEND", "DURATION", "RRULE", "EXRULE", "RDATE", "EXDAT
 
 _FILE = "a whole iCalendar file, from BEGIN:VCALENDAR to END:VCALENDAR"
 _ZONE_PARAMETER = re.compile(r";\s*TZID\s*=", re.IGNORECASE)
-_READ = ("BEGIN", "END", "UID", "SEQUENCE", "STATUS", "SUMMARY", "DESCRIPTION", OWN)
+_READ = ("BEGIN", "END", "UID", "SEQUENCE", "STATUS", "SUMMARY", "DESCRIPTION")
 _MOST_PREFIXES = 5
 
 ZONE = "X-TZID"
@@ -76,13 +75,16 @@ def _named(name: str) -> ZoneInfo | None:
     return None
 
 
-def read(content: str, timezone: str) -> CalendarFile:
-    """Return what a file holds; its own default zone wins over ``timezone``. Raises InputError."""
+def read(content: str, timezone: str, more: Collection[str] = ()) -> CalendarFile:
+    """Return what a file holds; its own default zone wins over ``timezone``. Raises InputError.
+
+    ``more`` are the properties to keep beside times and texts.
+    """
     found, zone_name = CalendarFile(timezone), ""
     event: list[str] = []
     for inside, name, value, line in _lines(content):
         if inside[-1] == "VEVENT":
-            event += _cleaned(name, line)
+            event += [line] if name in more else _cleaned(name, line)
             if name == "END":
                 found.events.append("\r\n".join(event))
                 event.clear()
@@ -100,7 +102,7 @@ def read(content: str, timezone: str) -> CalendarFile:
 
 
 def _cleaned(name: str, line: str) -> list[str]:
-    """Return a line of an event as the library can read it; nothing for one that a window has no use for."""
+    """Return a line of an event as the library can read it; nothing for one that nobody asked for."""
     _, colon, value = line.partition(":")
     if name in TIME_LINES and (value or not colon):
         # Exchange writes "BYDAY=MO, TU".

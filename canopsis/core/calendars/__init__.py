@@ -1,0 +1,1 @@
+"""Reads and writes iCalendar files (RFC 5545), for maintenance windows and for rotas."""
