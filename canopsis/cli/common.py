@@ -11,7 +11,8 @@ import signal
 import sys
 from collections.abc import Callable, Iterable, Sequence
 
-from canopsis.errors import CanopsisError, ConfigError, InputError
+from canopsis.errors import CanopsisError, ConfigError, InputError, SiteError
+from canopsis.formats.encodings import lines_of
 from canopsis.ops.prefix import Prefix, become_owner
 
 DONE = 0
@@ -66,6 +67,14 @@ def own_prefix() -> Prefix:
     prefix = Prefix.find()
     become_owner(prefix)
     return prefix
+
+
+def read_text(name: str) -> str:
+    """Return the text of a file, or of standard input for ``-``. Raises SiteError."""
+    try:
+        return "".join(lines_of(name))
+    except OSError as error:
+        raise SiteError(f"{name} cannot be read: {error.strerror or error}") from None
 
 
 def say(line: str) -> None:

@@ -24,6 +24,7 @@ COMMANDS = {
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "maintenance": SubCommand("daily.maintenance.verbs", "plan, preview, list or end maintenance windows"),
+    "on-call": SubCommand("daily.on_call", "show who is on call; stand in; import or export shifts"),
     "availability": SubCommand("daily.availability", "show how long a host or service was in each state"),
     "entities": SubCommand("daily.entities", "list, change, import or export hosts and services"),
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),

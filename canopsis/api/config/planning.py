@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
+from itertools import groupby
 from typing import Annotated, Any
 
 import msgspec
@@ -15,7 +16,7 @@ from canopsis.api.config.sections import Section, sections
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import encode
 from canopsis.core.config.differences import Difference, differences, is_same
-from canopsis.core.config.items import Item, as_json, defaults_of, item_of, kind_names
+from canopsis.core.config.items import NAME_EACH_OTHER, Item, as_json, defaults_of, item_of, kind_names
 from canopsis.core.config.plan import ItemChange, Plan
 from canopsis.core.config.references import demand_resolved
 from canopsis.errors import InputError, InvalidRule, RequestError
@@ -53,10 +54,16 @@ class Planner:
         self._admitted: dict[tuple[str, str], Call | str] = {}
         self._unchanged = self._spared = 0
         by_kind = _by_kind(wanted)
-        self.steps = [step for kind, items in by_kind.items() for step in self._writes(sections()[kind], items)]
+
+        def writes(kind: str, only: Collection[str] | None) -> Iterator[Step]:
+            return self._writes(sections()[kind], [each for each in by_kind[kind] if only is None or each.id in only])
+
+        def deletions(kind: str, _only: Collection[str] | None) -> Iterator[Step]:
+            return self._deletions(sections()[kind], {each.id for each in by_kind[kind]})
+
+        self.steps = list(_in_order(list(by_kind), writes))
         # Rules go before what they refer to.
-        for kind in reversed(by_kind) if wanted.prune else ():
-            self.steps += self._deletions(sections()[kind], {each.id for each in by_kind[kind]})
+        self.steps += _in_order(list(reversed(by_kind)), deletions) if wanted.prune else ()
 
     def plan(self) -> Plan:
         """Return what the steps change."""
@@ -159,6 +166,20 @@ class Planner:
             else:
                 del stored[key]
                 yield Step(ItemChange(section.name, key, "delete"), found=shown)
+
+
+def _in_order(kinds: Sequence[str], plan: Callable[[str, Collection[str] | None], Iterator[Step]]) -> Iterator[Step]:
+    """Yield the steps that ``plan`` finds for each kind and some of its ids; None stands for all.
+
+    Among kinds that name each other, what is refused is planned again as long as other steps succeed.
+    """
+    for is_mutual, group in groupby(kinds, NAME_EACH_OTHER.__contains__):
+        steps = [step for kind in group for step in plan(kind, None)]
+        while is_mutual and (good := [step for step in steps if step.change.action != "refuse"]):
+            yield from good
+            refused = groupby((step.change for step in steps if step.change.action == "refuse"), lambda one: one.kind)
+            steps = [step for kind, changes in refused for step in plan(kind, {each.id for each in changes})]
+        yield from steps
 
 
 def _by_kind(wanted: Wanted) -> dict[str, list[Item]]:

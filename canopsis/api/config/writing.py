@@ -27,14 +27,12 @@ def write(call: Call, steps: Sequence[Step], *, claim: bool) -> None:
     Raises StoreError: the parts before it are written.
     """
     good = (step for step in steps if step.change.action != "refuse")
-    groups = {key: list(group) for key, group in groupby(good, lambda step: (step.change.kind, step.parsed is None))}
+    groups = [(key, list(group)) for key, group in groupby(good, lambda step: (step.change.kind, step.parsed is None))]
     # Admitted before any write: the steps may change the roles of who asks.
-    calls = {
-        (kind, deletes): sections()[kind].admitted(call, "DELETE" if deletes else "PUT") for kind, deletes in groups
-    }
-    for (kind, deletes), own in calls.items():
+    calls = [sections()[kind].admitted(call, "DELETE" if deletes else "PUT") for (kind, deletes), _ in groups]
+    for ((kind, deletes), group), own in zip(groups, calls, strict=True):
         section = sections()[kind]
-        for part in _parts(groups[kind, deletes]):
+        for part in _parts(group):
             handler = partial(_delete, section, part) if deletes else partial(_put, section, part, claim)
             audit.followed(replace(own, endpoint=replace(own.endpoint, handler=handler), changes={}))
 

@@ -14,6 +14,8 @@ from canopsis.store.mongo.query import Page
 ENDLESS = "canopsis.endless"
 """What the environment of a request has whose answer comes in pieces, without an end."""
 
+CALENDAR = "text/calendar"
+
 
 def root_of(path: str) -> str:
     """Return how the page at ``path`` names the beginning of the site: a proxy may serve it below a path of its own."""
@@ -40,6 +42,12 @@ def encode(value: object) -> bytes:
 def bare(data: object) -> Response:
     """Return an answer in the form of another product."""
     return Response(_ENCODER.encode(data), content_type="application/json")
+
+
+def calendar(content: str, name: str) -> Response:
+    """Return an iCalendar file; ``name`` is an id."""
+    headers = {"Content-Disposition": f'attachment; filename="{name}.ics"'}
+    return Response(content, content_type=f"{CALENDAR}; charset=utf-8", headers=headers)
 
 
 def endless(pieces: Iterable[bytes], media: str) -> Response:

@@ -23,6 +23,9 @@ USUAL_KIND = "event-filter"
 _NAMING = ("receiver", "contact", "rota")
 """Kinds that are no rules but name others, each after those that it names most."""
 
+NAME_EACH_OTHER = ("contact", "rota")
+"""No order of these kinds fits all: a team is a contact that names a rota of contacts."""
+
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
 
 
@@ -86,26 +89,24 @@ def without_defaults(fields: Mapping[str, Any], struct: type[msgspec.Struct]) ->
 
 def form_of(parsed: msgspec.Struct) -> dict[str, Any]:
     """Return the one way to write an item: as JSON values, without defaults, with times in the item's zone."""
-    form = _fields(parsed)
-    if isinstance(parsed, Rule):
-        times = {"start": parsed.start, "stop": parsed.stop}
-        form |= {name: _time(moment, name, parsed) for name, moment in times.items() if moment is not None}
-    return form
+    return _fields(parsed, getattr(parsed, "timezone", "UTC"))
 
 
-def _fields(struct: msgspec.Struct) -> dict[str, Any]:
+def _fields(struct: msgspec.Struct, timezone: str) -> dict[str, Any]:
     config = struct.__struct_config__
     tag = {config.tag_field: config.tag} if config.tag_field else {}
     # Not omit_defaults: it compares by identity, and so keeps a default that was typed.
     values = dict(zip(struct.__struct_encode_fields__, msgspec.structs.astuple(struct), strict=True))
-    return tag | {name: _plain(value) for name, value in without_defaults(values, type(struct)).items()}
+    return tag | {name: _plain(value, name, timezone) for name, value in without_defaults(values, type(struct)).items()}
 
 
-def _plain(value: object) -> object:
+def _plain(value: object, field: str, timezone: str) -> object:
+    if isinstance(value, datetime):
+        return _time(value, field, timezone)
     if isinstance(value, msgspec.Struct):
-        return _fields(value)
+        return _fields(value, timezone)
     if isinstance(value, list):
-        return [_plain(each) for each in value]
+        return [_plain(each, field, timezone) for each in value]
     return value if isinstance(value, str) else as_json(value)
 
 
@@ -114,19 +115,19 @@ def as_json(value: object) -> Any:  # noqa: ANN401 - JSON is anything
     return msgspec.to_builtins(value, enc_hook=int)
 
 
-def _time(moment: datetime, field: str, rule: Rule) -> str:
+def _time(moment: datetime, field: str, timezone: str) -> str:
     """Return a time as local time; with its offset where the local time would be read as another moment."""
     # The database keeps milliseconds.
     moment = moment.replace(microsecond=moment.microsecond // 1000 * 1000)
     precision = "milliseconds" if moment.microsecond else "seconds"
     try:
-        zoned = moment.astimezone(zone_of(rule.timezone))
+        zoned = moment.astimezone(zone_of(timezone))
     except (OverflowError, InputError):
         return moment.isoformat(timespec=precision)
-    if rule.timezone == "UTC":
+    if timezone == "UTC":
         return zoned.isoformat(timespec=precision).replace("+00:00", "Z")
     wall = zoned.replace(tzinfo=None).isoformat(
         timespec=precision if moment.second or moment.microsecond else "minutes"
     )
-    is_clear = with_zone(wall, field, rule.timezone, recurs=False) == zoned.isoformat()
+    is_clear = with_zone(wall, field, timezone, recurs=False) == zoned.isoformat()
     return wall if is_clear else zoned.isoformat(timespec=precision)

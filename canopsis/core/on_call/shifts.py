@@ -5,33 +5,79 @@ A handover keeps its local time. It happens when clocks first show that time, or
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 from math import inf
+from typing import Annotated, Literal
+
+import msgspec
+from msgspec import Meta
 
 from canopsis.core.rules.notifying.rota import Override, Rota
 from canopsis.core.schedules.zones import earliest, local, zone_of
+
+Reason = Literal["turn", "override", "off-hours", "gap"]
+
+_REASONS = "Nobody is on call in a `gap`, and in `off-hours`, which lie outside the hours of the rota."
+
+
+class Shift(msgspec.Struct, frozen=True):
+    """A time, in seconds since the epoch, in which the same contacts are on call."""
+
+    start: float
+    stop: float
+    contacts: Annotated[list[str], Meta(description="The first on call, the second, and so on.")]
+    reason: Annotated[Reason, Meta(description=_REASONS)]
 
 
 def on_call(rota: Rota, now: float) -> list[str]:
     """Return the ids of the contacts on call: the first, the second and so on; none in a gap."""
     current = [each for each in rota.overrides if each.start.timestamp() <= now < each.stop.timestamp()]
-    return _overridden(_in_turn(rota, now)[0], current)
+    return _overridden(_in_turn(rota, now).contacts, current)
 
 
-def _in_turn(rota: Rota, now: float) -> tuple[list[str], float]:
-    """Return who is on call but for overrides, and when that may change."""
-    if rota.start is None or not rota.members:
-        return [], inf
-    if now < rota.start.timestamp():
-        return [], rota.start.timestamp()
+def between(rota: Rota, since: float, until: float) -> Iterator[Shift]:
+    """Yield the shifts and the gaps that fill a time range, in order; the first and the last are cut to it."""
+    for (contacts, reason), alike in groupby(_pieces(rota, since, until), lambda each: (each.contacts, each.reason)):
+        pieces = list(alike)
+        yield Shift(pieces[0].start, pieces[-1].stop, contacts, reason)
+
+
+def _pieces(rota: Rota, now: float, until: float) -> Iterator[Shift]:
+    """Yield the times between one possible change and the next."""
+    for stop, overrides in _stretches(rota.overrides, now, until):
+        while now < stop:
+            turn = _in_turn(rota, now)
+            contacts = _overridden(turn.contacts, overrides)
+            end = min(turn.stop, stop)
+            yield Shift(now, end, contacts, turn.reason if contacts == turn.contacts else "override")
+            now = end
+
+
+def _stretches(overrides: Sequence[Override], since: float, until: float) -> Iterator[tuple[float, list[Override]]]:
+    """Yield the end of each time in which the same overrides apply, and those."""
+    edges = [(at.timestamp(), number) for number, each in enumerate(overrides) for at in (each.start, each.stop)]
+    applying: set[int] = set()
+    for at, number in sorted(each for each in edges if each[0] < until):
+        if at > since:
+            yield at, [overrides[each] for each in sorted(applying)]
+        applying ^= {number}
+    yield until, [overrides[each] for each in sorted(applying)]
+
+
+def _in_turn(rota: Rota, now: float) -> Shift:
+    """Return who is on call but for overrides, from ``now`` until that may change."""
     periods = [period for each in rota.schedules() if (period := each.next(now))]
-    covered = [period.stop for period in periods if period.start <= now]
-    if periods and not covered:
-        return [], min(period.start for period in periods)
-    number, handover = _turn(rota, rota.start.timestamp(), now)
+    stop = max((period.stop for period in periods if period.start <= now), default=inf)
+    if periods and stop == inf:
+        return Shift(now, min(period.start for period in periods), [], "off-hours")
+    start = rota.start.timestamp() if rota.start and rota.members else inf
+    if now < start:
+        return Shift(now, min(start, stop), [], "gap")
+    number, handover = _turn(rota, start, now)
     first = number % len(rota.members)
     members = dict.fromkeys(rota.members[first:] + rota.members[:first])
-    return list(members), min(handover, max(covered, default=inf))
+    return Shift(now, min(handover, stop), list(members), "turn")
 
 
 def _turn(rota: Rota, start: float, now: float) -> tuple[int, float]:

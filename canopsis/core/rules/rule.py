@@ -41,6 +41,11 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
         str, msgspec.Meta(description="Its purpose, shown in the list.", max_length=MAX_DESCRIPTION)
     ] = ""
 
+    @classmethod
+    def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
+        """Return a document that names its zone with that zone's offset in local times. Raises InputError."""
+        return zoned(document, zone, recurs=bool(document.get("rrule")))
+
     def check(self) -> None:
         """Raise InputError for what the types do not tell. The base checks the id."""
         if not ID.fullmatch(self.id):
@@ -137,22 +142,27 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
     """Return the rule that ``document`` is, checked. Raises InvalidRule; ``where`` names one that has no id."""
     name = _name_of(document, where)
     try:
-        rule = msgspec.convert(_in_zone(document), struct)
+        rule = msgspec.convert(_in_zone(struct, document), struct)
         rule.check()
     except msgspec.ValidationError as error:
         field, value, allowed = refusal(error, document, struct)
-        raise InvalidRule(name, field or "rule", value, _PERIOD if field in _TIMES else allowed) from None
+        raise InvalidRule(
+            name, field or "rule", value, _PERIOD if field.rpartition(".")[2] in _TIMES else allowed
+        ) from None
     except InputError as error:
         raise InvalidRule.of(name, error) from None
     return rule
 
 
-def _in_zone(document: object) -> object:
-    """Return a rule that names its zone with that zone's offset in local times. Raises InputError."""
+def _in_zone(struct: type[Declared], document: object) -> object:
     if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone"), str):
         return document
-    given, recurs = document.keys() & _TIMES, bool(document.get("rrule"))
-    return {**document, **{name: with_zone(document[name], name, zone, recurs=recurs) for name in given}}
+    return struct.in_zone(document, zone)
+
+
+def zoned(period: Mapping[str, Any], zone: str, *, recurs: bool) -> dict[str, Any]:
+    """Return ``period`` with the offset of a zone in a local ``start`` and ``stop``. Raises InputError."""
+    return {**period, **{name: with_zone(period[name], name, zone, recurs=recurs) for name in period.keys() & _TIMES}}
 
 
 def document_of(rule: Declared) -> dict[str, Any]:

@@ -46,6 +46,17 @@ EVERY_KIND: list[dict[str, Any]] = [
         "password": SECRETS[0],
     },
     {"kind": "receiver", "id": "hook", "notifier": "webhook", "settings": {"url": f"https://b.invalid/{SECRETS[1]}"}},
+    {"kind": "contact", "id": "a-team", "to": ["rota:ops", "contact:zoe"]},
+    {"kind": "contact", "id": "zoe", "name": "Zoé", "to": ["zoe@example.org", "hook"]},
+    {
+        "kind": "rota",
+        "id": "ops",
+        "members": ["zoe"],
+        "start": "2026-01-05T09:00",
+        "timezone": "Europe/Paris",
+        "hours": ["Mon-Fri 18:00-09:00"],
+        "overrides": [{"contact": "zoe", "start": "2026-03-28T18:00", "stop": "2026-03-29T09:00"}],
+    },
     {"kind": "table", "id": "hosts", "rows": {"007": {"country": "NO", "os": "1.10", "load": 1.5, "code": "1e3"}}},
     {
         "kind": "event-filter",

@@ -12,7 +12,7 @@ from msgspec import Meta
 
 from canopsis.api.handlers.maintenance.windows import checked, find, get_all
 from canopsis.api.http.call import Call
-from canopsis.api.http.responses import many, partly
+from canopsis.api.http.responses import calendar, many, partly
 from canopsis.core.calendars.entries import Entry
 from canopsis.core.maintenance.calendar_export import calendar_of
 from canopsis.core.maintenance.calendar_import import PART, entries_of, window_of
@@ -24,8 +24,6 @@ from canopsis.errors import InputError, RequestError
 from canopsis.store import rules
 from canopsis.store.maintenance import windows
 from canopsis.store.mongo.operations import Document
-
-MEDIA = "text/calendar"
 
 _AT_ONCE = 500
 """Windows of one transaction."""
@@ -68,8 +66,7 @@ def export(call: Call) -> Response:
         found = [window]
     else:
         raise RequestError(404, f"there is no {KIND.noun} {name}", {"field": "id", "value": name})
-    headers = {"Content-Disposition": 'attachment; filename="maintenance.ics"'}
-    return Response(calendar_of(found, call.now), content_type=f"{MEDIA}; charset=utf-8", headers=headers)
+    return calendar(calendar_of(found, call.now), "maintenance")
 
 
 def take(call: Call) -> Response:

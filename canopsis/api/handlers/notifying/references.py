@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 from canopsis.api.handlers.rules import stored_rule, stored_rules
 from canopsis.api.http.call import Call
+from canopsis.core.config.items import NAME_EACH_OTHER
 from canopsis.core.notifying import who
 from canopsis.core.notifying.addresses import address_of
 from canopsis.core.rules import mail_server, notification
-from canopsis.core.rules.notifying import contact, receiver
+from canopsis.core.rules.notifying import contact, receiver, rota
+from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, bounded
 from canopsis.notifiers import mail
 from canopsis.store.live_rules import LiveDeclared
 from canopsis.store.mongo.operations import Document
+from canopsis.store.rules import written
 
 Reference = tuple[str, str]
 """The kind and the id of what is named."""
@@ -22,23 +26,43 @@ Reference = tuple[str, str]
 def demand_known(call: Call, addresses: Sequence[str], field: str) -> None:
     """Raise InputError, naming ``field``, for the first address that names what the site lacks. Raises StoreError."""
     for place, text in enumerate(addresses):
-        named = _named(text, f"{field}[{place}]")
-        if named is None or stored_rule(call, *named) is not None:
-            continue
-        kind, name = named
-        allowed = f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
-        if kind == mail_server.KIND.name:
-            allowed = f"a mail address once the site has a mail server: make it first (kind: {kind}, id: {name})"
-        raise InputError(f"{field}[{place}]", text, allowed)
+        if named := _named(text, f"{field}[{place}]"):
+            demand_stored(call, named, f"{field}[{place}]", text)
+
+
+def demand_stored(call: Call, named: Reference, field: str, text: str) -> None:
+    """Raise InputError for the ``text`` of a field unless the site has what it names. Raises StoreError."""
+    if stored_rule(call, *named) is not None:
+        return
+    kind, name = named
+    allowed = f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
+    if kind == mail_server.KIND.name:
+        allowed = f"a mail address once the site has a mail server: make it first (kind: {kind}, id: {name})"
+    raise InputError(field, text, allowed)
+
+
+def demand_no_circle(call: Call, own: Reference, address: str, field: str) -> None:
+    """Raise InputError if an address of a contact or a rota leads back to it. Raises StoreError."""
+    naming, seen = _naming(call), set()
+    ways = [[own, named] for named in [_named(address, field)] if named]
+    while ways:
+        *_, last = way = ways.pop()
+        if last == own:
+            circle = bounded(" > ".join(map(":".join, way)))
+            raise InputError(field, address, f"one that does not lead back: {circle} is a circle")
+        if last[0] in NAME_EACH_OTHER and last not in seen and (found := stored_rule(call, *last)):
+            seen.add(last)
+            ways += [[*way, each] for each in naming[last[0]](found)]
 
 
 def demand_unused(call: Call, kind: str, item_id: str) -> None:
     """Raise InputError when another item names the one of ``kind`` that is to be deleted. Raises StoreError."""
+    naming = _naming(call)
     using = [
         f"{_noun(other)} {item['id']}"
-        for other, items in stored_rules(call, *_NAMING).items()
+        for other, items in stored_rules(call, *naming).items()
         for item in items
-        if (other, item["id"]) != (kind, item_id) and (kind, item_id) in _NAMING[other](item)
+        if (other, item["id"]) != (kind, item_id) and (kind, item_id) in naming[other](item)
     ]
     if using:
         allowed = f"a {_noun(kind)} that nothing uses; first change {bounded(', '.join(sorted(using)))}"
@@ -78,9 +102,15 @@ def _in_rule(rule: Document) -> Iterator[Reference]:
         yield from _in_to(stage)
 
 
-_NAMING: dict[str, Callable[[Document], Iterator[Reference]]] = {
-    notification.KIND.name: _in_rule,
-    receiver.KIND.name: _in_settings,
-    contact.KIND.name: _in_to,
-}
-"""What a stored item names, by its kind."""
+def _in_rota(now: float, item: Document) -> Iterator[Reference]:
+    return ((contact.KIND.name, each) for each in parse(rota.Rota, written(item)).contacts(now))
+
+
+def _naming(call: Call) -> dict[str, Callable[[Document], Iterator[Reference]]]:
+    """Return what a stored item names, by its kind."""
+    return {
+        notification.KIND.name: _in_rule,
+        receiver.KIND.name: _in_settings,
+        contact.KIND.name: _in_to,
+        rota.KIND.name: partial(_in_rota, call.now),
+    }

@@ -18,7 +18,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import with_optional_id
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.etags import tagged
-from canopsis.api.http.responses import page_of
+from canopsis.api.http.responses import CALENDAR, page_of
 from canopsis.core.maintenance import periods
 from canopsis.core.parameters import LATEST, integer, moment
 from canopsis.core.rules.timing.maintenance_window import MOST_COMMENTS, USUAL_TYPE, WindowType
@@ -139,7 +139,7 @@ resource.get(
     query=calendars.Which,
     bounded=True,
     answer=str,
-    media=calendars.MEDIA,
+    media=CALENDAR,
     answers={404: WINDOWS.thing.none},
 )(calendars.export)
 

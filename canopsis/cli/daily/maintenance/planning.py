@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import argparse
 import os
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from typing import Any, get_args
 from zoneinfo import ZoneInfo
 
 from canopsis.cli.daily.maintenance import times
 from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE, WindowType
-from canopsis.core.schedules.durations import seconds_of
 from canopsis.core.schedules.zones import earliest, local
 from canopsis.errors import InputError
 
@@ -21,9 +20,6 @@ REPEATS = {
     "weekly": "FREQ=WEEKLY",
     "monthly": "FREQ=MONTHLY",
 }
-
-_JUST_NOW = timedelta(hours=1)
-"""Who types ``--from 22:00`` at 22:05 means today."""
 
 
 def add_coverage(parse: argparse.ArgumentParser) -> None:
@@ -81,15 +77,13 @@ def _rule(text: str | None) -> str | None:
 
 def _period(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, str | None]:
     """Return ``start`` and ``stop``. Local times stay local: the site knows what they mean on a clock change."""
-    present = datetime.fromtimestamp(int(now), zone)
-    wall = present.replace(tzinfo=None)
-    start = present if args.start in (None, "now") else times.read(args.start, "--from", wall, wall - _JUST_NOW)
+    wall, start = local(int(now), zone), times.start_of(args.start, "--from", zone, now)
     begins = start.timestamp() if start.tzinfo else earliest(start, zone)
     stop = None
     if args.until is not None:
         stop = times.read(args.until, "--until", wall, local(begins, zone))
     elif args.length is not None:
-        length = _length(args.length)
+        length = times.length_of(args.length)
         stop = local(begins, zone) + length if args.repeat else datetime.fromtimestamp(begins, UTC) + length
     elif args.type != "pause":
         raise InputError("--until", None, "the end, or a length with --for; only --type pause may have none")
@@ -97,9 +91,3 @@ def _period(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, s
         "start": start.isoformat() if args.start or args.repeat else None,
         "stop": stop.isoformat() if stop else None,
     }
-
-
-def _length(text: str) -> timedelta:
-    if text.strip()[-1:].isdigit():
-        raise InputError("--for", text, "a length with its unit, such as 30m, 2h, 1h30m or 1d")
-    return timedelta(seconds=seconds_of(text, "--for", 1))

@@ -9,7 +9,7 @@ from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
-from canopsis.core.schedules.durations import text_of
+from canopsis.core.schedules.durations import seconds_of, text_of
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
@@ -20,6 +20,9 @@ _WEEKDAYS = {name: number for number, day in enumerate(_DAYS) for name in (day, 
 _NEAR = {"yesterday": -1, "today": 0, "tonight": 0, "tomorrow": 1}
 _TYPED = re.compile(r"(?P<day>[a-z]+)? ?(?:(?P<hour>[01]?[0-9]|2[0-4]):(?P<minute>[0-5][0-9]))?")
 _ALLOWED = "now, 22:00, sunday 22:00, tomorrow 06:00, 2026-05-01 22:00 or 2026-05-01T22:00+02:00"
+
+_JUST_NOW = timedelta(hours=1)
+"""Who types ``--from 22:00`` at 22:05 means today."""
 
 
 def zone_named(name: str | None) -> ZoneInfo:
@@ -57,6 +60,20 @@ def read(text: str, field: str, now: datetime, after: datetime) -> datetime:
         return _midnight(now.date(), _NEAR[parts["day"]]) + clock
     days = (_midnight(after.date(), ahead) for ahead in range(9))
     return next(day + clock for day in days if day + clock > after and _is_on(day, parts["day"]))
+
+
+def start_of(text: str | None, field: str, zone: ZoneInfo, now: float) -> datetime:
+    """Return a typed start as ``read`` does; without one, now with its offset. Raises InputError."""
+    present = datetime.fromtimestamp(int(now), zone)
+    wall = present.replace(tzinfo=None)
+    return present if text is None or text == "now" else read(text, field, wall, wall - _JUST_NOW)
+
+
+def length_of(text: str) -> timedelta:
+    """Return the length that ``--for`` gives. Raises InputError."""
+    if text.strip()[-1:].isdigit():
+        raise InputError("--for", text, "a length with its unit, such as 30m, 2h, 1h30m or 1d")
+    return timedelta(seconds=seconds_of(text, "--for", 1))
 
 
 def _midnight(day: date, ahead: int) -> datetime:

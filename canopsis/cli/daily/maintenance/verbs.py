@@ -10,12 +10,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json, table
+from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, read_text, say, show_json, table
 from canopsis.cli.daily.maintenance import planning, reports
 from canopsis.cli.daily.maintenance.times import zone_named
 from canopsis.core.rules.rule import ADDED
 from canopsis.errors import InputError, SiteError
-from canopsis.formats.encodings import lines_of
 from canopsis.ops.client.apiclient import PREFIX, Answer, Api
 from canopsis.ops.configuration.files import client
 from canopsis.ops.prefix import Prefix
@@ -146,11 +145,7 @@ def _each(ids: Sequence[str], done: str, call: Callable[[str], Answer]) -> int:
 
 
 def _import(api: Api, args: argparse.Namespace) -> int:
-    try:
-        content = "".join(lines_of(args.file))
-    except OSError as error:
-        raise SiteError(f"{args.file} cannot be read: {error.strerror or error}") from None
-    body = {"content": content, "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
+    body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
     found = _good(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
     if args.json:
         show_json(found)

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import timedelta
-from typing import Annotated
+from math import inf
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.rules.rule import ID, Declared, DeclaredKind, Time
+from canopsis.core.rules.rule import ID, Declared, DeclaredKind, Time, zoned
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.schedules.hours import weekly
 from canopsis.core.schedules.schedule import YEARS, Schedule
@@ -25,14 +27,15 @@ _SHORTEST_TURN = 3600
 _CONTACT = "the id of a contact, such as alice"
 
 
-class Override(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """A contact is on call for a time, whoever has the turn."""
 
     contact: Annotated[str, Meta(description="The id of the contact who stands in.")]
     start: Annotated[Time, Meta(description="The override begins at this time.")]
     stop: Annotated[Time, Meta(description="The override ends at this time.")]
     place: Place = 1
-    by: Annotated[str, Meta(description="The user who added it.", max_length=MAX_NAME)] = ""
+    by: Annotated[str, Meta(description="The user who added it; saving the rota keeps it.", max_length=MAX_NAME)] = ""
+    imported: Annotated[bool, Meta(description="It comes from a calendar; the next import replaces it.")] = False
 
     def check(self, path: str = "") -> None:
         """Raise InputError for what the types do not tell; ``path`` goes before the name of a field."""
@@ -64,6 +67,23 @@ class Rota(Declared, kw_only=True):
         Meta(description="Who stands in, and when. Of two at one time, the later wins.", max_length=MOST_OVERRIDES),
     ] = msgspec.field(default_factory=list)
 
+    @classmethod
+    def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
+        """Return a rota with the zone's offset in its local times, and in those of its overrides."""
+        found = zoned(document, zone, recurs=True)
+        if isinstance(given := document.get("overrides"), list):
+            found["overrides"] = [zoned(each, zone, recurs=False) if isinstance(each, dict) else each for each in given]
+        return found
+
+    def contacts(self, since: float = -inf) -> dict[str, str]:
+        """Return the contacts that may be on call after ``since``, each with a field that names it."""
+        standing_in = {
+            each.contact: f"overrides[{place}].contact"
+            for place, each in enumerate(self.overrides)
+            if each.stop.timestamp() > since
+        }
+        return standing_in | {member: f"members[{place}]" for place, member in enumerate(self.members)}
+
     def turn(self) -> timedelta:
         """Return the length of a turn, as clocks on the wall count it. Raises InputError."""
         return timedelta(seconds=round(seconds_of(self.every, "every", _SHORTEST_TURN)))
@@ -94,4 +114,4 @@ def _check_year(moment: Time, field: str) -> None:
         raise InputError(field, moment.isoformat(), f"a time from {YEARS[0]} to {YEARS[-1]}")
 
 
-KIND: DeclaredKind[Rota] = DeclaredKind("rota", Rota, columns=("members", "every"))
+KIND: DeclaredKind[Rota] = DeclaredKind("rota", Rota, columns=("members", "every"), filled=("overrides",))

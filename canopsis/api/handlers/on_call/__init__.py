@@ -1,0 +1,1 @@
+"""Saves rotas and their overrides, and exchanges them with calendars."""

@@ -1,0 +1,88 @@
+"""Saves rotas and their overrides. Saving a rota keeps the overrides that users added."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from msgspec import structs
+
+from canopsis.api.handlers.notifying.references import demand_no_circle, demand_stored, demand_unused
+from canopsis.api.handlers.rules import crud_of
+from canopsis.api.http.call import Call
+from canopsis.core.on_call.overrides import tidied
+from canopsis.core.rules.notifying import contact
+from canopsis.core.rules.notifying.rota import KIND, Override, Rota
+from canopsis.core.rules.rule import parse
+from canopsis.errors import RequestError
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+
+_ATTEMPTS = 5
+
+
+def _fill(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+    """Return a rota with the stored overrides: all of them if it names none, else those that users added."""
+    stored = found.get("overrides", []) if found else []
+    given = sent.get("overrides", stored)
+    if found is None or not isinstance(given, list):
+        return sent
+    declared = [each for each in given if not (isinstance(each, dict) and each.get("by"))]
+    return {**sent, "overrides": [*declared, *(each for each in stored if each.get("by"))]}
+
+
+def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
+    if sent is not None:
+        for name, field in sent.contacts(call.now).items():
+            demand_contact(call, sent.id, name, field)
+    elif found is not None:
+        demand_unused(call, KIND.name, found["id"])
+
+
+def _declared(rota: Rota) -> Rota:
+    return structs.replace(rota, overrides=[each for each in rota.overrides if not each.by])
+
+
+def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
+    return rules.get_all(db, KIND.name, ids)
+
+
+ROTAS = replace(crud_of(KIND), allow=_allow, fill=_fill, get_all=_get_all, normal=_declared)
+
+
+def demand_contact(call: Call, rota_id: str, name: str, field: str) -> None:
+    """Raise InputError, naming ``field``, unless a contact can be on call in a rota. Raises StoreError."""
+    demand_stored(call, (contact.KIND.name, name), field, name)
+    demand_no_circle(call, (KIND.name, rota_id), f"contact:{name}", field)
+
+
+def rota_of(stored: Document) -> Rota:
+    """Return a stored rota. Raises InvalidRule."""
+    return parse(Rota, rules.written(stored))
+
+
+def find(call: Call, rota_id: str) -> Document:
+    """Return a stored rota. Raises RequestError (404), StoreError."""
+    return ROTAS.thing.find(replace(call, path={ROTAS.thing.segment: rota_id}))
+
+
+def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:
+    """Return the names of those contacts that have one, by id. Raises StoreError."""
+    found = call.ask(rules.get_all, contact.KIND.name, set(ids))
+    return {key: each["name"] for key, each in found.items() if each.get("name")}
+
+
+def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]], list[Override]]) -> None:
+    """Store a rota with other overrides, and drop the old ones. Raises RequestError, InputError, StoreError."""
+    for _ in range(_ATTEMPTS):
+        found = find(call, rota_id)
+        rota = rota_of(found)
+        changed = structs.replace(rota, overrides=tidied(change(rota.overrides), call.now))
+        if changed == rota:
+            return
+        if stored := call.ask(ROTAS.put, changed, call.user, found["rev"]):
+            call.changes.update(before=found, after=stored)
+            return
+    raise RequestError(409, f"other requests changed the rota {rota_id} at the same time: retry")

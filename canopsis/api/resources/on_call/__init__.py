@@ -1,0 +1,1 @@
+"""Routes for contacts, rotas and who is on call."""

@@ -1,0 +1,140 @@
+"""Shifts in iCalendar files, as calendars and on-call tools write them."""
+
+from datetime import UTC, datetime
+
+import pytest
+from icalendar import Calendar
+
+from canopsis.core.on_call import calendar_export
+from canopsis.core.on_call.calendar_import import Found, Wanted, read
+from canopsis.core.on_call.names import Names
+from canopsis.core.on_call.shifts import between, on_call
+from canopsis.core.rules.notifying.contact import Contact
+from canopsis.core.rules.notifying.rota import Rota
+from canopsis.core.rules.rule import parse
+from canopsis.core.schedules.schedule import Period
+from canopsis.errors import InputError
+
+NOW = datetime(2026, 3, 20, tzinfo=UTC).timestamp()
+DAY = 86_400
+CONTACTS = [
+    Contact(id="alice", name="Alice Martin", to=["am@example.org", "room"]),
+    Contact(id="ajones", name="Alice Jones", to=["aj@example.org"]),
+    Contact(id="zoe", name="Zoé; de la Tour, jr", to=["zoe@example.org"]),
+    Contact(id="ops", to=["rota:ops"]),
+]
+TIMES = "DTSTART:20260323T080000Z\nDTEND:20260330T070000Z"
+OPS = {"id": "ops", "members": ["alice", "zoe", "ajones"], "start": "2026-03-23T09:00", "timezone": "Europe/Paris"}
+
+
+def file_of(*events):
+    return "\n".join(["BEGIN:VCALENDAR", *(f"BEGIN:VEVENT\n{each}\nEND:VEVENT" for each in events), "END:VCALENDAR"])
+
+
+def taken(content, days=366, **aliases):
+    return read(content, Wanted(Period(NOW, NOW + days * DAY), "Europe/Paris", Names(CONTACTS, aliases), 1, "me"))
+
+
+def spans(overrides):
+    return [(each.contact, f"{each.start:%m-%d %H}", f"{each.stop:%m-%d %H}") for each in overrides]
+
+
+@pytest.mark.parametrize(
+    ("lines", "contact"),
+    [
+        ("SUMMARY:On Call - Alice Jones - ops", "ajones"),
+        ("SUMMARY:On Call - A. M. - ops\nATTENDEE:am@example.org", "alice"),
+        ("SUMMARY:Alice Martin (user) is on call for schedule: ops.", "alice"),
+        ("SUMMARY:[L1] AJ@example.org", "ajones"),
+        ("SUMMARY;LANGUAGE=fr-FR:Astreinte : ZOÉ", "zoe"),
+        ("SUMMARY:Alice Jones on call", "ajones"),
+        ("SUMMARY:Alice (ops)\nATTENDEE;ROLE=REQ-PARTICIPANT:MAILTO:am@example.org", "alice"),
+        ('SUMMARY:Duty\nATTENDEE;CN="Alice Jones":mailto:private@example.net', "ajones"),
+        ("ORGANIZER:mailto:am@example.org\nATTENDEE:mailto:am@example.org\nATTENDEE:mailto:zoe@example.org", "zoe"),
+        ("ORGANIZER:mailto:am@example.org\nATTENDEE:mailto:am@example.org", "alice"),
+        ("SUMMARY:Al (ops)", "alice"),
+    ],
+)
+def test_an_event_names_a_contact(lines, contact):
+    overrides, [told] = taken(file_of(f"UID:1\n{TIMES}\n{lines}"), Al="alice")
+    assert (spans(overrides), told.contact) == ([(contact, "03-23 08", "03-30 07")], contact)
+
+
+@pytest.mark.parametrize(
+    ("lines", "reason"),
+    [
+        (f"{TIMES}\nSUMMARY:On Call - Alice Smith - ops", "a contact's id"),
+        (f"{TIMES}\nSUMMARY:Alice / Zoe", "not alice and zoe"),
+        (f"{TIMES}\nSUMMARY:Alice\nATTENDEE:mailto:zoe@example.org", "not alice and zoe"),
+        (f"{TIMES}\nSUMMARY:Zoe\nRRULE:FREQ=SECONDLY", "rrule"),
+        ("SUMMARY:Zoe", "DTSTART"),
+        ("SUMMARY:Zoe\nDTSTART:19000101T000000Z\nDURATION:PT1H\nRRULE:FREQ=DAILY", "from 1970"),
+        ("SUMMARY:Zoe\nDTSTART:20260401T000000Z\nDTEND:20260331T000000Z", "after start"),
+    ],
+)
+def test_an_event_is_refused_alone_and_with_its_reason(lines, reason):
+    overrides, told = taken(file_of(f"UID:1\n{lines}", f"UID:2\n{TIMES}\nSUMMARY:ajones"))
+    assert [each.contact for each in overrides] == ["ajones"]
+    assert [reason in each.reason for each in told if each.outcome == "refused"] == [True]
+
+
+def test_a_series_follows_the_clocks_with_its_moved_and_skipped_shifts():
+    zone = "TZID=Romance Standard Time"
+    series = f"UID:1\nSUMMARY:Alice\nDTSTART;{zone}:20260314T180000\nDTEND;{zone}:20260315T090000\nRRULE:FREQ=WEEKLY"
+    moved = f"UID:1\nRECURRENCE-ID;{zone}:20260404T180000\nSUMMARY:Zoe\nDTSTART;VALUE=DATE:20260404"
+    overrides, told = taken(file_of(moved, f"{series}\nEXDATE;{zone}:20260321T180000"), days=23)
+    assert spans(overrides) == [
+        ("alice", "03-28 17", "03-29 07"),
+        ("zoe", "04-03 22", "04-04 22"),
+        ("alice", "04-11 16", "04-12 07"),
+    ]
+    assert told == [Found("Alice", "matched", "alice", 2), Found("Zoe", "matched", "zoe", 1)]
+
+
+def test_the_higher_layer_wins_and_then_the_later_shift():
+    night = "DTSTART:20260324T180000Z\nDURATION:PT12H"
+    for events, first in (
+        ([f"{night}\nSUMMARY:zoe", f"{TIMES}\nSUMMARY:alice"], "zoe"),
+        ([f"{TIMES}\nSUMMARY:[L2] alice", f"{night}\nSUMMARY:[L1] zoe"], "alice"),
+    ):
+        overrides, _ = taken(file_of(*(f"UID:shared\n{each}" for each in events)))
+        assert (len(overrides), on_call(Rota(id="x", overrides=overrides), NOW + 5 * DAY)) == (2, [first])
+
+
+def test_what_is_over_or_cancelled_needs_no_contact():
+    past = "SUMMARY:Somebody who left\nDTSTART;VALUE=DATE:20200101"
+    assert taken(file_of(past, f"{TIMES}\nSTATUS:CANCELLED")) == ([], [Found("Somebody who left", "skipped")])
+
+
+def test_too_many_shifts_are_refused_whole():
+    with pytest.raises(InputError, match="fewer days"):
+        taken(file_of("SUMMARY:zoe\nDTSTART:20260101T000000Z\nDURATION:PT1H\nRRULE:FREQ=HOURLY"))
+
+
+def events(content):
+    found = Calendar.from_ical(content).events
+    return [(str(each["SUMMARY"]), f"{each.start:%m-%d %H}", f"{each.end:%m-%d %H}") for each in found]
+
+
+def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
+    rota = parse(Rota, OPS | {"hours": ["Mon-Fri 18:00-09:00"]})
+    content = calendar_export.of_rota(rota, {each.id: each.name for each in CONTACTS}, NOW)
+    assert events(content)[1] == ("Nobody on call - ops", "03-13 17", "03-14 08")
+    assert content == calendar_export.of_rota(rota, {each.id: each.name for each in CONTACTS}, NOW + DAY - 1)
+    overrides, told = taken(content)
+    assert [each.outcome for each in told] == ["skipped", "matched", "matched", "matched"]
+    firsts = [
+        [(each.start, each.stop, each.contacts[0]) for each in between(one, NOW, NOW + 100 * DAY) if each.contacts]
+        for one in (rota, Rota(id="copy", overrides=overrides))
+    ]
+    assert firsts[0] == firsts[1]
+
+
+def test_a_contacts_calendar_has_their_turns_as_first_and_second_in_every_rota():
+    rotas = [parse(Rota, OPS), parse(Rota, OPS | {"id": "db", "members": ["zoe"], "start": "2026-03-25T00:00"})]
+    assert events(calendar_export.of_contact("zoe", rotas, NOW))[:4] == [
+        ("Second on call - ops", "03-23 08", "03-30 07"),
+        ("On call - db", "03-24 23", "09-16 00"),
+        ("On call - ops", "03-30 07", "04-06 07"),
+        ("Second on call - ops", "04-13 07", "04-20 07"),
+    ]

@@ -1,0 +1,204 @@
+"""Rotas: turns, hours, overrides and gaps, over both clock changes."""
+
+from datetime import datetime
+from itertools import pairwise
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from canopsis.core.config.items import form_of
+from canopsis.core.on_call import overrides, shifts
+from canopsis.core.on_call.duty import Person, duty_of
+from canopsis.core.on_call.shifts import between, on_call
+from canopsis.core.rules.notifying.rota import MOST_OVERRIDES, Override, Rota
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError
+
+OPS = {"id": "ops", "members": ["a", "b", "c"], "start": "2026-03-23T09:00", "timezone": "Europe/Paris"}
+HOUR, DAY = 3600, 86_400
+
+
+def at(text):
+    return datetime.fromisoformat(text).timestamp()
+
+
+def rota(**more):
+    return parse(Rota, OPS | more)
+
+
+def stand_in(contact, start="2026-03-24T18:00", stop="2026-03-25T09:00", **more):
+    return {"contact": contact, "start": start, "stop": stop} | more
+
+
+def lengths(found, since, until):
+    """Return who is on call, or why nobody is, and for how many hours."""
+    listed = between(found, at(since), at(until))
+    return [("".join(each.contacts) or each.reason, (each.stop - each.start) / HOUR) for each in listed]
+
+
+def test_members_take_turns_and_the_next_is_second():
+    assert lengths(rota(), "2026-03-23T07:00Z", "2026-04-13T08:00Z") == [
+        ("gap", 1),
+        ("abc", 167),
+        ("bca", 168),
+        ("cab", 168),
+        ("abc", 1),
+    ]
+
+
+def test_a_handover_keeps_its_local_time_in_autumn():
+    assert lengths(rota(), "2026-10-19T09:00+02:00", "2026-10-26T10:00+01:00") == [("abc", 169), ("bca", 1)]
+
+
+def test_a_handover_that_clocks_skip_happens_when_they_jump():
+    daily = rota(start="2026-03-28T02:30", every="1d")
+    assert lengths(daily, "2026-03-28T02:30+01:00", "2026-03-30T02:30+02:00") == [("abc", 23.5), ("bca", 23.5)]
+
+
+def test_a_handover_that_clocks_show_twice_happens_once():
+    daily = rota(start="2026-10-24T02:30", every="1d")
+    times = ("02:29+02:00", "02:30+02:00", "02:00+01:00", "02:30+01:00")
+    assert [on_call(daily, at(f"2026-10-25T{each}"))[0] for each in times] == ["a", "b", "b", "b"]
+
+
+def test_an_old_rota_is_not_walked_through(monkeypatch):
+    asked, real = [], shifts.earliest
+    monkeypatch.setattr(shifts, "earliest", lambda *given: asked.append(given) or real(*given))
+    assert on_call(rota(start="1976-01-01T00:00", every="1h"), at("2026-01-01T01:30+01:00"))[0] == "b"
+    assert len(asked) == 1
+
+
+def test_a_member_with_two_turns_is_not_their_own_second():
+    assert on_call(rota(members=["a", "a", "b"]), at("2026-03-24T00:00Z")) == ["a", "b"]
+
+
+@pytest.mark.parametrize(
+    ("hours", "since", "until", "found"),
+    [
+        (["Fri-Mon 22:00-06:00"], "03-28T12", "03-29T12", [("off-hours", 9), ("abc", 7), ("off-hours", 8)]),
+        (["22:00 - 6:00"], "10-24T12", "10-25T12", [("off-hours", 8), ("abc", 9), ("off-hours", 7)]),
+        (["Mon-Fri 18:00-09:00", "sat, sun"], "03-27T17", "03-30T00", [("abc", 53), ("off-hours", 2)]),
+    ],
+)
+def test_hours_follow_the_clocks(hours, since, until, found):
+    assert lengths(rota(hours=hours), f"2026-{since}:00Z", f"2026-{until}:00Z") == found
+
+
+@pytest.mark.parametrize(
+    ("standing_in", "line"),
+    [
+        ([("x", 1)], "xbca"),
+        ([("b", 1)], "bca"),
+        ([("a", 1)], "abc"),
+        ([("x", 2)], "axcb"),
+        ([("a", 2)], "abc"),
+        ([("x", 9)], "abcx"),
+        ([("x", 1), ("y", 1)], "ybca"),
+        ([("y", 2), ("x", 1)], "xycab"),
+        ([("b", 1), ("a", 2)], "bac"),
+    ],
+)
+def test_who_is_replaced_goes_last(standing_in, line):
+    found = rota(overrides=[stand_in(contact, place=place) for contact, place in standing_in])
+    assert "".join(on_call(found, at("2026-03-24T18:00+01:00"))) == line
+    assert "".join(on_call(found, at("2026-03-25T09:00+01:00"))) == "abc"
+
+
+SPANS = st.tuples(st.sampled_from("abx"), st.integers(0, 60), st.integers(1, 30), st.integers(1, 3))
+
+
+@given(st.sampled_from(["2026-03-28", "2026-10-24"]), st.sampled_from(["1h", "90m", "1d"]), st.lists(SPANS, max_size=4))
+def test_the_shifts_shown_are_those_that_are_told(day, every, spans):
+    since = at(f"{day}T00:00Z")
+
+    def text(hours):
+        return datetime.fromtimestamp(since + hours * HOUR).astimezone().isoformat()
+
+    standing_in = [stand_in(who, text(start), text(start + long), place=place) for who, start, long, place in spans]
+    found = rota(every=every, hours=["01:00-23:00"], overrides=standing_in)
+    listed = list(between(found, since + HOUR, since + 2 * DAY))
+    assert (listed[0].start, listed[-1].stop) == (since + HOUR, since + 2 * DAY)
+    assert all(one.start < one.stop == other.start for one, other in pairwise(listed))
+    assert all(on_call(found, each.start) == each.contacts == on_call(found, each.stop - 1) for each in listed)
+
+
+def test_the_duty_lasts_until_the_first_changes():
+    duty = duty_of(rota(overrides=[stand_in("x", place=2)]), at("2026-03-24T00:00Z"), {"a": "Alice"})
+    assert (duty.first, duty.second, duty.next) == (Person("a", "Alice"), Person("b", "b"), Person("b", "b"))
+    assert (duty.until, duty.gap) == (at("2026-03-30T09:00+02:00"), None)
+    assert duty_of(rota(members=["a"]), at("2026-03-24T00:00Z"), {}).until is None
+
+
+def test_a_rota_without_turns_has_gaps_around_its_overrides():
+    found = parse(Rota, {"id": "x", "timezone": "Europe/Paris", "overrides": [stand_in("x")]})
+    before, during = (duty_of(found, at(f"2026-03-24T{hour}:00Z"), {}) for hour in (12, 20))
+    assert (before.first, before.next.id, before.gap.stop) == (None, "x", at("2026-03-24T18:00+01:00"))
+    assert (during.second, during.next, during.gap.start) == (None, None, at("2026-03-25T09:00+01:00"))
+
+
+@pytest.mark.parametrize(
+    ("more", "field", "allowed"),
+    [
+        ({"start": None}, "start", "first handover"),
+        ({"start": "2026-03-29T02:30"}, "start", "exists in Europe/Paris"),
+        ({"start": "1900-01-01T00:00:00Z"}, "start", "from 1970"),
+        ({"every": "10m"}, "every", "1h to"),
+        ({"hours": ["nights"]}, "hours[0]", "Mon-Fri"),
+        ({"hours": [" "]}, "hours[0]", "Mon-Fri"),
+        ({"members": ["a", "b@example.org"]}, "members[1]", "id of a contact"),
+        ({"overrides": "x"}, "overrides", "array"),
+        ({"overrides": ["x"]}, "overrides[0]", "object"),
+        ({"overrides": [stand_in("a b")]}, "overrides[0].contact", "id of a contact"),
+        ({"overrides": [stand_in("a", stop="tonight")]}, "overrides[0].stop", "local time"),
+        ({"overrides": [stand_in("a", stop="2026-03-24T18:00")]}, "overrides[0].stop", "after start"),
+    ],
+)
+def test_a_mistake_is_named(more, field, allowed):
+    with pytest.raises(InputError) as raised:
+        rota(**more)
+    assert (raised.value.field, allowed in raised.value.allowed) == (field, True)
+
+
+def test_a_rota_is_exported_as_it_was_typed():
+    assert form_of(rota(overrides=[stand_in("x")])) == OPS | {"overrides": [stand_in("x")]}
+
+
+def test_the_contact_of_a_past_override_is_not_needed():
+    found = rota(members=["a"], overrides=[stand_in("x")])
+    assert found.contacts() == {"a": "members[0]", "x": "overrides[0].contact"}
+    assert list(found.contacts(at("2026-04-01T00:00Z"))) == ["a"]
+
+
+def made(contact, start, stop, by="me", **more):
+    times = [datetime.fromtimestamp(day * DAY).astimezone() for day in (start, stop)]
+    return Override(contact=contact, start=times[0], stop=times[1], by=by, **more)
+
+
+def test_an_override_that_is_added_again_wins_and_is_there_once():
+    assert overrides.added([made("a", 1, 2), made("b", 1, 2)], made("a", 1, 2)) == [made("b", 1, 2), made("a", 1, 2)]
+
+
+def test_removing_keeps_the_past():
+    there = [made("past", 1, 2), made("running", 2, 4), made("declared", 2, 4, by=""), made("later", 5, 6)]
+    gone = [each for one in there for each in overrides.named(there, overrides.id_of(one), 3 * DAY)]
+    assert overrides.removed(there, gone, 3 * DAY) == [made("past", 1, 2), made("running", 2, 3)]
+
+
+def test_an_import_replaces_the_last_one_of_its_place_and_loses_to_people():
+    same, second = made("same", 2, 4, imported=True), made("second", 5, 6, place=2, imported=True)
+    there = [made("declared", 5, 6, by=""), same, second, made("old", 5, 6, imported=True), made("person", 5, 6)]
+    new = [same, made("new", 5, 6, imported=True)]
+    found = overrides.imported(there, new, 3 * DAY)
+    assert [each.contact for each in found] == ["declared", "second", "same", "new", "person"]
+    assert overrides.imported(found, new, 3 * DAY) == found
+    assert overrides.imported(there, [], 3 * DAY) == there
+
+
+def test_old_overrides_do_not_pile_up():
+    there = [made("old", 1, 2), made("declared", 1, 2, by=""), made("recent", 30, 31)]
+    assert overrides.tidied(there, 40 * DAY) == there[1:]
+    full = [made("later", 50, 51)] * MOST_OVERRIDES
+    assert overrides.tidied([there[2], *full], 40 * DAY) == full
+    with pytest.raises(InputError, match="at most 1000"):
+        overrides.tidied([*full, made("more", 50, 51)], 40 * DAY)
