@@ -11,6 +11,8 @@ import { Config } from "./config/screen.js";
 import { Roles } from "./lists/roles.js";
 import { Status } from "./lists/status.js";
 import { Maintenance } from "./maintenance/screen.js";
+import { OwnShifts } from "./on_call/exchange.js";
+import { OnCall } from "./on_call/screen.js";
 
 /** @typedef {{name: string, title: string, group?: string, path: string, columns?: string, view?: any, about?: any, filter?: Record<string, string>}} Screen
  *   `filter` is what its list begins with; `about` shows more in the details of an item
@@ -22,6 +24,7 @@ export const SCREENS = [
   { name: "events", title: "Events", path: "/api/v1/events", columns: "received state event_type component resource output connector_name", filter: { not: "connector:Engine" } },
   { name: "entities", title: "Entities", path: "/api/v1/entities", view: Entities },
   { name: "maintenance", title: "Maintenance", path: "/api/v1/maintenance-windows", columns: "reason status period repeat type covers requested_by", view: Maintenance },
+  { name: "on-call", title: "On call", path: "/api/v1/on-call", view: OnCall },
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
   { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },
   { name: "silence-rules", title: "Silence", group: "Rules", path: "/api/v1/silence-rules", columns: "id enabled priority watch after state description updated" },
@@ -29,6 +32,7 @@ export const SCREENS = [
   { name: "flapping-rules", title: "Flapping", group: "Rules", path: "/api/v1/flapping-rules", columns: "id enabled priority changes within shorter_than description updated" },
   { name: "delay-rules", title: "Delays", group: "Rules", path: "/api/v1/delay-rules", columns: "id enabled priority problem_delay resolve_delay description updated" },
   { name: "mail-servers", title: "Mail servers", group: "Rules", path: "/api/v1/mail-servers", columns: "id host port security sender description updated" },
+  { name: "contacts", title: "Contacts", group: "Rules", path: "/api/v1/contacts", columns: "id name to description updated", about: OwnShifts },
   { name: "mappers", title: "Mappers", group: "Rules", path: "/api/v1/mappers", columns: "id enabled priority sources description counts.matched counts.failed updated" },
   { name: "tables", title: "Tables", group: "Rules", path: "/api/v1/tables", columns: "id description author updated" },
   { name: "status", title: "Status", group: "Site", path: "/api/v1/status", view: Status },

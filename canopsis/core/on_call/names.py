@@ -36,7 +36,9 @@ class Names:
         if len(found) == 1:
             return found.pop()
         said = f"one contact, not {' and '.join(sorted(found))}" if found else "a contact's id, name or mail address"
-        raise InputError("SUMMARY", title, f"{said}; say who is meant with names (--name 'NAME=CONTACT')")
+        raise InputError(
+            "event", title or " ".join(guests), f"{said}; say who is meant with names (--name 'NAME=CONTACT')"
+        )
 
 
 def _named(known: Mapping[_Words, set[str]], title: str, guests: Sequence[str]) -> set[str]:

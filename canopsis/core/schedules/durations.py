@@ -19,9 +19,9 @@ _PART = re.compile(rf"({_NUMBER}) ?([wdhms])(?:(?<=m)in)? ?")
 _PARTS = re.compile(rf"(?:{_PART.pattern}){{1,5}}")
 
 
-def duration(description: str) -> Meta:
+def duration(description: str, examples: str = "90s, 15m, 1h30m or 2d") -> Meta:
     """Return the meaning of a field that is a ``Duration``."""
-    return Meta(description=f"{description} Such as 90s, 15m, 1h30m or 2d.", extra_json_schema={"format": "x-duration"})
+    return Meta(description=f"{description} Such as {examples}.", extra_json_schema={"format": "x-duration"})
 
 
 def seconds_of(value: Duration, field: str, least: float = 0.0) -> float:

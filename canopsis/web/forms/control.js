@@ -66,7 +66,7 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
     const listed = schema.nullable || schema.default === undefined ? ["", ...schema.enum] : schema.enum;
     // A zone has several names, and a browser lists only one.
     const choices = listed.map(String).includes(given) ? listed : [given, ...listed];
-    return html`<select ...${props}>${choices.map((/** @type {any} */ each) => html`<option value=${String(each)}>${worded(name, each)}</option>`)}</select>`;
+    return html`<select ...${props}>${choices.map((/** @type {any} */ each) => html`<option value=${String(each)}>${schema["x-labels"]?.get(each) ?? worded(name, each)}</option>`)}</select>`;
   }
   if (kind === "lines" || kind === "source" || LONG.includes(name)) {
     const rows = Math.min(MOST_ROWS, Math.max(LONG.includes(name) ? 6 : 3, given.split("\n").length));

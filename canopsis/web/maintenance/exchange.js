@@ -1,12 +1,10 @@
 /** Import and export of windows as iCalendar files. */
-import { address, post } from "../base/api.js";
-import { operation } from "../base/document.js";
+import { post } from "../base/api.js";
 import { html } from "../base/html.js";
-import { may } from "../base/me.js";
 import { number, t } from "../base/text.js";
+import { CalendarMenu } from "../ui/calendar_menu.js";
 import { ask } from "../ui/dialog.js";
-import { Menu } from "../ui/menu.js";
-import { complain, say } from "../ui/toast.js";
+import { say } from "../ui/toast.js";
 import { windowForm } from "./form.js";
 
 /** @typedef {{id: string, outcome: string, reason?: string, summary?: string}} Outcome */
@@ -22,19 +20,8 @@ const OUTCOMES = [
 const ZONE = { label: "For times in the file that name no zone." };
 
 /** @param {{changed: () => void}} props */
-export function Exchange({ changed }) {
-  const choose = async (/** @type {HTMLInputElement} */ input) => {
-    const [file] = input.files ?? [];
-    if (file) await askImport(file.name, await file.text(), changed);
-    // Else choosing the same file again, once it is corrected, would do nothing.
-    input.value = "";
-  };
-  return html`<${Menu} label="iCalendar">
-    ${may(operation("POST", CALENDAR)) && html`<label class="file">${t("Import a file")}
-      <input class="hidden" type="file" accept=".ics,text/calendar" onChange=${(/** @type {any} */ event) => choose(event.currentTarget).catch(complain)} /></label>`}
-    <a href=${address(CALENDAR)} download="maintenance.ics">${t("Export as iCalendar")}</a>
-  <//>`;
-}
+export const Exchange = ({ changed }) =>
+  html`<${CalendarMenu} path=${CALENDAR} name="maintenance" take=${(/** @type {string} */ name, /** @type {string} */ content) => askImport(name, content, changed)} />`;
 
 /** @param {Outcome[]} outcomes */
 const grouped = (outcomes) =>

@@ -57,7 +57,7 @@ class Rota(Declared, kw_only=True):
     timezone: Annotated[
         str, Meta(description="Handovers and hours follow the clocks of this zone, such as Europe/Paris.")
     ] = "UTC"
-    every: Annotated[Duration, duration("The length of a turn.")] = "1w"
+    every: Annotated[Duration, duration("The length of a turn.", "12h, 1d or 2w")] = "1w"
     hours: Annotated[
         list[str],
         Meta(description="Covers only these hours, such as Mon-Fri 18:00-09:00; empty: all.", max_length=20),

@@ -1,0 +1,79 @@
+/** The on-call screen: who is on call in every rota, and the coming weeks of one. */
+import { get } from "../base/api.js";
+import { operation } from "../base/document.js";
+import { html, useEffect, useState } from "../base/html.js";
+import { may } from "../base/me.js";
+import { change, follow, link, route } from "../base/route.js";
+import { useStore } from "../base/store.js";
+import { t } from "../base/text.js";
+import { ownZone } from "../base/zones.js";
+import { format } from "../maintenance/days.js";
+import { complain } from "../ui/toast.js";
+import { ROTAS, makeRota } from "./forms.js";
+import { Rota } from "./rota.js";
+
+/** @typedef {{id: string, name: string} | null} Person */
+/** @typedef {{rota: string, description: string, first: Person, second: Person, next: Person, until: number | null, gap: import("./rota.js").Shift | null}} Duty */
+
+const PAGE = 100;
+/** Milliseconds after which a screen that stays open shows a handover. */
+const FRESH = 60_000;
+
+/** @param {string} path @param {AbortSignal} signal */
+async function readAll(path, signal) {
+  const { data, total } = await get(path, { limit: PAGE }, signal);
+  for (let start = PAGE; start < total; start += PAGE) data.push(...(await get(path, { limit: PAGE, start }, signal)).data);
+  return data;
+}
+
+/** @param {{screen: import("../screens.js").Screen}} props */
+export function OnCall({ screen }) {
+  const { item } = useStore(route);
+  const [duties, setDuties] = useState(/** @type {Duty[] | null} */ (null));
+  const [turns, setTurns] = useState({ asked: 0, read: 0 });
+  const again = () => setTurns((before) => ({ ...before, asked: before.asked + 1 }));
+  useEffect(() => {
+    const ending = new AbortController();
+    const show = (/** @type {Duty[]} */ found) => {
+      setDuties(found);
+      // Only now: the rota that was shown may be gone.
+      setTurns((before) => ({ ...before, read: before.read + 1 }));
+    };
+    readAll(screen.path, ending.signal).then(show, (error) => ending.signal.aborted || complain(error));
+    const timer = setTimeout(again, FRESH);
+    return () => {
+      ending.abort();
+      clearTimeout(timer);
+    };
+  }, [turns.asked]);
+  const made = (/** @type {string} */ id) => {
+    change({ item: id });
+    again();
+  };
+  const chosen = (duties?.find((each) => each.rota === item) ?? duties?.[0])?.rota;
+  return html`<main class="things on-call">
+    <div class="tools"><h1>${t("On call")}</h1><span class="count">${ownZone()}</span>
+      <button class="quiet" onClick=${again}>${t("Refresh")}</button>
+      ${may(operation("POST", ROTAS)) && html`<button onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
+    </div>
+    <section class="list" tabindex="0" aria-label=${t("On call")}>
+      ${duties && !chosen && html`<p class="empty">${t("There is no rota yet. Create contacts first, then a rota in which they take turns.")}</p>`}
+      ${chosen && html`<table class="duties" aria-label=${t("On call now")}>
+        <thead><tr>${[t("Rota"), t("On call now"), t("Second on call"), t("Next handover"), t("Next gap")].map((each) => html`<th>${each}</th>`)}</tr></thead>
+        <tbody>${duties?.map((each) => html`<${Row} duty=${each} isChosen=${each.rota === chosen} />`)}</tbody></table>
+        <${Rota} key=${chosen} id=${chosen} turn=${turns.read} changed=${again} />`}
+    </section>
+  </main>`;
+}
+
+/** @param {{duty: Duty, isChosen: boolean}} props */
+function Row({ duty: { rota, description, first, second, next, until, gap }, isChosen }) {
+  const when = format({ weekday: "short", day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" });
+  return html`<tr class=${isChosen ? "chosen" : ""}>
+    <td><a href=${link({ ...route.value, item: rota })} aria-current=${isChosen} onClick=${follow}>${rota}</a> <small>${description}</small></td>
+    <td><b class=${first ? "" : "error"}>${first?.name ?? t("Nobody")}</b></td>
+    <td>${second?.name}</td>
+    <td>${until && `${when.format(until * 1000)} → ${next?.name ?? t("Nobody")}`}</td>
+    <td class=${gap?.reason === "gap" ? "error" : ""}>${!gap ? t("None in 90 days") : first ? when.format(gap.start * 1000) : t("Now")}</td>
+  </tr>`;
+}

@@ -1,0 +1,98 @@
+"""The on-call screen: rotas, their weeks and gaps, overrides and calendar files."""
+
+import pytest
+from browser import visiting
+from playwright.sync_api import expect
+
+API = "/api/v1"
+MARCH = "screen=on-call&item=duty-ops&day=2041-03-27"
+"""Clocks in Paris skip an hour on the 31st."""
+
+PEOPLE = {"duty_ann": "Ann <b>Lee</b>", "duty-bo": "Bo"}
+ROTA = {"id": "duty-ops", "members": list(PEOPLE), "start": "2041-03-27T09:00", "timezone": "Europe/Paris"}
+
+
+@pytest.fixture(autouse=True)
+def _contacts(site):
+    for key, name in PEOPLE.items():
+        assert site.web.post(f"{API}/contacts", {"id": key, "name": name, "to": ["alarm:owner"]}, "admin").status == 201
+    yield
+    for path in ("rotas/duty-ops", *(f"contacts/{each}" for each in ("duty-cy", *PEOPLE))):
+        site.web.call("DELETE", f"{API}/{path}")
+
+
+def day(page, name):
+    return page.locator(f'[data-day="{name}"] .duty')
+
+
+def test_a_contact_and_a_rota_are_made_and_changed(admin, site):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=contacts")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_label("Id *").fill("duty-cy")
+    dialog.get_by_label("To *").fill("contact:duty-bo")
+    dialog.get_by_role("button", name="Save").click()
+    page.get_by_text("duty-cy", exact=True).click()
+    page.get_by_role("button", name="Subscribe to the shifts").click()
+    expect(dialog).to_contain_text("/api/v1/on-call-calendar?contact=duty-cy&authkey=KEY")
+    admin.open(MARCH)
+    page.get_by_role("button", name="New rota").click()
+    dialog.get_by_label("Id *").fill("duty-ops")
+    dialog.get_by_label("Members").fill("duty-cy\nduty-b")
+    dialog.get_by_label("Start").fill("2041-03-27T09:00")
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("make duty-b first")
+    dialog.get_by_label("Members").fill("duty-cy\nduty-bo")
+    dialog.get_by_role("button", name="Save").click()
+    expect(day(page, "2041-04-03")).to_have_text(["→ 09:00 duty-cy then Bo", "09:00 → Bo then duty-cy"])
+    page.get_by_role("button", name="Edit").click()
+    dialog.get_by_label("Hours").fill("Mon-Fri")
+    dialog.get_by_role("button", name="Save").click()
+    expect(day(page, "2041-03-31")).to_have_text("all day Outside the hours")
+    assert site.web.get(f"{API}/rotas/duty-ops").json["data"][0]["start"] == "2041-03-27T08:00:00Z"
+    page.get_by_role("button", name="Delete").click()
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.get_by_role("link", name="duty-ops")).to_have_count(0)
+
+
+def test_an_operator_fills_a_gap(browser, site):
+    site.web.post(f"{API}/rotas", ROTA, "admin")
+    with visiting(browser, site) as operator:
+        page, dialog = operator.page, operator.page.get_by_role("dialog")
+        operator.log_in("some-operator", MARCH)
+        expect(page.get_by_role("row", name="duty-ops")).to_contain_text("Nobody")
+        expect(page.get_by_role("button", name="Edit")).to_have_count(0)
+        day(page, "2041-03-26").filter(has_text="Nobody").click()
+        expect(dialog.get_by_label("Stop")).to_have_value("2041-03-27T09:00")
+        dialog.get_by_label("Contact").select_option("duty_ann")
+        dialog.get_by_role("button", name="Save").click()
+        expect(day(page, "2041-03-26")).to_have_text("all day Ann <b>Lee</b> override")
+        expect(page.locator(".overrides")).to_contain_text("added by some-operator")
+        operator.take_picture("on-call-weeks")
+        assert operator.barriers() == []
+        page.get_by_role("button", name="Remove").click()
+        dialog.get_by_role("button", name="Confirm").click()
+        expect(day(page, "2041-03-26")).to_have_text("all day Nobody")
+
+
+def test_a_calendar_is_tried_imported_and_exported_in_french(browser, site, session):
+    site.web.post(f"{API}/rotas", {"id": "duty-ops"}, "admin")
+    event = "UID:1\nSUMMARY:Bobo\nDTSTART:20200101T000000Z\nDTEND:21000101T000000Z"
+    content = f"BEGIN:VCALENDAR\nBEGIN:VEVENT\n{event}\nEND:VEVENT\nEND:VCALENDAR\n"
+    with visiting(browser, site, storage_state=session, locale="fr-FR") as visitor:
+        page, dialog = visitor.page, visitor.page.get_by_role("dialog")
+        visitor.open(MARCH)
+        file = {"name": "shifts.ics", "mimeType": "text/calendar", "buffer": content.encode()}
+        page.locator("[type=file]").set_input_files(file)
+        expect(dialog.locator(".effect .error")).to_contain_text("Bobo")
+        dialog.get_by_label("Noms").fill("Bobo: duty-bo")
+        expect(dialog.locator(".effect")).to_contain_text("Reconnus : 1")
+        visitor.take_picture("on-call-import")
+        assert site.web.get(f"{API}/rotas/duty-ops/overrides").json["data"] == []
+        dialog.get_by_role("button", name="Importer").click()
+        expect(page.get_by_role("row", name="duty-ops")).to_contain_text("Bo")
+        expect(page.locator(".overrides")).to_contain_text("Gardes importées : 1")
+        page.get_by_text("iCalendar", exact=True).click()
+        with page.expect_download() as export:
+            page.locator("a[download]").click()
+        assert "SUMMARY:On call - Bo - duty-ops" in export.value.path().read_text()
