@@ -44,7 +44,7 @@ def test_a_contact_and_a_rota_are_made_and_changed(admin, site):
     expect(dialog.get_by_role("alert")).to_contain_text("make duty-b first")
     dialog.get_by_label("Members").fill("duty-cy\nduty-bo")
     dialog.get_by_role("button", name="Save").click()
-    expect(day(page, "2041-04-03")).to_have_text(["→ 09:00 duty-cy then Bo", "09:00 → Bo then duty-cy"])
+    expect(day(page, "2041-04-03")).to_have_text(["→ 09:00 duty-cy second: Bo", "09:00 → Bo second: duty-cy"])
     page.get_by_role("button", name="Edit").click()
     dialog.get_by_label("Hours").fill("Mon-Fri")
     dialog.get_by_role("button", name="Save").click()

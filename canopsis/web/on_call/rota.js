@@ -59,7 +59,7 @@ function OneDay({ day, shifts, standIn }) {
   const one = (/** @type {Shift} */ shift) => {
     const [name = t(NOBODY.find((each) => each.name === shift.reason)?.label ?? ""), second] = shift.names;
     const said = html`<time>${timesOn(shift, day)}</time> <b>${name}</b>${shift.reason === "override" && html` <small>${t("override")}</small>`}
-      ${second && html` <small>${t("then {name}", { name: second })}</small>`}`;
+      ${second && html` <small>${t("second: {name}", { name: second })}</small>`}`;
     const part = { ...shift, start: Math.max(shift.start, day.start), stop: shift.stop - day.stop > day.stop - day.start ? day.stop : shift.stop };
     return standIn && part.stop > Date.now() / 1000 ? html`<button class="duty ${shift.reason}" onClick=${() => standIn(part)}>${said}</button>` : html`<div class="duty ${shift.reason}">${said}</div>`;
   };
