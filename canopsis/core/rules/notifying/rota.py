@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from math import inf
 from typing import Annotated, Any
 
@@ -43,7 +43,8 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             raise InputError(f"{path}contact", self.contact, _CONTACT)
         _check_year(self.start, f"{path}start")
         _check_year(self.stop, f"{path}stop")
-        if self.stop <= self.start:
+        # Whole seconds: the database cuts times, and must not make them equal.
+        if int(self.stop.timestamp()) <= int(self.start.timestamp()):
             raise InputError(f"{path}stop", self.stop.isoformat(), "a time after start")
 
 
@@ -110,7 +111,8 @@ class Rota(Declared, kw_only=True):
 
 
 def _check_year(moment: Time, field: str) -> None:
-    if moment.year not in YEARS:
+    # In UTC, as the database returns it.
+    if not 0 <= moment.timestamp() < datetime(YEARS.stop, 1, 1, tzinfo=UTC).timestamp():
         raise InputError(field, moment.isoformat(), f"a time from {YEARS[0]} to {YEARS[-1]}")
 
 

@@ -142,7 +142,7 @@ def test_a_rota_without_turns_has_gaps_around_its_overrides():
     [
         ({"start": None}, "start", "first handover"),
         ({"start": "2026-03-29T02:30"}, "start", "exists in Europe/Paris"),
-        ({"start": "1900-01-01T00:00:00Z"}, "start", "from 1970"),
+        ({"start": "1970-01-01T00:00:00+05:00"}, "start", "from 1970"),
         ({"every": "10m"}, "every", "1h to"),
         ({"hours": ["nights"]}, "hours[0]", "Mon-Fri"),
         ({"hours": [" "]}, "hours[0]", "Mon-Fri"),
@@ -151,7 +151,7 @@ def test_a_rota_without_turns_has_gaps_around_its_overrides():
         ({"overrides": ["x"]}, "overrides[0]", "object"),
         ({"overrides": [stand_in("a b")]}, "overrides[0].contact", "id of a contact"),
         ({"overrides": [stand_in("a", stop="tonight")]}, "overrides[0].stop", "local time"),
-        ({"overrides": [stand_in("a", stop="2026-03-24T18:00")]}, "overrides[0].stop", "after start"),
+        ({"overrides": [stand_in("a", stop="2026-03-24T18:00:00.0001")]}, "overrides[0].stop", "after start"),
     ],
 )
 def test_a_mistake_is_named(more, field, allowed):
