@@ -16,7 +16,7 @@ from canopsis.api.config.sections import Section, sections
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import encode
 from canopsis.core.config.differences import Difference, differences, is_same
-from canopsis.core.config.items import NAME_EACH_OTHER, Item, as_json, defaults_of, item_of, kind_names
+from canopsis.core.config.items import NAME_EACH_OTHER, Item, as_json, defaults_of, form_of, item_of, kind_names
 from canopsis.core.config.plan import ItemChange, Plan
 from canopsis.core.config.references import demand_resolved
 from canopsis.errors import InputError, InvalidRule, RequestError
@@ -130,7 +130,7 @@ class Planner:
             return
         shown = crud.masked(found) if found else None
         crud.allow(self._as(section, "PUT"), parsed, shown)
-        stored[item.id] = after
+        stored[item.id] = form_of(parsed)
         fields = _changed(section, before, after) if before else _given(section, item, after)
         yield Step(ItemChange(section.name, item.id, "change" if found else "create", fields), parsed, shown)
 

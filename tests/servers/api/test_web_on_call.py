@@ -72,6 +72,12 @@ def test_an_operator_takes_tonight_and_applying_the_rota_keeps_that(site):
     assert refusal(site, "DELETE", f"{OVERRIDES}/{added['id']}").startswith("404 the rota ops has no override")
 
 
+def test_pruning_keeps_the_contact_who_stands_in(site):
+    site.data("POST", OVERRIDES, TONIGHT)
+    items = [*PEOPLE[:2], SITE[-1] | {"every": "2w"}]
+    assert "first change rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
+
+
 def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
     real = rotas.tidied
 
