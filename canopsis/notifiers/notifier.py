@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, Self, get_args, get_type_hints
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 import msgspec
 
@@ -81,8 +81,11 @@ class Notifier:
         """Have threads find the struct ready."""
         prepare(self.settings)
 
-    def read(self, given: Mapping[str, Any]) -> Settings:
-        """Return the settings ``given``, checked. Raises InputError, which shows no secret."""
+    def read(self, given: Mapping[str, Any], *, masked: bool = False) -> Settings:
+        """Return the settings ``given``, checked. Raises InputError, which shows no secret.
+
+        With ``masked``, a mask may stand for a secret and end the check: read the settings again once ``restored``.
+        """
         try:
             found = msgspec.convert(given, self.settings)
             found.check()
@@ -90,7 +93,8 @@ class Notifier:
             name, value, allowed = refusal(error, given, self.settings)
             raise self._refused(name, shorten(value), allowed) from None
         except InputError as error:
-            raise self._refused(error.field, error.value, error.allowed) from None
+            if not (masked and error.field in self._secrets() and given.get(error.field) == MASK):
+                raise self._refused(error.field, error.value, error.allowed) from None
         return found
 
     def shown(self, given: Mapping[str, Any]) -> dict[str, Any]:
@@ -143,6 +147,7 @@ def _masked(value: object, is_url: bool) -> object:
 def without_secrets(text: str, settings: Settings, more: Iterable[str] = ()) -> str:
     """Return ``text`` with a mask for the secrets of ``settings``, for ``more``, and for each long word of them."""
     whole = [*_secret_texts(settings), *more]
+    whole += [quote(each, safe="") for each in whole]
     parts = {*whole, *(part for each in whole for part in _SECRET_PART.findall(each))}
     for part in sorted((each for each in parts if len(each) >= _SHORTEST_SECRET), key=len, reverse=True):
         text = text.replace(part, MASK)

@@ -42,7 +42,7 @@ def demand_settings(item: NotificationRule | Receiver) -> None:
     """Raise InvalidRule unless the notifier of ``item`` takes its settings."""
     try:
         if item.notifier or isinstance(item, Receiver):
-            notifier_of(item.notifier).read(item.settings)
+            notifier_of(item.notifier).read(item.settings, masked=True)
     except InputError as error:
         raise InvalidRule.of(item.id, error) from None
 
@@ -50,7 +50,7 @@ def demand_settings(item: NotificationRule | Receiver) -> None:
 def demand_complete(call: Call, item: NotificationRule | Receiver) -> None:
     """Raise InputError when the site lacks what the settings of ``item`` leave to it."""
     if item.notifier:
-        notifier_of(item.notifier).read(item.settings).completed(partial(stored_rule, call))
+        notifier_of(item.notifier).read(item.settings, masked=True).completed(partial(stored_rule, call))
 
 
 def _parsed(kind: DeclaredKind[N], sent: Mapping[str, Any]) -> N:
@@ -63,7 +63,10 @@ def _restored(item: N, before: Document) -> N:
     if not item.notifier:
         return item
     kept = before.get("settings", {}) if before.get("notifier") == item.notifier else {}
-    return structs.replace(item, settings=notifier_of(item.notifier).restored(item.settings, kept))
+    notifier = notifier_of(item.notifier)
+    settings = notifier.restored(item.settings, kept)
+    notifier.read(settings)
+    return structs.replace(item, settings=settings)
 
 
 def _normal(item: N) -> N:
