@@ -74,6 +74,13 @@ class Answer:
             raise DeliveryError(f"{self.receipt} (redirects are not followed: set url to the new address)", again=False)
         raise DeliveryError(self.receipt, again=is_later(self.status), after=min(self.retry_after, _LONGEST_WAIT))
 
+    def confirmed(self, is_confirmed: bool, service: str) -> Self:
+        """Like ``accepted``, for a ``service`` that confirms in the content: a proxy's page of 200 is no receipt."""
+        self.accepted()
+        if not is_confirmed:
+            raise DeliveryError(f"{self.receipt} (this is no confirmation of {service}: check url)", again=True)
+        return self
+
 
 def request(
     settings: HttpSettings, method: str, url: str, body: object = None, headers: Mapping[str, str] | None = None

@@ -107,7 +107,8 @@ def letter(message: Message, settings: MailSettings) -> EmailMessage:
     mail["Subject"] = message.subject
     mail["Date"] = formatdate()
     mail["Message-ID"] = f"<{message.id}@{DOMAIN}>"
-    mail["References"] = f"<{message.alert['alarm_id']}@{DOMAIN}>"
+    if not message.folded:
+        mail["References"] = f"<{message.alert['alarm_id']}@{DOMAIN}>"
     mail["Auto-Submitted"] = "auto-generated"
     mail.set_content(message.text)
     return mail

@@ -9,7 +9,7 @@ import msgspec
 
 from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError
-from canopsis.notifiers.http_call import MOST_SHOWN, HttpSettings, check_headers, check_url, is_later, request
+from canopsis.notifiers.http_call import MOST_SHOWN, Answer, HttpSettings, check_headers, check_url, is_later, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, secret_url
 
 _FAILURE = re.compile(r'"ok"\s*:\s*false(?:.*?"error"\s*:\s*"(\w+))?|returned HTTP error (\d+)', re.DOTALL)
@@ -39,11 +39,16 @@ def deliver(message: Message, settings: WebhookSettings) -> Receipt:
 
 def post(settings: WebhookSettings, message_id: str, body: bytes) -> Receipt:
     """Post ``body``, JSON unless the headers of ``settings`` say otherwise. Raises DeliveryError."""
-    answer = request(settings, "POST", settings.url, body, {"Idempotency-Key": message_id, **settings.headers})
+    headers = {"Idempotency-Key": message_id, **settings.headers}
+    return taken(request(settings, "POST", settings.url, body, headers)).receipt
+
+
+def taken(answer: Answer) -> Answer:
+    """Return an accepted answer, unless it tells of a failure as Slack or Teams do. Raises DeliveryError."""
     if found := _FAILURE.search(answer.accepted().content[: 4 * MOST_SHOWN].decode("utf-8", "replace")):
         code = found[1] or found[2] or ""
         raise DeliveryError(answer.receipt, again=code in _FAILURES_AGAIN or (code.isdecimal() and is_later(int(code))))
-    return answer.receipt
+    return answer
 
 
 def body_of(message: Message) -> bytes:
@@ -51,7 +56,9 @@ def body_of(message: Message) -> bytes:
     if message.body is not None:
         return message.body.encode()
     own = {"notification_id": message.id, "rule": message.rule, "subject": message.subject}
-    return msgspec.json.encode({**own, "happened": message.happened, **message.alert})
+    more = {"people": message.people, "folded": message.folded, "link": message.link}
+    given = {name: value for name, value in more.items() if value}
+    return msgspec.json.encode({**own, "happened": message.happened, **message.alert, **given})
 
 
 NOTIFIER = Notifier("webhook", "HTTP POST of JSON, or of a rendered template.", WebhookSettings, deliver)

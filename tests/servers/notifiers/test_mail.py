@@ -12,11 +12,12 @@ from typing import Any
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
+from messages import DIGEST
 from servers import free_port
 
 from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.mail import NOTIFIER, deliver
+from canopsis.notifiers.mail import NOTIFIER, deliver, letter
 
 ALERT = {"alarm_id": "a1", "component": "web", "output": "no answer: é", "tags": ["x", "y"]}
 
@@ -102,6 +103,12 @@ def test_what_arrives(start, box):
         "tags: x, y",
         "happened: opened",
     ]
+
+
+def test_a_digest_is_in_the_thread_of_no_alarm_and_ends_with_its_link():
+    settings = NOTIFIER.read({"sender": "canopsis@example.org", "to": ["ops@example.org"]})
+    mail = letter(DIGEST, settings)
+    assert ("References" in mail, mail.get_content().splitlines()[-2:]) == (False, ["and 280 more", DIGEST.link])
 
 
 @pytest.mark.parametrize("security", ["starttls", "tls"])

@@ -7,6 +7,7 @@ import socket
 import ssl
 import threading
 import time
+from dataclasses import replace
 from email.utils import formatdate
 from typing import Any
 
@@ -14,7 +15,7 @@ import pytest
 from receiver import Receiver
 from servers import free_port
 
-from canopsis.core.rules.notification import Message
+from canopsis.core.rules.notification import Folded, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.webhook import NOTIFIER, deliver
 
@@ -50,6 +51,14 @@ def test_an_alert_is_posted_as_json_with_our_headers(receiver):
     assert body == about | ALERT
     wanted = {"Content-Type": "application/json", "Idempotency-Key": "n1", "Authorization": "Bearer s3cret"}
     assert headers.items() >= wanted.items()
+
+
+def test_a_digest_names_its_messages_its_people_and_its_page(receiver):
+    folded = (Folded("n2", "a2", "[warning] db", ("opened",)),)
+    sent = replace(message(), people=("Alice",), folded=folded, link="https://c.example.org/console")
+    deliver(sent, NOTIFIER.read({"url": receiver.url}))
+    one = {"notification_id": "n2", "alarm_id": "a2", "subject": "[warning] db", "happened": ["opened"]}
+    assert receiver.bodies[0].items() >= {"people": ["Alice"], "folded": [one], "link": sent.link}.items()
 
 
 def test_what_a_template_made_is_posted_as_it_is(receiver):

@@ -1,0 +1,1 @@
+"""Chats: each gets the text of an alarm as text, which mentions nobody."""

@@ -1,0 +1,75 @@
+"""Jira Service Management, which succeeds Opsgenie: alerts of an API integration, with the alarm's id as alias."""
+
+from __future__ import annotations
+
+from functools import partial
+from html import escape
+from typing import Annotated, Any
+from urllib.parse import quote
+
+from canopsis.core.notifying.wording import name_of
+from canopsis.core.rules.notification import Message
+from canopsis.notifiers.http_call import HttpSettings, check_token, check_url, request
+from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
+from canopsis.notifiers.paging.actions import Action, page, state_of
+from canopsis.notifiers.texts import content_of, fitted, subject_of, utf16_size
+
+_PRIORITIES = ("P5", "P3", "P1", "P2")
+_SOURCE = "Canopsis"
+_MOST_MESSAGE = 130
+_MOST_DESCRIPTION = 15_000
+_MOST_ENTITY = 512
+_MOST_TAGS, _MOST_TAG = 20, 50
+
+
+class JsmSettings(HttpSettings, frozen=True):
+    """The integration that gets the alerts; its team is paged."""
+
+    key: Annotated[str, secret("The API key of a team's API integration.")]
+    url: Annotated[str, setting("The URL of the API; for Opsgenie: https://api.opsgenie.com.")] = (
+        "https://api.atlassian.com/jsm/ops/integration"
+    )
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        check_url(self.url)
+        check_token(self.key, "key")
+
+
+def deliver(message: Message, settings: JsmSettings) -> Receipt:
+    """Create, acknowledge or close the alert of the alarm. Raises DeliveryError."""
+    return page(message, partial(_ask, message, settings))
+
+
+def _ask(message: Message, settings: JsmSettings, action: Action) -> Receipt:
+    url = f"{settings.url.rstrip('/')}/v2/alerts"
+    if action == "open":
+        body = _alert(message)
+    else:
+        url += f"/{quote(message.alert['alarm_id'], safe='')}/{action}?identifierType=alias"
+        body = {"source": _SOURCE, "note": _escaped(subject_of(message))}
+    answer = request(settings, "POST", url, body, {"Authorization": f"GenieKey {settings.key}"})
+    return answer.confirmed(bool(answer.at("requestId")), "Jira Service Management").receipt
+
+
+def _alert(message: Message) -> dict[str, Any]:
+    alert = message.alert
+    # The subject again, since a title holds little.
+    text = "\n\n".join(filter(None, (message.subject, message.link, content_of(message))))
+    return {
+        "alias": alert["alarm_id"],
+        "message": fitted(subject_of(message), _MOST_MESSAGE, utf16_size),
+        "description": _escaped(fitted(text, _MOST_DESCRIPTION, lambda part: utf16_size(_escaped(part)))),
+        "entity": fitted(name_of(alert), _MOST_ENTITY, utf16_size),
+        "tags": [fitted(tag, _MOST_TAG, utf16_size) for tag in alert.get("tags", ())[:_MOST_TAGS]],
+        "priority": _PRIORITIES[state_of(message)],
+        "source": _SOURCE,
+    }
+
+
+def _escaped(text: str) -> str:
+    """Return a description or a note, which are shown as HTML."""
+    return escape(text, quote=False)
+
+
+NOTIFIER = Notifier("jsm", "Alerts in Jira Service Management, or in Opsgenie.", JsmSettings, deliver, tracks=True)

@@ -1,0 +1,66 @@
+"""PagerDuty: events of the Events API v2, with the alarm's id as ``dedup_key``."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from functools import partial
+from typing import Annotated, Any
+
+from canopsis.core.rules.notification import Message
+from canopsis.errors import InputError
+from canopsis.notifiers.http_call import HttpSettings, check_token, check_url, request
+from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
+from canopsis.notifiers.paging.actions import Action, page, state_of
+from canopsis.notifiers.texts import OPEN, content_of, fitted, json_size, subject_of
+
+_ACTIONS = {"open": "trigger", "acknowledge": "acknowledge", "close": "resolve"}
+_SEVERITIES = ("info", "warning", "critical", "error")
+_KEY_LENGTH = 32
+_MOST_SUMMARY = 1024
+_MOST_NAME = 255
+_MOST_TEXT = 100_000
+"""Bytes; a whole event has at most 512 KB."""
+
+
+class PagerDutySettings(HttpSettings, frozen=True):
+    """The integration that gets the events."""
+
+    key: Annotated[str, secret("The integration key of an Events API v2 integration.")]
+    url: Annotated[str, setting("The URL of the API; in the EU: https://events.eu.pagerduty.com.")] = (
+        "https://events.pagerduty.com"
+    )
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        check_url(self.url)
+        check_token(self.key, "key")
+        if len(self.key) != _KEY_LENGTH:
+            raise InputError("key", "", f"an integration key of {_KEY_LENGTH} characters, not a key of the REST API")
+
+
+def deliver(message: Message, settings: PagerDutySettings) -> Receipt:
+    """Trigger, acknowledge or resolve the alert of the alarm. Raises DeliveryError."""
+    return page(message, partial(_enqueue, message, settings))
+
+
+def _enqueue(message: Message, settings: PagerDutySettings, action: Action) -> Receipt:
+    event = {"routing_key": settings.key, "event_action": _ACTIONS[action], "dedup_key": message.alert["alarm_id"]}
+    if action == "open":
+        links = [{"href": message.link, "text": OPEN}] if message.link else []
+        event |= {"payload": _payload(message), "client": "Canopsis", "links": links}
+    answer = request(settings, "POST", f"{settings.url.rstrip('/')}/v2/enqueue", event)
+    return answer.confirmed(answer.at("status") == "success", "PagerDuty").receipt
+
+
+def _payload(message: Message) -> dict[str, Any]:
+    alert = message.alert
+    names = {"source": alert["component"], "component": alert.get("resource"), "group": alert.get("team")}
+    return {name: fitted(value, _MOST_NAME) for name, value in names.items() if value} | {
+        "summary": fitted(subject_of(message), _MOST_SUMMARY, json_size),
+        "severity": _SEVERITIES[state_of(message)],
+        "timestamp": datetime.fromtimestamp(alert["created"], UTC).isoformat(timespec="seconds"),
+        "custom_details": {"text": fitted(content_of(message), _MOST_TEXT, json_size), "rule": message.rule},
+    }
+
+
+NOTIFIER = Notifier("pagerduty", "PagerDuty, by its Events API v2.", PagerDutySettings, deliver, tracks=True)

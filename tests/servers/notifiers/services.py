@@ -1,0 +1,310 @@
+"""Services that cannot be installed, on loopback. Each refuses what its maker's documentation refuses."""
+
+from __future__ import annotations
+
+import html
+import json
+import re
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from datetime import datetime
+from email.message import Message
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from typing import Any, NamedTuple
+from urllib.parse import parse_qsl, urlsplit
+from xml.etree import ElementTree
+
+import jsonschema
+
+KEY = "S3CRET" + "k" * 26
+
+
+class Request(NamedTuple):
+    method: str
+    path: str
+    query: dict[str, str]
+    headers: Message
+    body: bytes
+
+
+class Said(Exception):  # noqa: N818 - an answer, of any status
+    """An answer: text as it is, anything else as JSON."""
+
+    def __init__(self, status: int, content: object = "", headers: dict[str, str] | None = None):
+        self.status, self.headers = status, headers or {}
+        self.content = (content if isinstance(content, str) else json.dumps(content)).encode()
+
+
+def demand(is_good: object, status: int, content: object):
+    if not is_good:
+        raise Said(status, content)
+
+
+def json_of(request: Request, schema: dict[str, Any], status: int = 400) -> Any:
+    demand(request.method == "POST", 405, "POST only")
+    demand(request.headers.get_content_type() == "application/json", 415, "JSON only")
+    found = json.loads(request.body)
+    for error in jsonschema.Draft202012Validator(schema).iter_errors(found):
+        raise Said(status, f"invalid_payload: {error.json_path}: {error.message[-200:]}")
+    return found
+
+
+def fields(required: dict[str, Any], **optional: Any) -> dict[str, Any]:
+    known = required | optional
+    return {"type": "object", "required": [*required], "properties": known, "additionalProperties": False}
+
+
+def text(most: int = 1 << 30) -> dict[str, Any]:
+    return {"type": "string", "minLength": 1, "maxLength": most}
+
+
+def one_of(*values: object) -> dict[str, Any]:
+    return {"enum": values}
+
+
+def list_of(item: dict[str, Any], most: int = 1000) -> dict[str, Any]:
+    return {"type": "array", "items": item, "maxItems": most}
+
+
+def units(given: str) -> int:
+    return len(given.encode("utf-16-le")) // 2
+
+
+FLAG = {"type": "boolean"}
+
+
+@dataclass
+class Service:
+    """What people see and whom it mentions. ``script`` has answers for the next requests; None is the usual one."""
+
+    url: str = ""
+    script: list[Said | None] = field(default_factory=list)
+    seen: list[str] = field(default_factory=list)
+    links: list[str] = field(default_factory=list)
+    mentions: list[str] = field(default_factory=list)
+
+    def settings(self) -> dict[str, Any]:
+        return {"url": f"{self.url}/hooks/{KEY}"}
+
+    def take(self, _request: Request) -> Said:
+        raise AssertionError("each service has its own protocol")
+
+    def answer(self, request: Request) -> Said:
+        try:
+            return (self.script and self.script.pop(0)) or self.take(request)
+        except Said as refusal:
+            return refusal
+
+    @property
+    def shown(self) -> str:
+        return "\n".join(self.seen).replace("\N{ZERO WIDTH SPACE}", "")
+
+
+class _Handler(BaseHTTPRequestHandler):
+    def do_POST(self):
+        target, body = urlsplit(self.path), self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        request = Request(self.command, target.path, dict(parse_qsl(target.query)), self.headers, body)
+        said = self.server.service.answer(request)
+        self.send_response(said.status)
+        for name, value in said.headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(said.content)
+
+    do_GET = do_PUT = do_POST  # noqa: N815 - the names are the library's
+
+    def log_message(self, *_arguments: Any):
+        return
+
+
+@contextmanager
+def serving(service: Service) -> Iterator[Any]:
+    with HTTPServer(("127.0.0.1", 0), _Handler) as server:
+        server.service, service.url = service, f"http://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield service
+        finally:
+            server.shutdown()
+
+
+class Slack(Service):
+    """docs.slack.dev: incoming webhooks, the text object, and header and section blocks."""
+
+    PLAIN = (
+        fields({"type": one_of("plain_text"), "text": text(150)}, emoji=FLAG),
+        fields({"type": one_of("plain_text", "mrkdwn"), "text": text(3000)}, emoji=FLAG),
+    )
+    BLOCKS = (
+        fields({"type": one_of("header"), "text": PLAIN[0]}),
+        fields({"type": one_of("section"), "text": PLAIN[1]}),
+    )
+
+    def take(self, request: Request) -> Said:
+        demand(request.path == f"/hooks/{KEY}", 404, "no_service")
+        schema = fields({"text": text(40_000)}, blocks=list_of({"anyOf": [*self.BLOCKS]}, 50), unfurl_links=FLAG)
+        post = json_of(request, schema)
+        for each in (post["text"], *(block["text"]["text"] for block in post["blocks"])):
+            self.mentions += re.findall(r"<([!@][^>]*)>", each)
+            self.links += map(html.unescape, re.findall(r"<(http[^|>]*)", each))
+        self.seen += [html.unescape(block["text"]["text"]) for block in post["blocks"]]
+        return Said(200, "ok")
+
+
+class Mattermost(Service):
+    """developers.mattermost.com: incoming webhooks. Like the server, it finds mentions in all text that is no code."""
+
+    def take(self, request: Request) -> Said:
+        demand(request.path == f"/hooks/{KEY}", 400, {"id": "web.incoming_webhook.invalid.app_error"})
+        post = json_of(request, fields({"text": text(4000)}, channel=text()))
+        demand(post.get("channel", "ops") == "ops", 404, {"id": "web.incoming_webhook.channel.app_error"})
+        parts = re.split(r"(?m)^ {0,3}```+ *$", re.sub(r"<!(channel|here|all)>", r"@\1", post["text"]))
+        for prose in parts[::2]:
+            self.links += re.findall(r"(?<!\\)\]\(([^()]*)\)", prose)
+            plain = re.sub(r"\\([!-/:-@\[-`{-~])|&#\d+;", lambda found: found[1] or html.unescape(found[0]), prose)
+            self.mentions += re.findall(r"(?<![A-Za-z0-9])@\w+", plain)
+            self.seen.append(plain)
+        self.seen += parts[1::2]
+        return Said(200, "ok")
+
+
+class Teams(Service):
+    """learn.microsoft.com: the trigger "When a Teams webhook request is received", and Adaptive Cards 1.2."""
+
+    RUN = fields({"type": one_of("TextRun"), "text": text()}, weight=one_of("Bolder"), size=one_of("Medium"))
+    BLOCK = fields({"type": one_of("RichTextBlock"), "inlines": list_of(RUN)}, spacing=one_of("None", "Small"))
+    CARD = fields(
+        {"$schema": text(), "type": one_of("AdaptiveCard"), "version": one_of("1.2"), "body": list_of(BLOCK)},
+        actions=list_of(fields({"type": one_of("Action.OpenUrl"), "title": text(), "url": text()})),
+        msteams=fields({"width": one_of("Full")}),
+    )
+
+    def settings(self) -> dict[str, Any]:
+        return {"url": f"{self.url}/workflows/1/triggers/manual/paths/invoke?api-version=1&sig={KEY}"}
+
+    def take(self, request: Request) -> Said:
+        demand(request.query.get("sig") == KEY, 401, {"error": {"code": "AuthorizationFailed"}})
+        demand(len(request.body) <= 28_000, 413, {"error": {"code": "RequestEntityTooLarge"}})
+        kind = one_of("application/vnd.microsoft.card.adaptive")
+        attachment = fields({"contentType": kind, "contentUrl": one_of(None), "content": self.CARD})
+        (sent,) = json_of(request, fields({"type": one_of("message"), "attachments": list_of(attachment)}))[
+            "attachments"
+        ]
+        self.seen += [run["text"] for block in sent["content"]["body"] for run in block["inlines"]]
+        self.links += [action["url"] for action in sent["content"]["actions"]]
+        return Said(202)
+
+
+class Telegram(Service):
+    """core.telegram.org/bots/api: sendMessage, and its HTML style."""
+
+    MESSAGE = fields(
+        {"chat_id": {"type": ["string", "integer"]}, "text": text(), "parse_mode": one_of("HTML")},
+        message_thread_id={"type": "integer"},
+        link_preview_options=fields({"is_disabled": FLAG}),
+    )
+
+    def settings(self) -> dict[str, Any]:
+        return {"url": self.url, "token": f"123:{KEY}", "chat": -100123}
+
+    def take(self, request: Request) -> Said:
+        self.demand(request.path == f"/bot123:{KEY}/sendMessage", 401, "Unauthorized")
+        sent = json_of(request, self.MESSAGE)
+        self.demand(str(sent["chat_id"]) == "-100123", 400, "Bad Request: chat not found")
+        self.demand(sent.get("message_thread_id", 7) == 7, 400, "Bad Request: message thread not found")
+        # Telegram makes spaces of control characters, which XML refuses.
+        tree = ElementTree.fromstring("<all>{}</all>".format(re.sub(r"[\0-\x08]", " ", sent["text"])))  # noqa: S314
+        self.demand(all(each.tag in ("b", "pre", "a") and not len(each) for each in tree), 400, "can't parse entities")
+        self.demand(0 < units("".join(tree.itertext())) <= 4096, 400, "Bad Request: message is too long")
+        self.seen.append("".join(tree.itertext()))
+        self.links += [each.attrib["href"] for each in tree.iter("a")]
+        self.mentions += [name for each in tree if each.tag != "pre" for name in re.findall(r"@\w+", each.text)]
+        return Said(200, {"ok": True, "result": {"message_id": len(self.seen), "text": self.seen[-1]}})
+
+    @staticmethod
+    def demand(is_good: object, code: int, description: str):
+        demand(is_good, code, {"ok": False, "error_code": code, "description": description})
+
+
+@dataclass
+class Pager(Service):
+    """``alerts`` has the key, the status and the urgency of each alert that was ever opened."""
+
+    alerts: list[list[str]] = field(default_factory=list)
+
+    def settings(self) -> dict[str, Any]:
+        return {"url": self.url, "key": KEY}
+
+    def act(self, key: str, status: str, urgency: str = ""):
+        live = [alert for alert in self.alerts if alert[0] == key and alert[1] != "closed"]
+        if status != "open":
+            for alert in live:
+                alert[1] = status
+        elif not live:
+            self.alerts.append([key, status, urgency])
+
+
+class PagerDuty(Pager):
+    """developer.pagerduty.com: Events API v2, "Send an Alert Event"."""
+
+    PAYLOAD = fields(
+        {"summary": text(1024), "source": text(), "severity": one_of("critical", "error", "warning", "info")},
+        timestamp=text(),
+        component=text(),
+        group=text(),
+        custom_details={"type": "object"},
+    )
+    EVENT = fields(
+        {"routing_key": text(32), "event_action": one_of("trigger", "acknowledge", "resolve"), "dedup_key": text(255)},
+        payload=PAYLOAD,
+        client=text(),
+        links=list_of(fields({"href": text()}, text=text())),
+    )
+
+    def take(self, request: Request) -> Said:
+        demand(request.path == "/v2/enqueue", 404, "Not Found")
+        demand(len(request.body) <= 512_000, 400, {"status": "invalid event"})
+        event = json_of(request, self.EVENT)
+        demand(event["routing_key"] == KEY, 400, "Invalid routing key")
+        if event["event_action"] == "trigger":
+            demand("payload" in event, 400, {"status": "invalid event", "errors": ["'payload' is missing"]})
+            payload = event["payload"]
+            demand(datetime.fromisoformat(payload["timestamp"]).tzinfo, 400, {"status": "invalid event"})
+            self.seen += [payload["summary"], *payload["custom_details"].values()]
+            self.links += [link["href"] for link in event["links"]]
+            self.act(event["dedup_key"], "open", payload["severity"])
+        else:
+            self.act(event["dedup_key"], {"acknowledge": "acknowledged", "resolve": "closed"}[event["event_action"]])
+        return Said(202, {"status": "success", "message": "Event processed", "dedup_key": event["dedup_key"]})
+
+
+class Jsm(Pager):
+    """developer.atlassian.com: the Integration Events API of Jira Service Management."""
+
+    ALERT = fields(
+        {"message": text(130)},
+        alias=text(512),
+        description=text(15_000) | {"minLength": 0},
+        entity=text(512),
+        source=text(100),
+        tags=list_of(text(50), 20),
+        priority=one_of("P1", "P2", "P3", "P4", "P5"),
+    )
+
+    def take(self, request: Request) -> Said:
+        demand(request.headers["Authorization"] == f"GenieKey {KEY}", 401, {"message": "Could not authenticate"})
+        if found := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|close)", request.path):
+            json_of(request, fields({}, source=text(100), note=text(25_000)), 422)
+            # Otherwise it looks for an alert of that id, after it has answered.
+            if request.query == {"identifierType": "alias"}:
+                self.act(found[1], {"acknowledge": "acknowledged", "close": "closed"}[found[2]])
+        else:
+            demand(request.path == "/v2/alerts", 404, {"message": "No handler found"})
+            alert = json_of(request, self.ALERT, 422)
+            description = html.unescape(re.sub(r"<[^>]*>", "", alert["description"]))
+            self.seen += [alert["message"], description]
+            self.links += re.findall(r"(?m)^https://\S+", description)
+            self.act(alert["alias"], "open", alert["priority"])
+        return Said(202, {"result": "Request will be processed", "took": 0.1, "requestId": "43a29c5c"})

@@ -1,0 +1,144 @@
+"""Chats and paging services, against servers that hold them to the documented protocols."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from messages import END, GROUP, LINK, LONG, MARKED, PROBLEM, SORTS, TEST, failure, message, send
+from services import KEY, Jsm, Mattermost, PagerDuty, Said, Slack, Teams, Telegram, serving
+
+from canopsis.notifiers.notifier import MASK, notifier_of
+
+SERVICES = {"slack": Slack, "mattermost": Mattermost, "teams": Teams, "telegram": Telegram}
+SERVICES |= {"pagerduty": PagerDuty, "jsm": Jsm}
+PAGERS = ("pagerduty", "jsm")
+ACK = {"author": "alice"}
+
+
+@pytest.fixture
+def service(kind):
+    with serving(SERVICES[kind]()) as found:
+        yield found
+
+
+def of(*kinds: str):
+    return pytest.mark.parametrize("kind", kinds or SERVICES)
+
+
+@of()
+def test_readers_see_each_sort_of_message_and_its_link(kind, service):
+    for sort, (sent, wanted) in SORTS.items():
+        if kind not in PAGERS or sort not in ("digest", "end"):
+            service.seen, service.links = [], []
+            assert KEY not in send(kind, sent, service.settings())
+            assert [each for each in wanted if each not in service.shown] == [], sort
+            assert [each.replace("%28", "(").replace("%29", ")") for each in service.links] == [LINK][: len(sent.link)]
+
+
+@of()
+def test_a_long_message_is_cut_to_what_the_service_takes(kind, service):
+    for name, sent in LONG.items():
+        service.seen = []
+        send(kind, sent, service.settings())
+        assert "begin" in service.shown, name
+
+
+@of()
+def test_the_text_of_an_alarm_stays_text(kind, service):
+    send(kind, MARKED, service.settings())
+    assert (service.mentions, len(service.links)) == ([], 1)
+    assert "<b>1 < 2</b> & [pay](https://evil.example)" in service.shown
+
+
+@pytest.mark.parametrize(("kind", "mention"), [("slack", "<!here>"), ("mattermost", "@here")])
+def test_a_receiver_mentions_people_for_a_problem_and_not_for_its_end(kind, service, mention):
+    for sent in (PROBLEM, END):
+        send(kind, sent, service.settings() | {"mention": mention})
+    assert service.mentions == [mention.strip("<>")]
+
+
+@of()
+def test_a_wrong_secret_fails_at_once_and_is_not_shown(kind, service):
+    wrong = {name: str(value).replace(KEY, KEY.lower()) for name, value in service.settings().items()}
+    assert failure(kind, PROBLEM, wrong).again is False
+    service.script = [Said(404, f"Cannot POST /hooks/{KEY}")]
+    said = str(failure(kind, PROBLEM, service.settings()))
+    assert (KEY in said, MASK in said) == (False, True)
+    assert KEY not in str(notifier_of(kind).shown(service.settings()))
+
+
+@of()
+def test_what_is_not_confirmed_is_tried_again(kind, service):
+    service.script = [Said(429, "slow down", {"Retry-After": "30"}), Said(503), Said(200, "<html>Log in</html>")]
+    errors = [failure(kind, PROBLEM, service.settings()) for _ in range(3)]
+    assert [(each.again, each.after) for each in errors] == [(True, 30), (True, 0), (True, 0)]
+    assert "check url" in str(errors[2])
+
+
+@pytest.mark.parametrize(
+    ("kind", "status", "said", "again", "after"),
+    [
+        ("telegram", 429, {"ok": False, "error_code": 429, "parameters": {"retry_after": 41}}, True, 41),
+        ("telegram", 200, {"ok": False, "error_code": 403, "description": "bot was kicked"}, False, 0),
+        ("slack", 200, {"ok": False, "error": "channel_not_found"}, False, 0),
+        ("teams", 200, "Microsoft Teams endpoint returned HTTP error 429 with ContextId x", True, 0),
+        ("pagerduty", 200, {"status": "throttle event"}, True, 0),
+    ],
+)
+def test_the_body_of_an_answer_can_refuse(kind, service, status, said, again, after):  # noqa: PLR0917
+    service.script = [Said(status, said)]
+    error = failure(kind, PROBLEM, service.settings())
+    assert (error.again, error.after) == (again, after)
+
+
+@of("telegram")
+def test_an_echo_of_the_alarm_is_no_refusal(kind, service):
+    assert send(kind, message(output="returned HTTP error 500"), service.settings()) == "sent as message 1"
+
+
+@pytest.mark.parametrize(
+    ("kind", "good", "bad"),
+    [("telegram", {"topic": 7}, {"topic": 8}), ("mattermost", {"channel": "ops"}, {"channel": "x"})],
+)
+def test_a_receiver_chooses_the_place_in_its_chat(kind, service, good, bad):
+    send(kind, PROBLEM, service.settings() | good)
+    assert failure(kind, PROBLEM, service.settings() | bad).again is False
+
+
+@of(*PAGERS)
+def test_one_alert_follows_the_alarm_though_each_message_comes_twice(kind, service):
+    story = [
+        (PROBLEM, "open"),
+        (message("reminder"), "open"),
+        (message("ack", "ackremove"), "open"),
+        (message("ack", ack=ACK), "acknowledged"),
+        (message("statedec", state=0), "acknowledged"),
+        (END, "closed"),
+    ]
+    for sent, status in story:
+        for _ in range(2):
+            send(kind, sent, service.settings())
+        assert [alert[:2] for alert in service.alerts] == [["a1", status]]
+    assert notifier_of(kind).tracks
+
+
+@of(*PAGERS)
+def test_good_news_opens_no_alert(kind, service):
+    assert send(kind, message("statedec", state=0), service.settings()).startswith("nothing to page")
+    send(kind, message("ack", ack=ACK), service.settings())
+    assert service.alerts == []
+    send(kind, message("opened", "ack", ack=ACK), service.settings())
+    assert [alert[1] for alert in service.alerts] == ["acknowledged"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "wanted"),
+    [("pagerduty", ["warning", "critical", "error", "critical", "info"]), ("jsm", ["P3", "P1", "P2", "P1", "P5"])],
+)
+def test_the_worst_state_of_a_group_is_its_urgency_and_a_test_leaves_nothing_open(kind, service, wanted):
+    sent = [*(message(state=state) for state in (1, 2, 3)), message(state=3, followers=GROUP), TEST]
+    for place, each in enumerate(sent):
+        send(kind, replace(each, alert={**each.alert, "alarm_id": f"a{place}"}), service.settings())
+    assert [alert[2] for alert in service.alerts] == wanted
+    assert [alert[1] for alert in service.alerts] == ["open"] * 4 + ["closed"]
