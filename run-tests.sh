@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 readonly STAGES=(lint types layers unit servers console site molecule)
-readonly SERVERS=(mongodb erlang rabbitmq-server alertmanager prometheus slapd)
+readonly SERVERS=(mongodb erlang rabbitmq-server alertmanager prometheus slapd ntfy)
 readonly VENV=$PWD/.venv LOGS=$PWD/log/tests
 export CANOPSIS_TEST_CACHE=${CANOPSIS_TEST_CACHE:-${HOME:-/tmp}/.cache/canopsis-tests}
 

@@ -220,7 +220,7 @@ def pins(name: str) -> dict[str, str]:
     return {re.sub(r"[-_.]+", "-", match[1]).lower(): match[2] for match in found}
 
 
-@pytest.mark.parametrize("name", ["runtime.txt", "deploy.txt"])
+@pytest.mark.parametrize("name", ["runtime.txt", "deploy.txt", "apprise.txt"])
 def test_what_is_tested_is_what_is_installed(name):
     tested = pins("dev.txt")
     wanted = pins(name)

@@ -1,0 +1,1 @@
+"""Messages straight to a phone."""

@@ -1,0 +1,143 @@
+"""SMS: one HTTP request to a gateway for each number, with the fields that the gateway wants."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Mapping
+from typing import Annotated, Any, Literal
+from urllib.parse import quote, urlencode, urlsplit
+
+import msgspec
+
+from canopsis.core.rules.notification import Message
+from canopsis.core.rules.template import Template
+from canopsis.errors import DeliveryError, InputError, RuleFailure, bounded
+from canopsis.notifiers.http_call import HttpSettings, basic, check_headers, check_url, request
+from canopsis.notifiers.notifier import Notifier, Receipt, secret, secret_url, setting
+from canopsis.notifiers.texts import fitted, subject_of
+
+PATIENCE = 20.0
+"""Seconds after which an attempt leaves the remaining numbers to the next one."""
+
+_NUMBER = re.compile(r"\+?[0-9]{3,20}")
+_SAMPLE = {"to": "+15555550100", "id": "0" * 32}
+_PLACES = "{{ to }}, {{ text }} and {{ id }}"
+
+
+class SmsSettings(HttpSettings, frozen=True):
+    """The numbers, and how the gateway is asked."""
+
+    to: Annotated[list[str], setting("The phone numbers, one per line.", min_length=1, max_length=50)]
+    url: Annotated[str, secret_url("The URL of the gateway.")]
+    method: Annotated[Literal["POST", "GET", "PUT"], setting("GET sends the fields in the URL.")] = "POST"
+    format: Annotated[Literal["form", "json"], setting("How POST and PUT send the fields.")] = "form"
+    fields: Annotated[
+        dict[str, Any], setting("The fields that the gateway wants: {{ to }} is the number, {{ text }} the message.")
+    ] = msgspec.field(default_factory=lambda: {"to": "{{ to }}", "text": "{{ text }}"})
+    secret_fields: Annotated[dict[str, str], secret("More fields, such as a password or a key.")] = msgspec.field(
+        default_factory=dict
+    )
+    headers: Annotated[dict[str, str], secret("More HTTP headers, such as Authorization.")] = msgspec.field(
+        default_factory=dict
+    )
+    user: Annotated[str, setting("The user name for HTTP Basic authentication; empty: no login.")] = ""
+    password: Annotated[str, secret("The password of this user.")] = ""
+    expect: Annotated[str, setting("A text that the answer has when the SMS is accepted; empty: any answer.")] = ""
+    length: Annotated[int, setting("The most characters of a message.", ge=20, le=1600)] = 160
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        check_url(self.url, credentials="put them in user and password")
+        check_headers(self.headers)
+        for place, number in enumerate(self.to):
+            if not _NUMBER.fullmatch(number):
+                raise InputError(f"to[{place}]", number, "a number without spaces, such as +33612345678")
+        if self.method == "GET" and self.format == "json":
+            raise InputError("format", self.format, "form with GET; json needs POST or PUT")
+        self._check_fields()
+
+    def _check_fields(self) -> None:
+        for name, value in self.fields.items():
+            if self.format == "form" and (isinstance(value, bool) or not isinstance(value, (str, int))):
+                raise InputError(f"fields.{name}", value, "a text or a whole number; other values need format: json")
+        try:
+            one, other = (_filled(self.fields, _SAMPLE | {"text": text}, "fields") for text in ("one", "other"))
+        except RuleFailure as error:
+            raise InputError("fields", self.fields, f"templates with {_PLACES} ({error})") from None
+        if one == other:
+            raise InputError("fields", self.fields, "fields of which one has {{ text }}")
+
+
+def deliver(message: Message, settings: SmsSettings) -> Receipt:
+    """Send ``message`` to the numbers that do not have it yet. Raises DeliveryError."""
+    values = {"text": _text(message, settings.length), "id": message.id}
+    pending = [number for number in dict.fromkeys(settings.to) if number not in message.reached]
+    sent: dict[str, Receipt] = {}
+    failed: dict[str, DeliveryError] = {}
+    end = time.monotonic() + PATIENCE
+    for number in pending:
+        try:
+            sent[number] = _send(settings, values | {"to": number})
+        except DeliveryError as error:
+            failed[number] = error
+        if time.monotonic() >= end or (number in failed and failed[number].after):
+            break
+    return _outcome(sent, failed, len(pending) - len(sent) - len(failed), bool(sent or message.reached))
+
+
+def _outcome(sent: Mapping[str, Receipt], failed: Mapping[str, DeliveryError], left: int, anybody: bool) -> Receipt:
+    """Return the receipt once no number is worth another attempt, if ``anybody`` has it. Raises DeliveryError."""
+    parts = [f"not for {number}: {error}" for number, error in failed.items()]
+    parts += [f"{number}: {receipt}" for number, receipt in sent.items()]
+    said = bounded("; ".join([*parts, f"{left} not tried yet"] if left else parts)) or "every number has it"
+    if left or any(error.again for error in failed.values()):
+        after = max((error.after for error in failed.values()), default=0.0)
+        raise DeliveryError(said, again=True, after=after, reached=sorted(sent))
+    if not anybody:
+        raise DeliveryError(said, again=False)
+    return said
+
+
+def _text(message: Message, length: int) -> str:
+    """Return one line: the body of the rule, or the subject and what says most after it."""
+    more = "; ".join(each.subject for each in message.folded) or message.alert.get("output")
+    text = message.body or " - ".join(filter(None, (subject_of(message), more)))
+    return fitted(" ".join(text.split()), length)
+
+
+def _send(settings: SmsSettings, values: Mapping[str, str]) -> Receipt:
+    try:
+        fields = _filled(settings.fields, values, "fields") | settings.secret_fields
+    except RuleFailure as error:
+        raise DeliveryError(str(error), again=False) from None
+    url, body, headers = _encoded(settings, fields)
+    login = basic(settings.user, settings.password) if settings.user else {}
+    answer = request(settings, settings.method, url, body, headers | login | settings.headers).accepted()
+    if settings.expect.encode() not in answer.content:
+        # Not again: if expect is wrong, each attempt would send an SMS.
+        raise DeliveryError(f"{answer.receipt} (the answer lacks {settings.expect})", again=False)
+    return answer.receipt
+
+
+def _encoded(settings: SmsSettings, fields: Mapping[str, Any]) -> tuple[str, object, dict[str, str]]:
+    """Return the URL, the body and the headers that carry ``fields``."""
+    if settings.format == "json":
+        return settings.url, fields, {}
+    form = urlencode(fields, quote_via=quote)
+    if settings.method != "GET":
+        return settings.url, form.encode(), {"Content-Type": "application/x-www-form-urlencoded"}
+    parts = urlsplit(settings.url)
+    return parts._replace(query="&".join(filter(None, (parts.query, form)))).geturl(), None, {}
+
+
+def _filled(value: object, values: Mapping[str, str], path: str) -> Any:  # noqa: ANN401 - JSON is anything
+    """Return ``value`` with each text in it filled in. Raises InputError, RuleFailure."""
+    if isinstance(value, dict):
+        return {name: _filled(inner, values, f"{path}.{name}") for name, inner in value.items()}
+    if isinstance(value, list):
+        return [_filled(inner, values, f"{path}[{place}]") for place, inner in enumerate(value)]
+    return Template(value, path).render(values) if isinstance(value, str) else value
+
+
+NOTIFIER = Notifier("sms", "SMS, by an HTTP gateway.", SmsSettings, deliver)

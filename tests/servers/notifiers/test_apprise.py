@@ -1,0 +1,86 @@
+"""The real library apprise, sending to a Gotify on loopback."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+import pytest
+from messages import LONG, MARKED, PROBLEM, SORTS, failure, send
+from servers import HOST, free_port
+from services import KEY, Request, Said, Service, demand, json_of, serving, text
+
+from canopsis.errors import InputError
+from canopsis.notifiers.notifier import MASK, notifier_of
+
+
+class Gotify(Service):
+    def settings(self, query: str = "") -> dict[str, Any]:
+        return {"url": f"{self.url.replace('http', 'gotify')}/{KEY}{query}"}
+
+    def take(self, request: Request) -> Said:
+        demand((request.path, request.headers["X-Gotify-Key"]) == ("/message", KEY), 401, {"error": "Unauthorized"})
+        sent = json_of(request, {"required": ["message"], "properties": {"message": text()}})
+        self.seen += [sent["title"], sent["message"]]
+        return Said(200, {"id": 1})
+
+
+@pytest.fixture
+def gotify():
+    with serving(Gotify()) as found:
+        yield found
+
+
+def refused(url: str) -> str:
+    with pytest.raises(InputError) as error:
+        notifier_of("apprise").read({"url": url})
+    assert (error.value.field, KEY in str(error.value)) == ("settings.url", False)
+    return error.value.allowed
+
+
+def test_each_sort_of_message_arrives_as_one(gotify):
+    for sent, wanted in (*SORTS.values(), (LONG["letters"], [])):
+        gotify.seen = []
+        assert send("apprise", sent, gotify.settings("?overflow=split")) == "sent by Gotify"
+        assert (len(gotify.seen), [each for each in wanted if each not in gotify.shown]) == (2, [])
+        assert sent.link in gotify.shown
+
+
+def test_the_text_of_an_alarm_mentions_nobody(gotify):
+    send("apprise", MARKED, gotify.settings())
+    assert "@channel <!here>" in gotify.shown
+    assert [each for each in ("@channel", "<!here>", "<@U1>") if each in "".join(gotify.seen)] == []
+
+
+@pytest.mark.parametrize(("status", "again"), [(429, True), (503, True), (401, False)])
+def test_a_failure_is_left_to_the_outbox_whatever_the_url_says(gotify, status, again):
+    gotify.script = [Said(status)]
+    error = failure("apprise", PROBLEM, gotify.settings("?retry=3&optional=yes"))
+    assert (error.again, str(status) in str(error), gotify.seen) == (again, True, [])
+
+
+def test_a_service_that_is_away_is_tried_again_and_no_log_has_the_url(caplog):
+    settings = Gotify(f"http://{HOST}:{free_port()}").settings()
+    error = failure("apprise", PROBLEM, settings)
+    assert (error.again, KEY in str(error) + caplog.text) == (True, False)
+    assert notifier_of("apprise").shown(settings) == {"url": MASK}
+
+
+@pytest.mark.parametrize(
+    ("url", "allowed"),
+    [
+        ("syslog://", "uses the host of the engines"),
+        ("DBUS://", "uses the host of the engines"),
+        (f"discord://1234567890/{KEY}?Template=card.json", "without template="),
+        (f"pigeon://{KEY}", "one URL that apprise accepts"),
+        ("gotify://localhost", "one URL that apprise accepts"),
+        ("", "one URL that apprise accepts"),
+    ],
+)
+def test_what_is_no_remote_service_is_refused_when_it_is_saved(url, allowed):
+    assert allowed in refused(url)
+
+
+def test_a_site_without_the_library_is_told_how_to_get_it(monkeypatch):
+    monkeypatch.setitem(sys.modules, "apprise", None)
+    assert "not installed on this host: add its wheels to etc/packages" in refused(f"gotify://localhost/{KEY}")

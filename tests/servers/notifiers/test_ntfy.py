@@ -1,0 +1,95 @@
+"""Push notifications against a real ntfy server that wants a login."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from dataclasses import dataclass
+from typing import Any
+
+import pytest
+from messages import END, LINK, LONG, MARKED, MARKUP, PROBLEM, SORTS, failure, send
+from servers import HOST, Server, listening, locate
+
+from canopsis.http_client import Client
+
+TOKEN = "tk_" + "s3cret".ljust(29, "0")
+PASSWORD = "correct horse é"
+
+
+@dataclass
+class Ntfy(Server):
+    """Anybody may read; only ``canopsis`` may write."""
+
+    burst: int = 1000
+
+    def command(self) -> list[str]:
+        program = str(locate("ntfy", "bin/ntfy"))
+        given = f"{PASSWORD}\n{PASSWORD}\n"
+        hashed = subprocess.run([program, "user", "hash"], input=given, text=True, capture_output=True, check=True)
+        config = {
+            "listen-http": f"{HOST}:{self.port}",
+            "auth-file": str(self.folder / "users.db"),
+            "auth-default-access": "read-only",
+            "auth-users": [f"canopsis:{hashed.stdout.split()[-1]}:admin"],
+            "auth-tokens": [f"canopsis:{TOKEN}"],
+            "visitor-request-limit-burst": self.burst,
+            "visitor-request-limit-replenish": "1h",
+        }
+        (self.folder / "server.yml").write_text(json.dumps(config))
+        return [program, "serve", "--config", str(self.folder / "server.yml")]
+
+    def answers(self) -> bool:
+        return listening(self.port)
+
+    def settings(self, topic: str) -> dict[str, Any]:
+        return {"url": f"http://{HOST}:{self.port}", "topic": topic, "token": TOKEN}
+
+    def latest(self, topic: str) -> dict[str, Any]:
+        lines = Client(30).request("GET", f"http://{HOST}:{self.port}/{topic}/json?poll=1").content.splitlines()
+        return json.loads(lines[-1])
+
+
+@pytest.fixture(scope="module")
+def ntfy(tmp_path_factory):
+    with Ntfy(tmp_path_factory.mktemp("ntfy")).running() as server:
+        yield server
+
+
+@pytest.mark.parametrize("sort", SORTS)
+def test_a_subscriber_gets_each_sort_of_message(ntfy, sort):
+    sent, wanted = SORTS[sort]
+    receipt = send("ntfy", sent, ntfy.settings(sort))
+    got = ntfy.latest(sort)
+    assert [each for each in wanted if each not in f"{got['title']} {got['message']}"] == []
+    assert (receipt, got.get("click", "")) == (f"published as message {got['id']}", sent.link)
+
+
+def test_a_long_message_stays_a_message_and_markup_stays_text(ntfy):
+    for sent in LONG.values():
+        send("ntfy", sent, ntfy.settings("long"))
+        assert ntfy.latest("long")["message"].startswith("begin")
+    send("ntfy", MARKED, ntfy.settings("marked"))
+    got = ntfy.latest("marked")
+    assert (got["message"].startswith(MARKUP), got.get("content_type")) == (True, None)
+
+
+def test_a_critical_alarm_is_loud_and_its_end_is_quiet(ntfy):
+    for sent, priority in ((PROBLEM, 5), (END, 2)):
+        send("ntfy", sent, ntfy.settings("loud"))
+        assert ntfy.latest("loud")["priority"] == priority
+
+
+def test_a_password_logs_in_too_and_nothing_else_does(ntfy):
+    nobody = ntfy.settings("locked") | {"token": ""}
+    send("ntfy", PROBLEM, nobody | {"user": "canopsis", "password": PASSWORD})
+    assert ntfy.latest("locked")["click"] == LINK
+    errors = [failure("ntfy", PROBLEM, each) for each in (nobody, nobody | {"user": "canopsis", "password": "wrong"})]
+    assert [(str(each)[:3], each.again) for each in errors] == [("403", False), ("401", False)]
+
+
+def test_a_server_at_its_limit_is_asked_again(tmp_path):
+    with Ntfy(tmp_path, burst=1).running() as server:
+        send("ntfy", PROBLEM, server.settings("full"))
+        error = failure("ntfy", PROBLEM, server.settings("full"))
+    assert (str(error)[:3], error.again) == ("429", True)

@@ -1,0 +1,116 @@
+"""SMS by gateways on loopback that speak as Kannel and Twilio do, and by one that takes JSON."""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from dataclasses import replace
+from typing import Any
+from urllib.parse import parse_qsl
+
+import pytest
+from messages import DIGEST, END, LONG, PROBLEM, STORM, TEST, failure, message, send
+from services import KEY, Request, Said, Service, demand, fields, json_of, list_of, serving, text
+
+from canopsis.notifiers.phones import sms
+
+ONE, TWO, THREE = NUMBERS = ["+33600000001", "+33600000002", "+33600000003"]
+PASSWORD = f"{KEY} &é"
+
+
+class Kannel(Service):
+    def settings(self) -> dict[str, Any]:
+        login = {"url": f"{self.url}/cgi-bin/sendsms?username=canopsis", "secret_fields": {"password": PASSWORD}}
+        return login | {"method": "GET", "expect": "Accepted", "to": [ONE]}
+
+    def take(self, request: Request) -> Said:
+        demand(
+            (request.method, request.path, request.body) == ("GET", "/cgi-bin/sendsms", b""), 404, "Unknown request."
+        )
+        login = (request.query.get("username"), request.query.get("password"))
+        demand(login == ("canopsis", PASSWORD), 403, "Authorization failed for sendsms")
+        self.seen.append(f"{request.query['to']} {request.query['text']}")
+        return Said(202, "0: Accepted for delivery")
+
+
+class Twilio(Service):
+    def settings(self) -> dict[str, Any]:
+        wanted = {"From": "+15550001", "To": "{{ to }}", "Body": "{{ text }}"}
+        return {"url": f"{self.url}/Messages.json", "user": "AC1", "password": KEY, "fields": wanted, "to": [ONE]}
+
+    def take(self, request: Request) -> Said:
+        login = f"Basic {b64encode(f'AC1:{KEY}'.encode()).decode()}"
+        demand(request.headers["Authorization"] == login, 401, {"code": 20003})
+        demand(request.headers.get_content_type() == "application/x-www-form-urlencoded", 400, {"code": 21604})
+        form = dict(parse_qsl(request.body.decode()))
+        demand(request.method == "POST" and form.keys() == {"From", "To", "Body"}, 400, {"code": 21604})
+        self.seen.append(f"{form['To']} {form['Body']}")
+        return Said(201, {"status": "queued"})
+
+
+class Nested(Service):
+    def settings(self) -> dict[str, Any]:
+        wanted = {"to": [{"number": "{{ to }}"}], "text": "{{ text }}", "flash": False, "reference": "{{ id }}"}
+        return {"url": self.url, "format": "json", "headers": {"X-Key": KEY}, "fields": wanted, "to": [ONE]}
+
+    def take(self, request: Request) -> Said:
+        demand(request.headers["X-Key"] == KEY, 401, "no key")
+        wanted = {"to": list_of(fields({"number": text()})), "text": text(160), "flash": {"type": "boolean"}}
+        sent = json_of(request, fields(wanted | {"reference": {"const": "n1"}}))
+        self.seen.append(f"{sent['to'][0]['number']} {sent['text']}")
+        return Said(200)
+
+
+@pytest.fixture
+def gateway():
+    with serving(Kannel()) as found:
+        yield found
+
+
+@pytest.mark.parametrize("kind", [Kannel, Twilio, Nested])
+def test_the_text_arrives_as_it_is(kind):
+    with serving(kind()) as gateway:
+        send("sms", message(output='é "100%" &to=+1 {{ id }}\nnext'), gateway.settings())
+    assert gateway.seen == [f'{ONE} [critical] sw1: opened - é "100%" &to=+1 {{{{ id }}}} next']
+
+
+def test_each_sort_of_message_is_one_short_line(gateway):
+    for each in (STORM, END, TEST, replace(PROBLEM, body="Call\nme"), DIGEST, LONG["emoji"]):
+        send("sms", each, gateway.settings() | {"length": 60})
+    assert [each.removeprefix(f"{ONE} ") for each in gateway.seen] == [
+        "[critical] sw1 is down; 60 hosts and 480 alarms behind it...",
+        "[resolved] sw1: resolve - no answer to ping",
+        "[critical] sw1: test - This is a test",
+        "Call me",
+        "300 messages - [warning] db0: opened; [warning] db1: open...",
+        f"[critical] {'🔥' * 46}...",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("said", "reached", "after"), [(Said(500), [ONE, THREE], 0), (Said(429, "", {"Retry-After": "9"}), [ONE], 9)]
+)
+def test_the_next_attempt_is_for_those_who_lack_it(gateway, said, reached, after):
+    settings, gateway.script = gateway.settings() | {"to": NUMBERS}, [None, said]
+    error = failure("sms", PROBLEM, settings)
+    assert (error.again, error.reached, error.after) == (True, reached, after)
+    send("sms", replace(PROBLEM, reached=frozenset(error.reached)), settings)
+    assert sorted(each.split()[0] for each in gateway.seen) == NUMBERS
+
+
+def test_a_slow_gateway_gets_the_other_numbers_later(gateway, monkeypatch):
+    monkeypatch.setattr(sms, "PATIENCE", 0.0)
+    error = failure("sms", PROBLEM, gateway.settings() | {"to": NUMBERS})
+    assert (error.again, error.reached, str(error).endswith("2 not tried yet")) == (True, [ONE], True)
+
+
+def test_a_refused_number_keeps_it_from_nobody_else(gateway):
+    gateway.script = [Said(400, "no such number")]
+    receipt = send("sms", PROBLEM, gateway.settings() | {"to": [ONE, TWO]})
+    assert receipt == f"not for {ONE}: 400 Bad Request: no such number; {TWO}: 202 Accepted: 0: Accepted for delivery"
+
+
+def test_a_200_without_the_expected_text_fails_and_shows_no_secret(gateway):
+    gateway.script = [Said(200, f"ERR no credit for password={KEY}%20%26%C3%A9")]
+    error = failure("sms", PROBLEM, gateway.settings())
+    assert error.again is False
+    assert str(error) == f"not for {ONE}: 200 OK: ERR no credit for password=******** (the answer lacks Accepted)"
