@@ -32,6 +32,7 @@ COMMANDS = {
     "api": SubCommand("daily.api", "call the API: METHOD PATH [--data JSON]"),
     "config": SubCommand("admin.config", "show, check, explain, export, plan or apply the configuration"),
     "rules": SubCommand("daily.rules", "list, show, apply, delete or try rules"),
+    "receivers": SubCommand("admin.receivers", "list, change or test receivers: chats, pagers, phones"),
     "dead-letters": SubCommand("daily.dead_letters", "list, show or replay events that could not be processed"),
     "user": SubCommand("access.user", "list, create, change, log out or delete users"),
     "role": SubCommand("access.role", "list or change roles: their rights and scopes"),

@@ -54,12 +54,17 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def run(prog: str, description: str, examples: str, first: str, argv: Sequence[str] | None) -> int:
     """Run a command for rules, which are of the kind ``first`` where nothing else is said; return its exit code."""
-    args = _parse(parser(prog, description, examples), first, argv)
+    return run_verb(_parse(parser(prog, description, examples), first, argv))
+
+
+def run_verb(args: argparse.Namespace) -> int:
+    """Run the verb that ``args`` name; return its exit code."""
     verb: Callable[[Api, argparse.Namespace], int] = args.run
     return verb(Api(client(Prefix.find())), args)
 
 
-def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:
+def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParsersAction[argparse.ArgumentParser]:
+    """Add the verbs that every kind has; return where a command adds its own."""
     noun = "rule" if first == FIRST else first
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
     listing = verbs.add_parser("list", help=f"list {noun}s")
@@ -75,6 +80,11 @@ def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | Non
     kinds_help = "kind of rule (%(default)s)" if first == FIRST else argparse.SUPPRESS
     for verb in (listing, show, delete):
         verb.add_argument("--kind", choices=KINDS, default=first, help=kinds_help)
+    return verbs
+
+
+def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:
+    verbs = add_verbs(parse, first)
     if first == FIRST:
         _add_try(verbs.add_parser("try", help="show what rules would do to events, without changing anything"))
     args = parse.parse_args(argv)

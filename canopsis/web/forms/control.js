@@ -37,11 +37,15 @@ const STEPS = [
   { name: "wake", label: "timer expired" },
 ];
 
+/** @type {Record<string, string>} notifiers whose makers write their names otherwise */
+const NOTIFIERS = { glpi: "GLPI", jsm: "Jira Service Management", pagerduty: "PagerDuty", servicenow: "ServiceNow", sms: "SMS" };
+
 /**
  * Returns what a choice is called.
  * @param {string} name @param {any} value
  */
 export function worded(name, value) {
+  if (name === "notifier" && NOTIFIERS[value]) return NOTIFIERS[value];
   if (name === "duration") return span(value);
   if (name === "status" && STATUSES[value]) return statusOf(Number(value));
   const known = name === "state" ? STATES[value] : STEPS.find((each) => each.name === value)?.label;

@@ -23,7 +23,7 @@ function kindOf(schema) {
   if (schema["x-fields"]) return "conditions";
   if (schema.format in FORMATS) return FORMATS[schema.format];
   if (schema.properties) return "part";
-  if (schema.enum) return schema.enum.length > FEW || schema["x-labels"] ? "choice" : "chips";
+  if (schema.enum) return (schema.enum.length > FEW && !schema["x-all-shown"]) || schema["x-labels"] ? "choice" : "chips";
   if (schema.type === "boolean") return "flag";
   if (schema.type === "integer" || schema.type === "number") return "number";
   if (schema.type === "string") return schema.format === "date-time" ? "moment" : "text";

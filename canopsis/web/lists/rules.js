@@ -36,10 +36,10 @@ const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop"
  */
 export async function formOf(path, schema) {
   const known = schema.properties ?? {};
-  if (!known.pattern) return schema;
+  if (!known.pattern && !known.notifier) return schema;
   /** @type {Record<string, Record<string, Schema>>} fields that are asked for in the place of others */
   const instead = { pattern: { pattern: { ...known.pattern, "x-fields": fieldsOf(path) } }, ...(known.notifier && (await receivers(known))) };
-  const schedule = Object.entries(scheduleOf(known)).map(([name, each]) => [name, { ...each, "x-folded": true }]);
+  const schedule = Object.entries(known.pattern ? scheduleOf(known) : {}).map(([name, each]) => [name, { ...each, "x-folded": true }]);
   const properties = Object.entries({ ...known, ...Object.fromEntries(schedule) }).flatMap(([name, each]) => Object.entries(instead[name] ?? { [name]: each }));
   const place = (/** @type {[string, Schema]} */ [name]) => (FIRST.includes(name) ? FIRST.indexOf(name) - FIRST.length : LAST.indexOf(name) + 1);
   return { ...schema, "x-fold": FOLD, properties: Object.fromEntries(properties.sort((one, other) => place(one) - place(other))) };
@@ -69,5 +69,5 @@ async function receivers({ notifier, settings }) {
     const own = $defs[$ref.split("/").pop()];
     return [`settings ${kind}`, { ...own, description: settings?.description, "x-name": "settings", "x-when": { notifier: [kind] } }];
   });
-  return { notifier: { notifier: { ...notifier, enum: kinds.map((each) => each.kind) } }, settings: Object.fromEntries(parts) };
+  return { notifier: { notifier: { ...notifier, enum: kinds.map((each) => each.kind).sort(), "x-all-shown": true } }, settings: Object.fromEntries(parts) };
 }

@@ -8,6 +8,7 @@ import { t, title } from "../base/text.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { shown } from "../ui/format.js";
 import { complain, say } from "../ui/toast.js";
+import { Delivery } from "./delivery.js";
 import { formOf } from "./rules.js";
 import { trying } from "./trial.js";
 
@@ -65,24 +66,29 @@ function Buttons({ path, one, id, item, etag, after, done }) {
     done();
   });
   const own = below(one).map((each) => operation("POST", each)).filter((each) => may(each));
+  const [tests, setTests] = useState(/** @type {string[]} */ ([]));
+  useEffect(() => setTests([]), [id]);
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
     ${may(put) && html`<button onClick=${() => edit().catch(complain)}>${t("Edit")}</button>`}
-    ${own.map((each) => html`<${Own} action=${each} id=${id} item=${item} after=${after} />`)}
+    ${own.map((each) => html`<${Own} action=${each} id=${id} item=${item} after=${after} follow=${setTests} />`)}
     ${may(operation("DELETE", one)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
-  </div>`;
+  </div>
+  ${tests.map((each) => html`<${Delivery} key=${each} id=${each} />`)}`;
 }
 
 /**
  * An action that only things of this list have.
- * @param {{action: Operation, id: string, item: Item, after: (text: string) => void}} props
+ * @param {{action: Operation, id: string, item: Item, after: (text: string) => void, follow: (ids: string[]) => void}} props
+ *   `follow` gets the notifications that it queues
  */
-function Own({ action, id, item, after }) {
+function Own({ action, id, item, after, follow }) {
   const name = title(action.path.split("/").pop() ?? "");
   const send = async (/** @type {Item} */ given) => {
     // What was left as it is is not sent: a letter whose body nobody touched is replayed as it came.
     const changed = Object.fromEntries(Object.entries(given).filter(([key, value]) => value !== item[key]));
-    await call("POST", placeOf(action.path, id), { body: Object.keys(changed).length ? changed : undefined });
-    after(t("{action}: done", { action: name }));
+    const answer = await call("POST", placeOf(action.path, id), { body: Object.keys(changed).length ? changed : undefined });
+    if (action.answer?.properties?.notification_id) follow(answer.data.map((/** @type {Item} */ each) => each.notification_id));
+    else after(t("{action}: done", { action: name }));
   };
   return html`<button title=${action.summary} onClick=${() => ask(name, action.body ?? {}, send, { value: item, button: name })}>${name}</button>`;
 }
