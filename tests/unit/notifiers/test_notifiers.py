@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import os
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import pytest
 
 from canopsis.errors import InputError
@@ -16,6 +18,10 @@ URL = "https://hooks.example.org:8443/room/T0KEN?key=S3CRET"
 WEBHOOK = {"url": URL, "headers": {"Authorization": "Bearer S3CRET"}, "timeout": 5}
 SHOWN = {"url": f"https://hooks.example.org:8443/{MASK}", "headers": {"Authorization": MASK}, "timeout": 5}
 MAIL = {"host": "mail", "sender": "a@example.org", "to": ["b@example.org"], "user": "u", "password": "S3CRET"}
+
+TELEGRAM = {"token": "1:S3CRET", "chat": -5}
+NTFY = {"url": "https://ntfy.example.org", "topic": "S3CRET"}
+SMS = {"url": URL, "to": ["+33612345678"]}
 
 
 def refused(kind: str, given: dict[str, Any]) -> InputError:
@@ -61,6 +67,14 @@ class TestSecrets:
             ("webhook", WEBHOOK | {"headers": {"X": "S3CRET\r\nY: 1"}}, "settings.headers.X"),
             ("webhook", WEBHOOK | {"headers": ["S3CRET"]}, "settings.headers"),
             ("webhook", WEBHOOK | {"headers": {"Host": "S3CRET"}}, "settings.headers.Host"),
+            ("webhook", {"url": "http://a..b/S3CRET"}, "settings.url"),
+            ("slack", {"url": "S3CRET"}, "settings.url"),
+            ("telegram", TELEGRAM | {"token": "1:S3CRET/.."}, "settings.token"),
+            ("telegram", TELEGRAM | {"url": "https://me:S3CRET@host"}, "settings.url"),
+            ("pagerduty", {"key": "S3CRET"}, "settings.key"),
+            ("jsm", {"key": "S3CRET\n"}, "settings.key"),
+            ("ntfy", NTFY | {"topic": "S3CRET/x"}, "settings.topic"),
+            ("sms", SMS | {"secret_fields": {"key": ["S3CRET"]}}, "settings.secret_fields"),
             ("mail", MAIL | {"password": ["S3CRET"]}, "settings.password"),
         ],
     )
@@ -76,6 +90,14 @@ class TestSecrets:
         ("pigeon", {}, "notifier", ", ".join(sorted(notifiers().things))),
         ("webhook", {}, "settings.url", "url"),
         ("webhook", WEBHOOK | {"timeout": 60}, "settings.timeout", "<= 30"),
+        ("telegram", TELEGRAM | {"chat": "our room"}, "settings.chat", "such as -100"),
+        ("ntfy", NTFY | {"token": "t", "user": "u"}, "settings.user", "either token"),
+        ("sms", SMS | {"to": ["06 12"]}, "settings.to[0]", "without spaces"),
+        ("sms", SMS | {"method": "GET", "format": "json"}, "settings.format", "json needs POST"),
+        ("sms", SMS | {"fields": {"to": ["{{ to }}"]}}, "settings.fields.to", "need format: json"),
+        ("sms", SMS | {"fields": {"to": "{{ to }}"}}, "settings.fields", "one has {{ text }}"),
+        ("sms", SMS | {"fields": {"text": "{{ output }}"}}, "settings.fields", "templates with {{ to }}"),
+        ("sms", SMS | {"fields": {"text": "{{ text"}}, "settings.fields.text", "a template"),
         ("mail", MAIL | {"to": ["b"]}, "settings.to[0]", "such as ops@example.org"),
         ("mail", MAIL | {"server": "default"}, "settings.server", "not both"),
         ("mail", MAIL | {"security": "none"}, "settings.user", "sent unencrypted"),
@@ -112,8 +134,16 @@ def test_a_notifier_of_an_installed_package_is_one_of_the_site_and_one_that_is_l
     gotify = notifier_of("gotify")
     assert gotify.read(settings) is not None
     assert gotify.shown(settings)["token"] == MASK
-    assert refused("gotify", settings | {"server": "gotify"}).field == "settings.url"
+    assert refused("gotify", settings | {"server": "gotify"}).field == "settings.server"
     assert "own_notifier.lost:NOTIFIER of the package own-notifier" in refused("lost", {}).allowed
+
+
+def test_every_setting_has_its_help_in_french():
+    french = json.loads((ROOT / "canopsis" / "web" / "languages" / "fr.json").read_text())
+    schemas = [
+        msgspec.json.schema(each.settings)["$defs"][each.settings.__name__] for each in notifiers().things.values()
+    ]
+    assert {field["description"] for each in schemas for field in each["properties"].values()} - french.keys() == set()
 
 
 def test_nothing_of_ours_is_broken():
