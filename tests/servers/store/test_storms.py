@@ -12,7 +12,8 @@ from canopsis.core.notifying.notice import Heard
 from canopsis.core.rules.notification import USUAL
 from canopsis.runtime.context import StoreContext
 from canopsis.store import alarms, news, notices, notifications
-from canopsis.store.mongo import write
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import migrations, write
 
 SWITCHES = [f"sw-par-{number:02}" for number in range(1, 7)]
 HOSTS = {f"host{number:03}": SWITCHES[0] if number < 60 else SWITCHES[1 + number % 5] for number in range(300)}
@@ -217,3 +218,33 @@ def test_whom_an_operator_sent_an_alarm_hears_of_its_end_without_any_rule(site):
     site.check(0)
     site.wait(60)
     assert [each.rpartition(": ")[2] for each in site.messages()] == ["opened", "comment", "resolve"]
+
+
+def test_a_place_that_never_arrives_is_sent_again(site):
+    site.checks(2, ["web", "web/http"])
+    effects = site.beats["alarm"](site.now, StoreContext(site.db, site.now))
+    write.apply(site.db, effects.write)
+    site.run(4)
+    assert site.lines() == {"web": 0, "web/http": 0}
+    site.run(1)
+    assert site.lines() == {"web": 1}
+
+
+def test_a_new_rule_groups_what_is_open_and_a_deleted_one_lets_go(site):
+    site.checks(2, ["a/x", "b/x"])
+    site.save("grouping-rule", "all", by="field", pattern=ALL)
+    assert list(site.lines().values()) == [1]
+    site.delete("grouping-rule", "all")
+    assert site.lines() == {"a/x": 0, "b/x": 0}
+
+
+def test_nothing_is_grouped_while_an_older_engine_runs(site):
+    old = {"_id": "instance:worker", "schema": migrations.VERSION - 1}
+    site.db[leases.COLLECTION].update_one(old, {"$currentDate": {"seen": True}}, upsert=True)
+    site.restart()
+    site.checks(2, ["web", "web/http"])
+    site.run(1)
+    assert site.lines() == {"web": 0, "web/http": 0}
+    site.db[leases.COLLECTION].delete_one(old)
+    site.run(1)
+    assert site.lines() == {"web": 1}
