@@ -17,6 +17,7 @@ from canopsis.core.alarms.alarm import Alarm, Step, Swings
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.steps import unfolded
 from canopsis.core.entities import subject
+from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
 from canopsis.core.matching.search import any_of, like
@@ -24,6 +25,7 @@ from canopsis.core.parameters import choice, flag, moment, several, terms, text,
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
 from canopsis.store.filters import SubjectQuery, of_facts
+from canopsis.store.lists import folding
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.narrowing import narrowed
 from canopsis.store.mongo.operations import Document
@@ -73,13 +75,13 @@ _UNINDEXED = ("last_event", "updated", "status", "connector", "resource", "entit
 
 _LIST = Listing(
     COLLECTION,
-    {name: name for name in (*_INDEXED, *_UNINDEXED)},
+    {name: name for name in (*_INDEXED, *_UNINDEXED)} | {"followers": "followers.alarms"},
     "-created",
     without=("steps", "written_by"),
     note="Default: newest first, or last resolved first. These are fast at any size: created, component, "
     "state for open ones, resolved for resolved ones.",
     by_key=True,
-    then={"state": "created", "component": "resource"},
+    then={"state": "created", "component": "resource", "followers.alarms": "created"},
     entity="entity_id",
     host="component",
 )
@@ -102,6 +104,16 @@ _UNHANDLED: Condition = {"state": {"$gt": 0}} | dict.fromkeys(HANDLED_BY)
 Show = Literal["open", "resolved", "all"]
 
 
+def _cause_id(value: str, now: float) -> str:
+    if DISPLAY_NAME.fullmatch(value):
+        raise ValueError(value)
+    return str(_ID.read(value, now))
+
+
+_ID = text("Only the alarms behind this cause.", 64)
+_CAUSE = replace(_ID, read=_cause_id, allowed="the `_id` of an alarm, not its short name")
+
+
 class AlarmQuery(SubjectQuery, frozen=True):
     """Which alarms. ``since`` and ``until`` bound ``created``, in seconds since the epoch."""
 
@@ -120,6 +132,8 @@ class AlarmQuery(SubjectQuery, frozen=True):
     maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
     window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
     pending: Annotated[bool | None, flag("Only alarms that a delay rule holds back, or only the others.")] = None
+    cause: Annotated[str | None, _CAUSE] = None
+    fold: Annotated[bool, flag("Leave out the alarms whose cause is in the list.")] = False
     search: Annotated[str, words("Words to find in the names, the output or the tags.")] = ""
     excluded: Annotated[
         Sequence[AlarmQuery],
@@ -149,18 +163,51 @@ class Standing:
 def listing(db: Store, query: AlarmQuery) -> Page:
     """Return a page of alarms, the newest first by default, resolved ones by latest end.
 
-    Raises InputError, StoreError.
+    The total of a folded list counts its lines, and ``alarms`` also those behind them. Raises InputError, StoreError.
     """
     default = "-resolved" if query.show == "resolved" else _LIST.default_sort
     # An index begins with ``open``: all are those that are and those that are not.
     always: Condition = {"open": {"$in": [True, False]}} if query.show == "all" else {}
     listed = replace(_LIST, default_sort=default, always=always)
-    return fetch(db, listed, condition(query), query.paging)
+    if not query.fold:
+        return fetch(db, listed, condition(query), query.paging)
+    found = causes(db, query, query.paging.within)
+    page = fetch(db, listed, condition(query, found), query.paging)
+    return replace(page, counts={"alarms": page.total + _count_behind(db, query, found)})
+
+
+def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]:
+    """Return the ids of the causes that a query folds alarms behind. Raises InputError, StoreError."""
+    if not query.fold:
+        return frozenset()
+    wanted = reached(_LIST, {"$and": [LEADING, condition(query)]}, within)
+    with store_errors("reading alarms"):
+        return frozenset(each["_id"] for each in db[COLLECTION].find(wanted, ["_id"], batch_size=_MOST_AT_ONCE))
+
+
+def _count_behind(db: Store, query: AlarmQuery, found: Collection[str]) -> int:
+    wanted = reached(_LIST, {"$and": [folding.behind(found), condition(query)]}, query.paging.within)
+    with store_errors("counting alarms"):
+        return db[COLLECTION].count_documents(wanted) if found else 0
+
+
+def selected(db: Store, query: AlarmQuery) -> Condition:
+    """Return the MongoDB condition of the alarms that the caller's list has. Raises InputError, StoreError."""
+    within = query.paging.within
+    return reached(_LIST, condition(query, causes(db, query, within)), within)
+
+
+def followers(db: Store, cause_ids: Collection[str], within: Scope | None, most: int) -> list[Alarm]:
+    """Return at most ``most`` open followers of these alarms, as ``standing`` does. Raises StoreError."""
+    wanted = reached(_LIST, folding.behind(cause_ids), within)
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].find(wanted, _STANDING, limit=most))
+    return [msgspec.convert(document, Alarm) for document in found]
 
 
 def matching(db: Store, query: AlarmQuery, most: int) -> list[str]:
     """Return the ids of at most ``most`` alarms that a query finds, in no order. Raises InputError, StoreError."""
-    wanted = reached(_LIST, condition(query), query.paging.within)
+    wanted = selected(db, query)
     with store_errors("reading alarms"):
         return [found["_id"] for found in db[COLLECTION].find(wanted, ["_id"], limit=most)]
 
@@ -380,9 +427,16 @@ def _standing(kind: Document, count: int, oldest: float) -> Standing:
     )
 
 
-def condition(query: AlarmQuery) -> Condition:
-    """Return the MongoDB condition of ``query``. Raises InputError for a name with too many ``*``."""
-    return condition_of(_pattern(query))
+def condition(query: AlarmQuery, folded: Collection[str] | None = None) -> Condition:
+    """Return the MongoDB condition of ``query``; it only folds if given its ``causes`` as ``folded``.
+
+    Raises InputError for a name with too many ``*``.
+    """
+    return condition_of(_lines(query, folded))
+
+
+def _lines(query: AlarmQuery, folded: Collection[str] | None) -> Condition:
+    return folding.lines(_pattern(query), folded) if query.fold and folded is not None else _pattern(query)
 
 
 def _pattern(query: AlarmQuery) -> Condition:
@@ -398,6 +452,8 @@ def _wanted(query: AlarmQuery) -> Condition:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
         found["ack.author"] = like(acked_by=query.acked_by)["acked_by"]
+    if query.cause is not None:
+        found["cause.alarm_id"] = query.cause
     if query.window is not None:
         found["maintenance.window"] = like(window=query.window)["window"]
     every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
@@ -408,9 +464,9 @@ def _wanted(query: AlarmQuery) -> Condition:
     return found | ({"$and": every} if every else {})
 
 
-def meets(query: AlarmQuery) -> Matcher:
-    """Return a function that tells of an alarm's document whether ``query`` finds it, as the database does."""
-    return pattern.compile(_pattern(query))
+def meets(query: AlarmQuery, folded: Collection[str] | None = None) -> Matcher:
+    """Return a function that tells of an alarm's document whether it meets ``condition``, as the database does."""
+    return pattern.compile(_lines(query, folded))
 
 
 def may_meet(query: AlarmQuery) -> Matcher:

@@ -126,8 +126,8 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
 
 def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
     """Yield the query of what ``text`` finds. Raises InputError."""
-    # ``show`` says which list it is, not what is in it.
-    names = {name: each for name, each in named_in_text(kind).items() if name not in (search.NOT, "show")}
+    # ``show`` and ``fold`` say which list it is, not what is in it.
+    names = {name: each for name, each in named_in_text(kind).items() if name not in (search.NOT, "show", "fold")}
     found = list(search.read(text, names))
     if found:
         yield read(kind, MultiDict(found), now)

@@ -87,6 +87,7 @@ def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
     ``next`` says where to go on when the page ended before its limit.
     """
     body: dict[str, Any] = {"total": page.total, "success": True, "data": page.data if data is None else data}
+    body |= page.counts
     if not page.exact:
         body["exact"] = False
     if page.next is not None:

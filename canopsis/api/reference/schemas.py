@@ -112,6 +112,10 @@ _ENVELOPE: Schema = {
         "success": {"type": "boolean", "description": "False only in a 207: some of the events are refused."},
         "accepted": {"type": "integer", "description": "Only in a 207: how many events are published."},
         "refused": {"type": "integer", "description": "Only in a 207: how many events are refused."},
+        "alarms": {
+            "type": "integer",
+            "description": "Only in a folded list of alarms: `total` counts its lines, this also the alarms behind.",
+        },
         "exact": {"const": False, "description": "Present if counting stopped early: `total` is a minimum."},
         "next": {
             "type": ["integer", "string"],

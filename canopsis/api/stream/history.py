@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -11,6 +11,7 @@ import msgspec
 
 from canopsis.api.http.responses import encode
 from canopsis.core.entities.scope import Scope
+from canopsis.core.matching import pattern
 from canopsis.store import alarms
 from canopsis.store.alarm_changes import News
 from canopsis.store.alarms import AlarmQuery
@@ -25,18 +26,29 @@ LARGEST = 8 << 20
 _BESIDE = 300
 """Bytes of a change beside its JSON."""
 
+_LEADS = pattern.compile(alarms.LEADING)
+
 
 class View:
     """The alarms that a client is told of. Those with equal ``key`` share their messages.
 
-    ``scope`` has the entities that the client may see, None for all.
+    ``scope`` has the entities that the client may see, None for all. A view that folds hides the followers of
+    ``causes``, and holds only as long as those are the causes in its list.
     """
 
-    def __init__(self, query: AlarmQuery, scope: Scope | None) -> None:
-        self.key = encode(alarms.condition(query)), scope
+    def __init__(self, query: AlarmQuery, scope: Scope | None, causes: frozenset[str] = frozenset()) -> None:
+        self.key = encode(alarms.condition(query, causes)), scope
+        self.query = query
         self.scope = scope
+        self._causes = causes
         self._may_meet = alarms.may_meet(query)
-        self.meets = alarms.meets(query)
+        self._is_wanted = alarms.meets(query)
+        self.meets = alarms.meets(query, causes)
+
+    def is_outdated_by(self, alarm_id: str, alarm: Document | None) -> bool:
+        """Tell whether an alarm has become a cause in the list, or has ceased to be one."""
+        leads = alarm is not None and _LEADS(alarm) and self._is_wanted(alarm) and self.concerns(alarm)
+        return leads != (alarm_id in self._causes)
 
     def concerns(self, alarm: Document) -> bool:
         """Tell whether the client may see an alarm, and its filter may have found it earlier."""
@@ -45,6 +57,11 @@ class View:
 
 Views = View | tuple[View, ...]
 """What one stream tells of: one list of alarms, or several."""
+
+
+def folding(views: Views) -> list[View]:
+    """Return those of ``views`` that fold."""
+    return [view for view in ((views,) if isinstance(views, View) else views) if view.query.fold]
 
 
 class ChangedAlarm(NamedTuple):
@@ -86,6 +103,18 @@ class Batch:
         data = b'{"views":[%b]}' % b",".join(part or b"null" for part in parts)
         return message(self.position, "views", data) if any(parts) else b""
 
+    def regroups(self, views: Views) -> bool:
+        """Tell whether a folded list has other causes now: then followers come or go that have not changed."""
+        with self._lock:
+            return any(
+                view.is_outdated_by(change.alarm_id, alarm) for view in folding(views) for change, alarm in self._read()
+            )
+
+    def _read(self) -> Iterator[tuple[ChangedAlarm, Document | None]]:
+        if self._alarms is None:
+            self._alarms = [msgspec.json.decode(each.text) if each.text else None for each in self._changes]
+        return zip(self._changes, self._alarms, strict=True)
+
     def _news_of(self, view: View) -> bytes:
         with self._lock:
             if view.key not in self._news:
@@ -93,10 +122,8 @@ class Batch:
             return self._news[view.key]
 
     def _encoded(self, view: View) -> bytes:
-        if self._alarms is None:
-            self._alarms = [msgspec.json.decode(each.text) if each.text else None for each in self._changes]
         changed, gone = [], []
-        for change, alarm in zip(self._changes, self._alarms, strict=True):
+        for change, alarm in self._read():
             if alarm is None:
                 # Nobody knows any more whose it was: who may not see all is not told.
                 gone += [change.alarm_id] if view.scope is None else []

@@ -9,8 +9,9 @@ from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.responses import encode
 from canopsis.api.server.limits import Pool
 from canopsis.api.stream.feed import Feed
-from canopsis.api.stream.history import History, Views, message
+from canopsis.api.stream.history import History, View, Views, folding, message
 from canopsis.errors import StoreError
+from canopsis.store import alarms
 from canopsis.store.alarm_changes import is_position
 
 MOST = 20
@@ -52,6 +53,7 @@ class Streams:
 
     def __init__(self, database: Database) -> None:
         self.places = Places()
+        self._database = database
         self._feed = Feed(database)
 
     def open(self, views: Views, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
@@ -85,16 +87,29 @@ class Streams:
     def _told(self, views: Views, position: str) -> Iterator[tuple[str, bytes]]:
         """Yield what there is to tell of alarms, nothing when there is nothing, and the position after it."""
         reason = "too old" if position else "begin"
+        if position and folding(views):
+            # Nobody knows which causes the client's list had at that position.
+            position, reason = "", "causes"
         while (history := self._joined()) is not None:
             if not is_position(position):
                 position = history.position
+                try:
+                    views = self._with_causes(views) if isinstance(views, View) else (*map(self._with_causes, views),)
+                except StoreError:
+                    return
                 yield position, reset(position, reason)
             # Another host may be a little ahead of this one.
             position = min(position, history.position)
-            while (batch := history.after(position, WAKE)).whole:
+            while (batch := history.after(position, WAKE)).whole and not batch.regroups(views):
                 position = batch.position
                 yield position, batch.message(views)
-            position, reason = "", "too old"
+            position, reason = "", "causes" if batch.whole else "too old"
+
+    def _with_causes(self, view: View) -> View:
+        """Return a view that folds behind the causes in its list now. Raises StoreError."""
+        if not view.query.fold:
+            return view
+        return View(view.query, view.scope, self._database.ask(alarms.causes, view.query, view.scope))
 
     def _joined(self) -> History | None:
         """Return the history; None when there is none now, and the client is to come again."""

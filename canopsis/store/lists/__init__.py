@@ -1,1 +1,1 @@
-"""What lists do with the facts of entities: find who has them, and count alarms by them."""
+"""What lists do beyond filters: find who has some facts, count alarms by them, and fold alarms behind causes."""

@@ -15,7 +15,7 @@ from canopsis.store import alarms
 from canopsis.store.alarms import HANDLED_BY, AlarmQuery
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, as_list, check_paging, reached, sort_order, value_of
+from canopsis.store.mongo.query import Listing, Page, as_list, check_paging, sort_order, value_of
 
 _FIELDS = {name: name for name in (*subject.NAMES, "state", "status")} | subject.ALIASES | FIELDS
 _FIELDS |= {"window": "maintenance.window", "acked_by": "ack.author", "assignee": "assignee.name"}
@@ -78,7 +78,7 @@ def listing(db: Store, query: GroupQuery) -> Page:
     order = dict(sort_order(paging.sort or _LIST.default_sort, _LIST))
     order |= {} if paging.sort.endswith("value") else {"_id": 1}
     page: list[Document] = [{"$sort": order}, {"$skip": paging.skip}, {"$limit": paging.limit or 1}]
-    stages = [{"$match": reached(_LIST, alarms.condition(query), paging.within)}, *_grouping(query.by)]
+    stages = [{"$match": alarms.selected(db, query)}, *_grouping(query)]
     with store_errors("counting alarms"):
         [found] = db[_LIST.collection].aggregate([*stages, {"$facet": {"page": page, "all": [{"$count": "n"}]}}])
     total, end = sum(each["n"] for each in found["all"]), paging.skip + paging.limit
@@ -86,12 +86,14 @@ def listing(db: Store, query: GroupQuery) -> Page:
     return Page(total, data, next=end if data and end < total else None)
 
 
-def _grouping(field: str) -> list[Document]:
+def _grouping(query: GroupQuery) -> list[Document]:
     """Return the stages that count. Lists are taken apart after a first grouping, when there are few documents."""
     unmarked = [{"$lte": [f"${name}", None]} for name in HANDLED_BY]
     needs_somebody = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
-    badness = {"$max": {"$indexOfArray": [_BY_BADNESS, "$state"]}}
-    first = {"_id": value_of(field), "count": {"$sum": 1}, "unhandled": {"$sum": needs_somebody}, "badness": badness}
+    # A folded line is as bad as the worst alarm behind it.
+    states = ("$state", "$followers.state") if query.fold else ("$state",)
+    badness = {"$max": {"$max": [{"$indexOfArray": [_BY_BADNESS, each]} for each in states]}}
+    first = {"_id": value_of(query.by), "count": {"$sum": 1}, "unhandled": {"$sum": needs_somebody}, "badness": badness}
     # As texts: a search does not tell the number 3 from the text either.
     texts = {"$setUnion": [{"$map": {"input": as_list("$_id"), "in": {"$toString": "$$this"}}}]}
     sums = {"count": {"$sum": "$count"}, "unhandled": {"$sum": "$unhandled"}, "badness": {"$max": "$badness"}}

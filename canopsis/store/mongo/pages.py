@@ -29,8 +29,13 @@ _PLACES = msgspec.json.Decoder(tuple[str, Place])
 
 def text(sort: str, order: Order, last: Mapping[str, Any]) -> str:
     """Return what a client gives back as ``after``: the place of ``last`` in the order ``sort``."""
-    named = msgspec.json.encode((sort, [last.get(name) for name, _ in order]))
+    named = msgspec.json.encode((sort, [_value(last, name) for name, _ in order]))
     return urlsafe_b64encode(named).decode().rstrip("=")
+
+
+def _value(document: Mapping[str, Any], path: str) -> object:
+    first, _, rest = path.partition(".")
+    return _value(document.get(first) or {}, rest) if rest else document.get(first)
 
 
 def place(after: str, sort: str, order: Order) -> Place:

@@ -44,13 +44,14 @@ class Page:
     """Documents of a list, and how many there are in all: at least, unless ``exact``.
 
     ``next`` is where to go on when there is more: at a number, in a list that is read by key what is ``after`` for the
-    page that follows. A page of large documents ends before its limit.
+    page that follows. A page of large documents ends before its limit. ``counts`` are further totals, by name.
     """
 
     total: int
     data: list[Document]
     exact: bool = True
     next: int | str | None = None
+    counts: Mapping[str, int] = field(default_factory=dict)
 
 
 def free(_size: int) -> None:

@@ -130,6 +130,25 @@ def opened_now(server: Web, role: str) -> int:
         return stream.status
 
 
+def test_a_folded_stream_hides_followers_only_while_their_cause_is_in_the_list(server, site_db):
+    own, asked = {"component": "folded", "cause": {"alarm_id": "switch"}}, "?component=folded&acked=false&fold=true"
+    add(site_db, "switch", component="folded")
+    with closing(Stream(server, asked)) as stream:
+        stream.until(lambda each: each.event == "reset")
+        add(site_db, "early", **own)
+        assert "early" in shown(stream.told("early")[-1])
+        change(site_db, "switch", followers={"alarms": 1})
+        assert stream.until(lambda each: each.event == "reset")[-1].data == {"reason": "causes"}
+        add(site_db, "late", **own)
+        assert "late" in stream.told("late")[-1].data["gone"]
+        change(site_db, "switch", ack={"author": "ann"})
+        assert stream.until(lambda each: each.event == "reset")[-1].data == {"reason": "causes"}
+        change(site_db, "late", state=1)
+        stream.until(lambda each: "late" in shown(each))
+    with closing(Stream(server, asked, position=stream.position)) as again:
+        assert again.until(lambda each: each.event == "reset")[-1].data == {"reason": "causes"}
+
+
 def test_a_client_is_told_what_changes_as_the_list_shows_it(server, site_db):
     with closing(Stream(server, "?component=web1&state=2")) as stream:
         first = stream.read()
