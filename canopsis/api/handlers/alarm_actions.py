@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import partial
+from hashlib import blake2b
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -9,16 +12,17 @@ from flask import Response
 from msgspec import Meta, convert
 
 from canopsis.api.handlers import event_intake
+from canopsis.api.handlers.causes import members
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource, Thing
-from canopsis.api.http.responses import one
+from canopsis.api.http.responses import many
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.fields import EVENT_ID, EVENT_IDS
 from canopsis.core.structs import prepare
-from canopsis.errors import RequestError
+from canopsis.errors import InputError, RequestError
 
 CONNECTOR, CONNECTOR_NAME = "canopsis", "api"
 """The source of the events that actions publish."""
@@ -58,7 +62,7 @@ _ANSWERS = {
     202: "The event is queued; `data` has its `event_id`. The `outcome` of that event gives the result.",
     404: "There is no such alarm.",
     409: "The action does not apply to the alarm in its current state.",
-    503: "The database or the broker is unavailable: retry with the `event_id` in `data`.",
+    503: "The database or the broker is unavailable: retry with the `event_id` in the response.",
 }
 
 
@@ -93,12 +97,13 @@ def declare(resource: Resource, thing: Thing) -> None:
     """Declare ``POST /alarms/<alarm_id>/<action>`` for each action."""
     for action in ACTIONS.values():
         _declare(resource, thing, action)
+    _declare_lead(resource, thing)
 
 
 def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
     kind = msgspec.defstruct(
         f"{action.struct.__name__}One",
-        [("event_id", Annotated[str, _EVENT_ID], "")],
+        [("event_id", Annotated[str, _EVENT_ID], ""), ("with_followers", members.WithFollowers, False)],
         bases=(PARAMETERS[action.name],),
         forbid_unknown_fields=True,
         kw_only=True,
@@ -109,12 +114,16 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
         given = msgspec.structs.asdict(call.body)
         call.changes["after"] = given
         alarm = convert(thing.find(call), Alarm)
-        why = objection(action, alarm)
-        if why:
+        cause = members.named_cause(call, given)
+        if cause is not None and cause.id == alarm.id:
+            raise InputError("cause", given["cause"], "another alarm: none is its own cause")
+        objects = partial(objection, action, cause=cause)
+        chosen = members.of_lines(call, [alarm], objects) if call.body.with_followers else [alarm]
+        if why := objects(chosen[0]):
             raise RequestError(409, f"{action.name} does not apply to alarm {alarm.id}: {why}")
-        event_id = given.pop("event_id")
-        taken = event_intake.publish([event_of(action, alarm, given, call, event_id)], call.backend)
-        return one(Accepted(alarm.id, taken[0].event_id), status=202)
+        told = {name: value for name, value in given.items() if name not in ("event_id", "with_followers")}
+        told |= {"cause": cause.id} if cause else {}
+        return _published(call, alarm, [event_of(action, each, told, call, "") for each in chosen])
 
     act.__name__ = action.name
     is_optional = all(each.default is not msgspec.NODEFAULT for each in msgspec.structs.fields(kind))
@@ -139,10 +148,61 @@ _EVENT_ID = text(
 )
 
 
-def objection(action: EventType, alarm: Alarm) -> str:
-    """Return why an action makes no sense for an alarm as it is, an empty text when it does."""
+class Lead(Said, forbid_unknown_fields=True):
+    """Why this alarm is the cause."""
+
+    event_id: Annotated[str, _EVENT_ID] = ""
+
+
+def _declare_lead(resource: Resource, thing: Thing) -> None:
+    @resource.post(
+        "/alarms/<alarm_id>/lead",
+        "Make a follower the cause of its group.",
+        role="operator",
+        verb="act",
+        bounded=True,
+        segments=thing.segments,
+        body=body_of(Lead, optional=True),
+        answer=Accepted,
+        answers=_ANSWERS,
+    )
+    def lead(call: Call) -> Response:
+        """The other followers come along by themselves: they still follow the former cause."""
+        given = call.changes["after"] = msgspec.structs.asdict(call.body)
+        alarm = convert(thing.find(call), Alarm)
+        former = members.cause_of(call, alarm)
+        freed = event_of(ACTIONS["ungroup"], alarm, given, call, "")
+        return _published(
+            call, alarm, [freed, event_of(ACTIONS["group"], former, given | {"cause": alarm.id}, call, "")]
+        )
+
+
+def _published(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) -> Response:
+    """Publish the events of one request. Their ids follow from its ``event_id``, so a retry sends the same ones."""
+    own = call.body.event_id or call.backend.new_id()
+    ids = {
+        each["alarm_id"]: blake2b(f"{own} {each['alarm_id']}".encode(), digest_size=16).hexdigest() for each in events
+    }
+    ids[named.id] = own
+    try:
+        event_intake.publish([each | {"event_id": ids[each["alarm_id"]]} for each in events], call.backend)
+    except RequestError as error:
+        error.members["event_id"] = own
+        raise
+    return many([Accepted(each["alarm_id"], ids[each["alarm_id"]]) for each in events], status=202)
+
+
+def objection(action: EventType, alarm: Alarm, cause: Alarm | None = None) -> str:
+    """Return why an action makes no sense for an alarm as it is, an empty text when it does.
+
+    ``cause`` is the alarm that the action names as that.
+    """
     if not alarm.open:
         return "it is resolved"
+    if cause is not None and cause.id == alarm.id:
+        return "no alarm is its own cause"
+    if cause is not None and cause.cause is not None and cause.cause.alarm_id == alarm.id:
+        return f"{cause.display_name} follows it; use lead on {cause.display_name} to swap them"
     return action.objection(alarm) if action.objection is not None else ""
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import partial
 from typing import Annotated, Any
 
 import msgspec
@@ -13,11 +14,14 @@ from msgspec import Meta, convert
 
 from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.alarm_actions import PARAMETERS, event_of, objection
+from canopsis.api.handlers.causes import members
+from canopsis.api.handlers.causes.members import MOST
 from canopsis.api.http import arguments
 from canopsis.api.http.body import body_of, read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import one
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.lifecycle import APPLIED
 from canopsis.core.event_types import ACTIONS
 from canopsis.errors import InputError, RequestError
@@ -27,9 +31,6 @@ from canopsis.store.coordination import tasks
 from canopsis.store.coordination.tasks import Refused
 from canopsis.store.history import event_log
 from canopsis.store.mongo.operations import Document
-
-MOST = 10_000
-"""Alarms of one task."""
 
 MOST_FAILURES = 1000
 """Failures that an answer names; it counts all."""
@@ -49,6 +50,7 @@ class Bulk(msgspec.Struct, forbid_unknown_fields=True):
     filter: Annotated[
         dict[str, Any] | None, Meta(description='The parameters of `GET /alarms`, such as `{"component": "web1"}`.')
     ] = None
+    with_followers: members.WithFollowers = False
     task_id: Annotated[str, text("The id of a task to retry.", 50, r"[A-Za-z0-9_:-]{1,50}", _TASK_IDS)] = ""
 
 
@@ -61,7 +63,10 @@ class Failure(msgspec.Struct):
 
 
 class Task(msgspec.Struct):
-    """The progress of a task: ``pending`` are published and not handled yet. ``sent`` is false when it was cut off."""
+    """The progress of a task: ``pending`` are published and not handled yet. ``sent`` is false when it was cut off.
+
+    Who starts a task ``with_followers`` also gets its ``alarm_ids``.
+    """
 
     task_id: str
     action: str
@@ -73,6 +78,7 @@ class Task(msgspec.Struct):
     applied: int
     failed: int
     failures: list[Failure]
+    alarm_ids: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
 TASK = Thing("task", "task_id", tasks.get)
@@ -112,34 +118,39 @@ def _start(call: Call) -> Response:
     if given.action not in ACTIONS:
         raise InputError("action", given.action, ", ".join(ACTIONS))
     parameters = msgspec.structs.asdict(read_struct(given.parameters, PARAMETERS[given.action]))
-    task, again = _kept(call, given)
+    cause = members.named_cause(call, parameters)
+    task, again = _kept(call, given, cause)
     try:
-        refused = _Sending(call, task, parameters, again).send()
+        refused = _Sending(call, task, parameters | ({"cause": cause.id} if cause else {}), cause, again).send()
     except RequestError as error:
         error.members["task_id"] = task["_id"]
         raise
     call.ask(tasks.sent, task["_id"], refused)
-    return one(_task(call, task | {"sent": True, "refused": msgspec.to_builtins(refused)}), status=202)
+    shown = _task(call, task | {"sent": True, "refused": msgspec.to_builtins(refused)})
+    shown.alarm_ids = task["alarm_ids"] if given.with_followers else msgspec.UNSET
+    return one(shown, status=202)
 
 
-def _kept(call: Call, given: Bulk) -> tuple[Document, bool]:
+def _kept(call: Call, given: Bulk, cause: Alarm | None) -> tuple[Document, bool]:
     """Return the task, and whether it was there before: then it keeps its alarms, whatever its filter finds now."""
     before = call.ask(tasks.get, given.task_id) if given.task_id else None
     if before is None:
-        new = _new(call, given)
+        new = _new(call, given, cause)
         before = call.ask(tasks.create, new)
         if before is None:
             return new, False
     return _same(before, given), True
 
 
-def _new(call: Call, given: Bulk) -> Document:
+def _new(call: Call, given: Bulk, cause: Alarm | None) -> Document:
+    # A filter may well find the cause that the others are to follow.
+    ids = [each for each in _ids(call, given) if given.filter is None or cause is None or each != cause.id]
     return {
         "_id": given.task_id or call.backend.new_id(),
         "action": given.action,
         "author": call.user,
         "created": datetime.fromtimestamp(call.now, UTC),
-        "alarm_ids": _ids(call, given),
+        "alarm_ids": _with_followers(call, given, ids, cause) if given.with_followers else ids,
         "refused": [],
         "sent": False,
     }
@@ -168,6 +179,13 @@ def _ids(call: Call, given: Bulk) -> Sequence[str]:
     return ids
 
 
+def _with_followers(call: Call, given: Bulk, ids: Sequence[str], cause: Alarm | None) -> list[str]:
+    known = {each.id: each for each in call.ask(alarms.standing, ids) if call.reaches(each.entity_id)}
+    objects = partial(objection, ACTIONS[given.action], cause=cause)
+    found = members.of_lines(call, [known[each] for each in ids if each in known], objects)
+    return [each.id for each in found] + [each for each in ids if each not in known]
+
+
 def _found(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
     query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.scope)
     return call.ask(alarms.matching, query, MOST + 1)
@@ -180,6 +198,7 @@ class _Sending:
     call: Call
     task: Document
     parameters: dict[str, Any]
+    cause: Alarm | None
     again: bool
     refused: list[Refused] = field(default_factory=list)
 
@@ -198,7 +217,7 @@ class _Sending:
             alarm = known.get(alarm_id)
             if alarm is None:
                 self.refused.append(Refused(alarm_id, "there is no such alarm"))
-            elif not self.again and (why := objection(action, alarm)):
+            elif not self.again and (why := objection(action, alarm, self.cause)):
                 self.refused.append(Refused(alarm_id, why))
             else:
                 event_id = tasks.event_id(self.task["_id"], number)

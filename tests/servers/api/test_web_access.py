@@ -104,6 +104,39 @@ def test_no_list_shows_what_get_by_id_refuses(client, people):
     assert partly > len(people) / 4
 
 
+def test_a_group_is_acted_on_only_within_the_perimeter(client, site_db, tap):
+    role = Role(id="lines", rights=["alarms:read", "alarms:act"], perimeter=["lines-in*"])
+    assert Stored(KIND.name).put(site_db, role, "the test", 0)
+    users.save(site_db, User(name="lines", roles=[role.id], authkeys=[AuthKey("main", digest("the key of lines"))]))
+    headers = {"X-Canopsis-Authkey": "the key of lines"}
+    causes = {
+        "lines-in": "",
+        "lines-in1": "lines-in",
+        "lines-out1": "lines-in",
+        "lines-out": "",
+        "lines-in2": "lines-out",
+    }
+    for name, cause in causes.items():
+        behind = {"alarm_id": cause, "name": cause, "by": "hand", "detail": "ann", "via": cause} if cause else None
+        own = {"_id": name, "component": name, "entity_id": id_of(name, "disk"), "cause": behind}
+        site_db[alarms.COLLECTION].insert_one(stored_alarm(1, **own))
+
+    def post(path: str, **body: object) -> Any:
+        return client.post(f"/api/v1/alarms/{path}", json=body, headers=headers).json
+
+    try:
+        eventually(lambda: client.get("/api/v1/alarms/lines-in", headers=headers).status_code == 200)
+        done = post("lines-in/ack", with_followers=True)["data"]
+        assert [each["alarm_id"] for each in done] == ["lines-in", "lines-in1"]
+        assert [each["component"] for each in tap.events()] == ["lines-in", "lines-in1"]
+        [task] = post("actions", action="ack", alarm_ids=["lines-out"], with_followers=True)["data"]
+        assert (task["alarm_ids"], task["failed"]) == (["lines-out"], 1)
+        assert "there is no such alarm" in post("lines-in1/group", cause="lines-out")["detail"]
+        assert "outside your scope" in post("lines-in2/lead")["detail"]
+    finally:
+        site_db[alarms.COLLECTION].delete_many({"_id": {"$in": list(causes)}})
+
+
 def test_events_are_those_of_the_perimeter(client, people):
     for key in people[:50]:
         headers = {"X-Canopsis-Authkey": key}
