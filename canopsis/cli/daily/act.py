@@ -8,13 +8,14 @@ import os
 import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
+from urllib.parse import quote
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
-from canopsis.cli.daily.alarms import FILTERS, add_filters, filters, states
-from canopsis.core.alarms.change import DISPLAY_NAME
+from canopsis.cli.daily.alarms import FILTERS, add_filters, filters, id_of, states
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.fields import MAX_DURATION
+from canopsis.core.notifying.wording import counted
 from canopsis.errors import InputError, SiteError
 from canopsis.ops import wait
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -28,10 +29,14 @@ canopsis act ack --in-state critical --not-acked --yes
 canopsis act ack --query 'team:network infos.site:paris unhandled:yes'
 canopsis act assign K7QX-27AB --assignee network
 canopsis act assocticket K7QX-27AB --ticket INC-4711
+canopsis act ack K7QX-27AB --with-followers        a cause and the alarms behind it
+canopsis act group M3RD-5XQA P2LN-7KWE --cause K7QX-27AB
+canopsis act lead M3RD-5XQA                        this follower is the cause
 """
 
 _TASKS = f"{PREFIX}/alarms/actions"
 _MOST_SHOWN = 20
+_LEAD = "lead"
 
 
 @command
@@ -39,8 +44,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis act``; return its exit code: 0 when every alarm was changed."""
     args = _parse(argv)
     api = Api(files.client(Prefix.find()))
-    args.ids = [_id_of(api, each) for each in args.ids]
+    args.ids = [id_of(api, each) for each in args.ids]
+    if args.action == _LEAD:
+        return _lead(api, args)
     body = {"action": args.action, "parameters": _parameters(args), **_which(args)}
+    body |= {"with_followers": True} if args.with_followers else {}
     if "filter" in body and not args.yes:
         _confirm(api, body["filter"], args)
     (task,) = api.data("POST", _TASKS, json.dumps(body).encode())
@@ -52,20 +60,29 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     actions = parse.add_subparsers(dest="action", required=True, metavar="ACTION")
     for action in ACTIONS.values():
         _add(actions.add_parser(action.name, help=action.summary, description=action.summary), action)
+    summary = "Make a follower the cause of its group."
+    lead = actions.add_parser(_LEAD, help=summary, description=summary)
+    lead.add_argument("ids", nargs=1, metavar="ID", help="id or name of the alarm that is the cause")
+    _add_reason(lead, required=False)
     return parse.parse_args(argv)
+
+
+def _add_reason(parse: argparse.ArgumentParser, *, required: bool) -> None:
+    parse.add_argument("--message", required=required, help="the reason, shown with the alarm")
+    person = os.environ.get("SUDO_USER")
+    parse.add_argument("--author", default=person, help="name shown after the message (default: the sudo user)")
 
 
 def _add(parse: argparse.ArgumentParser, action: EventType) -> None:
     parse.add_argument(
         "ids", nargs="*", metavar="ID", help="ids or names of alarms; or select them with the options below"
     )
-    parse.add_argument("--message", required="output" in action.required, help="the reason, shown with the alarm")
-    person = os.environ.get("SUDO_USER")
-    parse.add_argument("--author", default=person, help="name shown after the message (default: the sudo user)")
+    _add_reason(parse, required="output" in action.required)
     for name, own in action.fields.items():
         parse.add_argument(f"--{name.replace('_', '-')}", dest=name, required=name in action.required, help=own.help)
     add_filters(parse, "--in-state")
     parse.add_argument("--query", metavar="SEARCH", help="only alarms that this search finds, as in canopsis alarms")
+    parse.add_argument("--with-followers", action="store_true", help="also act on the alarms behind a cause")
     parse.add_argument("--yes", action="store_true", help="do not ask for confirmation")
     parse.add_argument(
         "--wait", type=float, default=30.0, metavar="SECONDS", help="how long to wait for the result (%(default)g)"
@@ -73,11 +90,12 @@ def _add(parse: argparse.ArgumentParser, action: EventType) -> None:
     parse.add_argument("--json", action="store_true", help="print the result as JSON")
 
 
-def _id_of(api: Api, given: str) -> str:
-    """Return the id of the open alarm that has the name ``given``; an id is itself. Raises SiteError."""
-    if not DISPLAY_NAME.fullmatch(given.upper()):
-        return given
-    return str(api.data("GET", f"{PREFIX}/alarms/{given.upper()}")[0]["_id"])
+def _lead(api: Api, args: argparse.Namespace) -> int:
+    """Swap an alarm and its cause. Raises SiteError."""
+    body = {name: getattr(args, name) for name in ("message", "author") if getattr(args, name) is not None}
+    api.data("POST", f"{PREFIX}/alarms/{quote(args.ids[0], safe='')}/{_LEAD}", json.dumps(body).encode())
+    say(f"{_LEAD}: accepted; the group follows this alarm within seconds")
+    return DONE
 
 
 def _parameters(args: argparse.Namespace) -> dict[str, Any]:
@@ -122,7 +140,8 @@ def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> No
     answer = api.call("GET", f"{PREFIX}/alarms", query={**which, "limit": 0})
     if not answer.good:
         raise SiteError(f"cannot count the alarms: {answer.problem()}")
-    question = f"{args.action}: {answer.json()['total']} alarms"
+    question = f"{args.action}: {counted(answer.json()['total'], 'alarm')}"
+    question += " and those behind" if args.with_followers else ""
     if not sys.stdin.isatty():
         raise SiteError(f"{question}; use --yes to confirm")
     murmur(f"{question}; continue? [y/N]")
@@ -153,7 +172,8 @@ def _told(task: Mapping[str, Any], args: argparse.Namespace) -> int:
         show_json(task)
     else:
         pending = f", {task['pending']} pending (task {task['task_id']})" if task["pending"] else ""
-        say(f"{args.action}: {task['total']} alarms, {task['applied']} changed, {task['failed']} failed{pending}")
+        total = counted(task["total"], "alarm")
+        say(f"{args.action}: {total}, {task['applied']} changed, {task['failed']} failed{pending}")
         for each in task["failures"][:_MOST_SHOWN]:
             complain(f"{each['alarm_id']}: {each['reason']}")
     return DONE if task["applied"] == task["total"] else NOT_DONE

@@ -15,10 +15,12 @@ from itertools import islice
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, say, show_json, table
+from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.status import NAMES as STATUSES
-from canopsis.core.alarms.status import OFF, STATES
+from canopsis.core.alarms.status import OFF, STATES, WEIGHTS
 from canopsis.core.entities.facts import INFOS
 from canopsis.core.matching import search
+from canopsis.core.notifying.wording import counted
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import parts
@@ -33,6 +35,8 @@ canopsis alarms 'host:par-*' -state:warning not slow        wildcards and exclus
 canopsis alarms team:network infos.site:paris unhandled:yes
 canopsis alarms --columns state,what,team,infos.site,output
 canopsis alarms --group-by infos.site        counts, instead of alarms
+canopsis alarms --fold                       one line for each cause, the largest group first
+canopsis alarms --cause K7QX-27AB            the alarms behind a cause
 canopsis alarms --state critical --not-acked
 canopsis alarms --component web1 --show all --limit 20
 canopsis alarms --component web1 --resource disk --steps
@@ -42,11 +46,14 @@ canopsis alarms --json | jq '.[].output'
 USUAL = ("state", "status", "age", "ack", "name", "what", "output")
 """The columns that ``row`` returns."""
 
-FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags")
+FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags", "group")
 """Further columns, beside those of ``MARKS`` and the infos."""
 
 MARKS = {"maintenance": "window", "assignee": "name", "ticket": "number"}
 """Columns that show one field of a mark."""
+
+FOLDED = (*USUAL[:-1], "group", "output")
+"""The columns of a folded list."""
 
 STEPS_HEADER = ("TIME", "STEP", "VALUE", "AUTHOR", "MESSAGE")
 
@@ -55,6 +62,13 @@ NONE = "no alarms"
 _COLUMNS = ", ".join((*USUAL, *FIELDS, *MARKS, f"{INFOS}.NAME"))
 _EXCLUDED = re.compile("-(?!-|h$)")
 _HELD = {"maintenance": "maintenance", "pending_until": "pending"}
+_LINKS = {
+    "parent": "the parent {} is down",
+    "host": "the host {} is down",
+    "cause": "the rule {} names the cause",
+    "field": "the rule {} finds the same fields",
+    "hand": "grouped by {}",
+}
 _NARROWEST_OUTPUT = 20
 _CLEAR = "\x1b[H\x1b[2J"
 _UNITS = ((86400, "d"), (3600, "h"), (60, "m"))
@@ -65,7 +79,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis alarms``; return its exit code."""
     args = _parse(argv)
     api = Api(files.client(Prefix.find()))
-    query = _query(args)
+    query = _query(args) | {"cause": args.cause and id_of(api, args.cause)}
     if args.watch:
         return _watch(api, query, args)
     found = _listing(api, query)
@@ -74,7 +88,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found["data"])
     else:
-        say(_rendered(found, args))
+        say(_rendered(found, args) + _causes(api, query, found))
     return DONE
 
 
@@ -85,6 +99,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
         "--show", choices=("open", "resolved", "all"), default="open", help="which alarms to show (%(default)s)"
     )
     add_filters(parse)
+    parse.add_argument("--fold", action="store_true", help="show a cause and the alarms behind it as one line")
+    parse.add_argument("--cause", metavar="ID", help="only the alarms behind the alarm with this id or name")
     parse.add_argument("--sort", metavar="FIELD", help="sort by this field (default: newest first)")
     parse.add_argument("--descending", action="store_true", help="with --sort: in descending order")
     parse.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
@@ -105,7 +121,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     args.words, args.sort = [each.strip() for each in args.words], args.sort and args.sort.strip()
     if sum(map(bool, (args.columns, args.group_by, args.steps))) > 1:
         parse.error("give only one of --columns, --group-by and --steps")
-    args.columns = _columns(args.columns) if args.columns else USUAL
+    args.columns = _columns(args.columns) if args.columns else FOLDED if args.fold else USUAL
     return args
 
 
@@ -145,7 +161,17 @@ def _query(args: argparse.Namespace) -> dict[str, object]:
     query = filters(args) | {name: getattr(args, name) for name in ("show", "sort", "limit")}
     query["q"] = search.write(args.words) or None
     query |= {"by": args.group_by} if args.group_by else {}
+    query |= {"fold": "true"} if args.fold else {}
+    if args.fold and args.show == "open" and not (args.sort or args.group_by):
+        return query | {"sort": "-followers"}
     return query | ({"sort": f"-{args.sort}"} if args.sort and args.descending else {})
+
+
+def id_of(api: Api, given: str) -> str:
+    """Return the id of the open alarm that has the name ``given``; an id is itself. Raises SiteError."""
+    if not DISPLAY_NAME.fullmatch(given.upper()):
+        return given
+    return str(api.data("GET", f"{PREFIX}/alarms/{given.upper()}")[0]["_id"])
 
 
 def states(text: str) -> str:
@@ -200,7 +226,7 @@ def _watch(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> i
 def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> None:
     try:
         found = _listing(api, query)
-        text = _rendered(found, args)
+        text = "" if args.json else _rendered(found, args) + _causes(api, query, found)
     except SiteError as error:
         # An API that restarts is no reason to stop watching.
         found, text = {"error": str(error)}, f"{error}\ntrying again"
@@ -220,6 +246,20 @@ def _rendered(found: Mapping[str, Any], args: argparse.Namespace) -> str:
     return render_groups(found, args.group_by) if args.group_by else render(found, time.time(), _width(), args.columns)
 
 
+def _causes(api: Api, query: Mapping[str, object], found: Mapping[str, Any]) -> str:
+    """Return what the counter of a list adds that could be folded. Raises SiteError."""
+    if "alarms" in found or not any(each.get("cause") for each in found["data"]):
+        return ""
+    lines = _listing(api, {**query, "fold": "true", "limit": 0})
+    return f", {counted(lines['total'], 'cause')} (see --fold)" if lines["total"] < lines["alarms"] else ""
+
+
+def _part(found: Mapping[str, Any], noun: str) -> str:
+    """Return ``3 alarms``, or ``3 of 70 alarms``."""
+    shown = len(found["data"])
+    return f"{shown} of {counted(found['total'], noun)}" if found["total"] > shown else counted(shown, noun)
+
+
 def render_groups(found: Mapping[str, Any], field: str) -> str:
     """Return a page of groups as a table."""
     groups = found["data"]
@@ -229,8 +269,7 @@ def render_groups(found: Mapping[str, Any], field: str) -> str:
         (STATES[each["state"]].upper(), each["count"], each["unhandled"], _cell(each["value"]) or "(none)")
         for each in groups
     ]
-    counted = f"{len(groups)} of {found['total']}" if found["total"] > len(groups) else len(groups)
-    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{counted} groups"
+    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_part(found, 'group')}"
 
 
 def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = USUAL) -> str:
@@ -238,9 +277,26 @@ def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[s
     alarms = found["data"]
     if not alarms:
         return NONE
-    text = table([each.upper() for each in columns], [_cells(alarm, now, columns) for alarm in alarms])
-    shown = f"{len(alarms)} of {found['total']} alarms" if found["total"] > len(alarms) else f"{len(alarms)} alarms"
+    lines = map(_as_line, alarms) if "alarms" in found else alarms
+    text = table([each.upper() for each in columns], [_cells(alarm, now, columns) for alarm in lines])
+    hides = found.get("alarms", 0) > found["total"]
+    shown = f"{_part(found, 'cause')}, {counted(found['alarms'], 'alarm')}" if hides else _part(found, "alarm")
     return f"{_cut_lines(text, width)}\n{shown}"
+
+
+def _as_line(alarm: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return an alarm of a folded list, with the worst state behind it."""
+    group = alarm.get("followers")
+    return {**alarm, "state": max(alarm["state"], group["state"], key=WEIGHTS.__getitem__)} if group else alarm
+
+
+def _group(alarm: Mapping[str, Any]) -> str:
+    """Return what stands behind an alarm or what it stands behind, and why."""
+    found = alarm.get("followers") or alarm.get("cause")
+    if not found:
+        return ""
+    place = f"{found['alarms']} behind it" if "alarms" in found else f"behind {found['name']}"
+    return f"{place}: {_LINKS[found['by']].format(found['detail'])}"
 
 
 def _cut_lines(text: str, width: int) -> str:
@@ -254,7 +310,7 @@ def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list
     infos = {f"{INFOS}.{name}": value for name, value in alarm.get(INFOS, {}).items()}
     marks = {name: (alarm.get(name) or {}).get(field) for name, field in MARKS.items()}
     usual = dict(zip(USUAL, row(alarm, now), strict=True))
-    known = {**alarm, **infos, **marks, **usual}
+    known = {**alarm, **infos, **marks, **usual, "group": _group(alarm)}
     return [_cell(known.get(name)) for name in columns]
 
 

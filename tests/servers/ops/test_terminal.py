@@ -143,7 +143,7 @@ class TestWatch:
             stderr=screen.theirs,
         )
         api.await_requests(1)
-        screen.await_text("1 alarms")
+        screen.await_text("1 alarm")
         screen.type(b"\n")
         api.await_requests(2)
         watching.send_signal(signal.SIGINT)
@@ -151,7 +151,7 @@ class TestWatch:
 
     def test_lines_fit_the_terminal(self, host, api, screen):
         shown = begin(host, "alarms", stdin=screen.theirs, stdout=screen.theirs, stderr=screen.theirs)
-        screen.await_text("1 alarms")
+        screen.await_text("1 alarm")
         assert shown.wait(60) == 0
         (line,) = [line for line in screen.text.splitlines() if "web1/disk" in line]
         assert len(line) == 90

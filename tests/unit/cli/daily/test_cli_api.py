@@ -121,7 +121,7 @@ class TestAlarms:
         assert capsys.readouterr().out.splitlines() == [
             "STATE     STATUS   AGE  ACK    NAME       WHAT       OUTPUT",
             "CRITICAL  ongoing  2m   alice  K7QX-27AB  web1/disk  disk is full really",
-            "1 alarms",
+            "1 alarm",
         ]
         assert api.asked[0].path == "/api/v1/alarms"
         assert api.asked[0].query == {"show": "open", "limit": 50}

@@ -1,0 +1,58 @@
+"""Groups in ``canopsis alarms`` and ``canopsis act``."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from canopsis.cli.daily import act, alarms
+from canopsis.ops.client.apiclient import Answer
+
+USUAL = {"state": 2, "status": 1, "created": 0.0, "output": "down"}
+WHY = {"by": "parent", "detail": "sw1"}
+CAUSE = USUAL | {"_id": "c", "component": "sw1", "state": 0, "followers": WHY | {"alarms": 480, "state": 2}}
+FOLLOWER = USUAL | {"_id": "f", "component": "web1", "cause": WHY | {"name": "sw1"}}
+FOLDED = {"total": 1, "alarms": 481, "data": [CAUSE]}
+
+
+def answer(found: dict[str, Any]) -> Answer:
+    return Answer(200, "OK", json.dumps(found).encode())
+
+
+def test_a_folded_list_tells_the_worst_state_the_reason_and_both_counts(api, capsys):
+    api.respond = lambda _asked: answer(FOLDED)
+    assert alarms.main(["--fold"]) == 0
+    _, line, counter = capsys.readouterr().out.splitlines()
+    assert line.startswith("CRITICAL")
+    assert "480 behind it: the parent sw1 is down" in line
+    assert counter == "1 cause, 481 alarms"
+    assert (api.asked[0].query["fold"], api.asked[0].query["sort"]) == ("true", "-followers")
+
+
+def test_a_list_that_could_be_folded_says_so(api, capsys):
+    api.respond = lambda asked: answer(FOLDED if "fold" in asked.query else {"total": 481, "data": [FOLLOWER]})
+    assert alarms.main(["--columns", "what,group"]) == 0
+    assert capsys.readouterr().out.splitlines()[1:] == [
+        "web1  behind sw1: the parent sw1 is down",
+        "1 of 481 alarms, 1 cause (see --fold)",
+    ]
+
+
+def test_the_followers_of_a_cause_are_found_by_its_name(api):
+    api.answer([CAUSE])
+    assert alarms.main(["--cause", "k7qx-27ab"]) == 0
+    assert (api.asked[0].path, api.asked[1].query["cause"]) == ("/api/v1/alarms/K7QX-27AB", "c")
+
+
+def test_an_action_is_for_the_followers_too_if_asked(api, capsys):
+    api.answer([{"task_id": "t", "total": 1, "pending": 0, "applied": 1, "failed": 0, "failures": []}])
+    assert act.main(["ack", "c", "--with-followers"]) == 0
+    assert api.asked[0].json["with_followers"] is True
+    assert capsys.readouterr().out == "ack: 1 alarm, 1 changed, 0 failed\n"
+
+
+def test_a_follower_is_made_the_cause(api, monkeypatch):
+    monkeypatch.delenv("SUDO_USER", raising=False)
+    api.answer([{"alarm_id": "f"}])
+    assert act.main(["lead", "f", "--message", "a loop"]) == 0
+    assert [(each.path, each.json) for each in api.asked] == [("/api/v1/alarms/f/lead", {"message": "a loop"})]
