@@ -26,24 +26,31 @@ _BY = (
 )
 
 
+def _only(*ways: str) -> Meta:
+    """Say with which values of ``by`` a form asks for a field."""
+    return Meta(extra_json_schema={"x-when": {"by": ways}})
+
+
 class GroupingRule(Rule, kw_only=True):
     """Groups the alarms that match the pattern, or keeps them out of groups."""
 
     by: Annotated[Literal["cause", "field", "host", "never"], Meta(description=_BY)]
     cause: Annotated[
         dict[str, Any],
-        Meta(
-            description="With by cause: the conditions that the cause meets.", extra_json_schema={"format": "x-pattern"}
-        ),
+        Meta(description="The conditions that the cause meets.", extra_json_schema={"format": "x-pattern"}),
+        _only("cause"),
     ] = msgspec.field(default_factory=dict)
     same: Annotated[
         list[str],
         Meta(description="Fields that the alarms share, such as component, infos.site or tags.", max_length=10),
+        _only("cause", "field"),
     ] = msgspec.field(default_factory=list)
     within: Annotated[
-        Duration, duration("The alarms begin within this time; with by cause, at most this long before the cause.")
+        Duration,
+        duration("The alarms begin within this time; with by cause, at most this long before the cause."),
+        _only("cause", "field"),
     ] = "5m"
-    at_least: Annotated[int, Meta(description="With by field: fewer alarms are no group.", ge=2, le=100_000)] = 2
+    at_least: Annotated[int, Meta(description="Fewer alarms are no group.", ge=2, le=100_000), _only("field")] = 2
 
     def check(self) -> None:
         """Raise InputError for what the types do not tell."""

@@ -89,6 +89,7 @@ EVERY_KIND: list[dict[str, Any]] = [
     {"kind": "heartbeat", "id": "backup", "every": "1d"},
     {"kind": "flapping-rule", "id": "nervous", "pattern": ANY, "changes": 4, "within": 600},
     {"kind": "delay-rule", "id": "patient", "pattern": ANY, "problem_delay": "2m"},
+    {"kind": "grouping-rule", "id": "needs-db", "pattern": ANY, "by": "cause", "cause": {"component": "db1"}},
     {"kind": "role", "id": "web-team", "rights": ["*:read", "alarms:act"], "perimeter": ["web*"]},
     {"kind": "view", "id": "critical", "title": "Critical", "screen": "alarms", "query": {"q": "state:critical"}},
 ]
