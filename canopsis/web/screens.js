@@ -31,6 +31,7 @@ export const SCREENS = [
   { name: "heartbeats", title: "Heartbeats", group: "Rules", path: "/api/v1/heartbeats", columns: "id enabled every grace last_call overdue component state description", about: HeartbeatCall },
   { name: "flapping-rules", title: "Flapping", group: "Rules", path: "/api/v1/flapping-rules", columns: "id enabled priority changes within shorter_than description updated" },
   { name: "delay-rules", title: "Delays", group: "Rules", path: "/api/v1/delay-rules", columns: "id enabled priority problem_delay resolve_delay description updated" },
+  { name: "grouping-rules", title: "Grouping", group: "Rules", path: "/api/v1/grouping-rules", columns: "id enabled priority by same within description updated" },
   { name: "receivers", title: "Receivers", group: "Rules", path: "/api/v1/receivers", columns: "id notifier per_minute description updated" },
   { name: "mail-servers", title: "Mail servers", group: "Rules", path: "/api/v1/mail-servers", columns: "id host port security sender description updated" },
   { name: "contacts", title: "Contacts", group: "Rules", path: "/api/v1/contacts", columns: "id name to description updated", about: OwnShifts },

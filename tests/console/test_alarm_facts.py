@@ -185,7 +185,7 @@ window.Notification = class { static permission = "granted"; static async reques
   constructor(title) { notices.push(title); } };"""
 
 
-@pytest.mark.parametrize("asked", ["", "&unhandled=true"])
+@pytest.mark.parametrize("asked", ["&fold=false", "&unhandled=true"])
 def test_a_notice_comes_when_an_alarm_begins_to_count(browser, site, session, name, asked):
     site.send(sent(name, 3))
     eventually(lambda: site.alarms(f"&window={name}") == 1)
@@ -202,4 +202,5 @@ def test_a_notice_comes_when_an_alarm_begins_to_count(browser, site, session, na
         expect(page.locator(".summary b").nth(1)).to_have_text("1")
         site.web.call("DELETE", f"{WINDOWS}/{name}")
         expect(page.locator(".summary b").first).to_have_text("1")
+        eventually(lambda: len(page.evaluate("notices")) >= 2)
         assert page.evaluate("notices") == [f"warning: {name}-0 disk", f"critical: {name}-3 disk"]

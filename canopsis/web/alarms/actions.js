@@ -2,11 +2,14 @@
 import { get, getOne, post, Problem } from "../base/api.js";
 import { below, operation } from "../base/document.js";
 import { may, me } from "../base/me.js";
+import { route } from "../base/route.js";
 import { number, t, title } from "../base/text.js";
 import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
+import { isFolded, leads } from "./causes/folding.js";
+import { askCause, lead } from "./causes/hand.js";
 
 /** @typedef {import("../base/document.js").Operation} Operation */
 /** @typedef {import("./list.js").Row} Row */
@@ -20,6 +23,9 @@ const NAMED = 5;
 /** For how long alarms are put off, in seconds. */
 const SPANS = [900, 3600, 14400, 86400, 604800];
 
+/** Actions that are for a cause alone, even on its line: its followers go where it goes, and it needs one ticket. */
+const ALONE = ["group", "ungroup", "declareticket"];
+
 /** How actions are called here, their keys, and what takes them back. Others have the name of the API. */
 const KNOWN = [
   { name: "ack", label: "Acknowledge", key: "a", undo: "ackremove" },
@@ -30,10 +36,13 @@ const KNOWN = [
   { name: "cancel", label: "Cancel alarm", key: "d", undo: "uncancel" },
   { name: "changestate", label: "Change state", key: "" },
   { name: "declareticket", label: "Declare ticket", key: "" },
+  { name: "group", label: "Group", key: "G" },
   { name: "ackremove", label: "Remove acknowledgement", key: "" },
   { name: "unassign", label: "Remove assignment", key: "" },
   { name: "unsnooze", label: "End snooze", key: "" },
   { name: "uncancel", label: "Restore alarm", key: "" },
+  { name: "ungroup", label: "Take out of the group", key: "" },
+  { name: "lead", label: "This is the cause", key: "" },
 ];
 
 /**
@@ -62,7 +71,10 @@ export async function act(action, rows, asks = false) {
     await maintain(rows);
     return;
   }
-  const { event_id: _, message, ...own } = action.operation.body?.properties ?? {};
+  const about = rows.length > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(rows.length) }) : action.label;
+  if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
+  if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
+  const { event_id: _, with_followers: __, message, ...own } = action.operation.body?.properties ?? {};
   const properties = { ...own, message };
   if (own.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };
   if (own.assignee) properties.assignee = { ...own.assignee, suggested: assignees };
@@ -71,7 +83,6 @@ export async function act(action, rows, asks = false) {
     await send({}).catch(complain);
     return;
   }
-  const about = rows.length > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(rows.length) }) : action.label;
   ask(about, { ...action.operation.body, properties }, send, { button: action.label });
 }
 
@@ -86,31 +97,40 @@ async function assignees() {
  * @param {Action} action @param {Row[]} rows @param {Record<string, any>} parameters
  */
 async function begin(action, rows, parameters) {
-  const answer = await post(MANY, { action: action.name, alarm_ids: rows.map((each) => each._id), parameters });
-  watch(action, rows, answer.data[0]).catch(complain);
+  const lines = isFolded(route.value) && rows.some(leads) && !ALONE.includes(action.name);
+  await start(action, rows, { alarm_ids: rows.map((each) => each._id), parameters, ...(lines && { with_followers: true }) });
 }
 
-/** @param {Action} action @param {Row[]} rows @param {any} task */
-async function watch(action, rows, task) {
+/** @param {Action} action @param {Row[]} rows those that the reader knows of @param {Record<string, any>} body */
+async function start(action, rows, body) {
+  const [task] = (await post(MANY, { action: action.name, ...body })).data;
+  watch(action, task).then((ended) => report(action, rows, task.alarm_ids ?? body.alarm_ids, ended), complain);
+}
+
+/**
+ * Returns a task once it has ended.
+ * @param {Action} action @param {any} task
+ */
+async function watch(action, task) {
   for (let turn = 0; task.pending; turn += 1) {
     if (turn > 2) say({ text: t("{action}: {done} of {total}", { action: action.label, done: number(task.total - task.pending), total: number(task.total) }) });
     await new Promise((done) => setTimeout(done, PAUSES[Math.min(turn, PAUSES.length - 1)]));
     task = await getOne(`${MANY}/${encodeURIComponent(task.task_id)}`);
   }
-  report(action, rows, task);
+  return task;
 }
 
-/** @param {Action} action @param {Row[]} rows @param {any} task */
-function report(action, rows, task) {
+/** @param {Action} action @param {Row[]} rows @param {string[]} ids of all alarms of the task @param {any} task */
+function report(action, rows, ids, task) {
   const failed = new Map(task.failures.map((/** @type {any} */ each) => [each.alarm_id, each.reason]));
   const back = actions().find((each) => each.name === action.undo);
-  const done = rows.filter((each) => !failed.has(each._id));
-  const text = t(task.failed ? "{action}: {done} done, {failed} failed" : "{action}: {done} done", { action: action.label, done: number(task.applied), failed: number(task.failed) });
+  const done = ids.filter((id) => !failed.has(id));
+  const text = t(task.failed ? "{action}: {count} done, {failed} failed" : "{action}: {count} done", { action: action.label, count: task.applied, failed: number(task.failed) });
   say({
     text,
     bad: task.failed > 0,
     details: rows.filter((each) => failed.has(each._id)).slice(0, NAMED).map((each) => `${each.component} ${each.resource ?? ""}: ${failed.get(each._id)}`),
-    undo: back && done.length ? () => void begin(back, done, {}).catch(complain) : undefined,
+    undo: back && done.length ? () => void start(back, rows, { alarm_ids: done }).catch(complain) : undefined,
   });
 }
 

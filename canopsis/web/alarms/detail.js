@@ -7,6 +7,7 @@ import { worded } from "../forms/control.js";
 import { shown, State, STATES, statusOf } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
 import { act, actions, isMissing } from "./actions.js";
+import { InDetails } from "./causes/parts.js";
 import { marks } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
 import { Explained, ToWindow } from "./marks.js";
@@ -20,7 +21,9 @@ const PLANNED = ["pbhenter", "pbhleave"];
 /** Statuses that a rule gives: stealthy, flapping, no events. */
 const MARKED = [2, 3, 5];
 const PLOTS = 4;
-const QUIET = ["ackremove", "unsnooze", "uncancel", "unassign", "declareticket"];
+const QUIET = ["ackremove", "unsnooze", "uncancel", "unassign", "declareticket", "group"];
+/** Actions that stand beside the cause of a follower. */
+const OF_FOLLOWERS = ["lead", "ungroup"];
 
 /** @param {{id: string, row: Row | undefined, gone: boolean}} props `row` is the alarm in the list, if it is there: when it changes or is `gone`, so does this */
 export function Detail({ id, row, gone }) {
@@ -50,6 +53,8 @@ function Known({ alarm }) {
     <header><${State} state=${alarm.state} /><h2>${component}${resource ? html`<span>${resource}</span>` : ""}</h2>
       <p>${alarm.open ? statusOf(alarm.status) : t("resolved")} ${marks(alarm)}</p></header>
     ${alarm.open && html`<${Buttons} alarm=${alarm} />`}
+    <${InDetails} alarm=${alarm}>${actions().filter((each) => OF_FOLLOWERS.includes(each.name)).map((each) =>
+      html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}<//>
     <${Explained} alarm=${alarm} />
     <pre class="output">${alarm.output}${alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
@@ -67,10 +72,14 @@ function Known({ alarm }) {
  * @param {{alarm: Row}} props
  */
 function Buttons({ alarm }) {
-  const makesSense = (/** @type {string} */ name) =>
-    ({ ack: !alarm.ack, ackremove: !!alarm.ack, snooze: !alarm.snooze, unsnooze: !!alarm.snooze, cancel: !alarm.cancel, uncancel: !!alarm.cancel, unassign: !!alarm.assignee })[name] ?? true;
+  // Followers may have come since an action on their cause.
+  const again = Boolean(alarm.followers);
+  const makesSense = (/** @type {string} */ name) => ({
+    ack: !alarm.ack || again, ackremove: !!alarm.ack, snooze: !alarm.snooze || again, unsnooze: !!alarm.snooze, cancel: !alarm.cancel || again, uncancel: !!alarm.cancel,
+    unassign: !!alarm.assignee,
+  })[name] ?? true;
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    ${actions().map((each) => html`<button class=${QUIET.includes(each.name) ? "quiet" : ""} disabled=${!makesSense(each.name)}
+    ${actions().filter((each) => !OF_FOLLOWERS.includes(each.name)).map((each) => html`<button class=${QUIET.includes(each.name) ? "quiet" : ""} disabled=${!makesSense(each.name)}
       onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}
   </div>`;
 }

@@ -4,6 +4,7 @@ import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { RANK, State } from "../ui/format.js";
+import { stateOf } from "./causes/folding.js";
 import { infosOf, isHeld, isUnhandled, reader, titleOf } from "./fields.js";
 
 /** @typedef {import("./list.js").Row} Row */
@@ -46,7 +47,7 @@ export function inGroups(rows, places) {
  * Returns what is shown of rows that are in groups: each heading, and the rows of the open ones.
  * @param {Row[]} rows @param {import("./list.js").AlarmList} list
  */
-export function linesOf(rows, { places, gone, closed }) {
+export function linesOf(rows, { places, gone, closed, folds }) {
   /** @type {Line[]} */
   const lines = [];
   /** @type {Group | undefined} */
@@ -58,7 +59,8 @@ export function linesOf(rows, { places, gone, closed }) {
     if (gone.has(row._id)) continue;
     group.ids.push(row._id);
     group.unhandled += Number(isUnhandled(row));
-    if (!isHeld(row) && (RANK[row.state] ?? 0) > (RANK[group.state] ?? 0)) group.state = row.state;
+    const state = folds ? stateOf(row) : row.state;
+    if (!isHeld(row) && (RANK[state] ?? 0) > (RANK[group.state] ?? 0)) group.state = state;
   }
   return lines;
 }

@@ -3,6 +3,7 @@ import { change, route } from "../base/route.js";
 import { t } from "../base/text.js";
 import { undo } from "../ui/toast.js";
 import { act, actions } from "./actions.js";
+import { causeOf } from "./causes/folding.js";
 
 /**
  * @param {import("./list.js").AlarmList} list
@@ -20,6 +21,13 @@ export function shortcuts(list, selection) {
     const next = selection.beside(by);
     if (next) selection.reach(next);
   };
+  const open = () => {
+    const row = list.known.get(selection.at);
+    const id = (row && causeOf(row)) || selection.at;
+    if (!list.behind.has(id)) return;
+    list.toggle(id);
+    selection.go(id);
+  };
   return [
     { key: "j", label: t("Next alarm"), act: () => step(1) },
     { key: "k", label: t("Previous alarm"), act: () => step(-1) },
@@ -31,6 +39,7 @@ export function shortcuts(list, selection) {
     { key: "u", label: t("Undo"), act: undo },
     { key: "Enter", label: t("Details"), act: () => selection.at && change({ item: selection.at }) },
     { key: "Escape", label: t("Close, or clear the selection"), act: () => (route.value.item ? change({ item: "" }) : selection.none()) },
+    { key: "o", label: t("Open or close the line of a cause"), act: open },
     { key: "g", label: t("Close or open all groups"), act: () => list.fold([...new Set(list.places.values())]) },
     { key: "n", label: t("Show new alarms"), act: () => list.settle() },
   ];

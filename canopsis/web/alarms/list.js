@@ -1,10 +1,12 @@
 /**
  * The alarms of a list as they stand, and the order in which they are shown.
  *
- * What changes is shown where it is. What comes and what goes waits until `settle`: no row moves by itself.
+ * What changes is shown where it is. What comes and what goes waits until `settle`: no row moves by itself, unless
+ * it folds behind its cause or a storm begins.
  */
 import { Store } from "../base/store.js";
 import { RANK } from "../ui/format.js";
+import { causeOf, gathered, leads, stateOf, weightOf } from "./causes/folding.js";
 import { INFO, isHeld } from "./fields.js";
 import { grouper, inGroups, isRow, linesOf } from "./groups.js";
 
@@ -32,7 +34,17 @@ import { grouper, inGroups, isRow, linesOf } from "./groups.js";
 /** @typedef {Alarm & Record<string, any>} Row */
 
 /** @type {Record<string, (alarm: Row) => string | number>} */
-const KEYS = { state: (alarm) => RANK[alarm.state] ?? 0, resource: (alarm) => alarm.resource ?? "", assignee: (alarm) => alarm.assignee?.name ?? "" };
+const KEYS = {
+  state: (alarm) => RANK[alarm.state] ?? 0,
+  resource: (alarm) => alarm.resource ?? "",
+  assignee: (alarm) => alarm.assignee?.name ?? "",
+  followers: (alarm) => alarm.followers?.alarms ?? 0,
+};
+/** @type {typeof KEYS} those of a folded list */
+const OF_LINES = { ...KEYS, state: (alarm) => RANK[stateOf(alarm)] ?? 0, storm: weightOf };
+
+/** The order of an address that names none. */
+export const USUAL = "-created";
 
 /** Digits of the longest whole number that an info may be. */
 const DIGITS = 19;
@@ -54,12 +66,12 @@ function ofInfo(name) {
 /**
  * Returns what puts alarms in the order of `sort`: names with commas, `-` before one for descending. Equal ones come as
  * the site lists them, so that rows stay where they are while the rest of the list is read.
- * @param {string} sort
+ * @param {string} sort @param {boolean} folds then storms come first in the usual order
  */
-function ordering(sort) {
-  const keys = `${sort},-created,-_id`.split(",").filter(Boolean).map((each) => {
+function ordering(sort, folds) {
+  const keys = `${folds && sort === USUAL ? "-storm" : sort},-created,-_id`.split(",").filter(Boolean).map((each) => {
     const name = each.replace(/^-/, "");
-    const read = name.startsWith(INFO) ? ofInfo(name) : KEYS[name] ?? ((/** @type {Row} */ alarm) => alarm[name] ?? "");
+    const read = name.startsWith(INFO) ? ofInfo(name) : (folds ? OF_LINES : KEYS)[name] ?? ((/** @type {Row} */ alarm) => alarm[name] ?? "");
     return { read, sign: each.startsWith("-") ? -1 : 1 };
   });
   return (/** @type {Row} */ one, /** @type {Row} */ other) => {
@@ -104,6 +116,18 @@ export class AlarmList extends Store {
     this.strays = false;
     /** Whether alarms that do not count have no row. */
     this.hidesHeld = false;
+    /** Whether followers stand behind the line of their cause. */
+    this.folds = false;
+    /** Whether the list has no filter. */
+    this.isPlain = false;
+    /** @type {Row[]} the rows that stand behind no other */
+    this.heads = [];
+    /** @type {Map<string, Row[]>} the rows behind each cause, by its id */
+    this.behind = new Map();
+    /** @type {Set<string>} causes whose followers are drawn */
+    this.opened = new Set();
+    /** @type {Set<string>} the causes that were storms when the list was last put in order */
+    this.storms = new Set();
     this.sort = "";
     this.total = 0;
     this.whole = false;
@@ -121,8 +145,43 @@ export class AlarmList extends Store {
   /** @param {Row[]} rows */
   set(rows) {
     const kept = this.hidesHeld ? rows.filter((row) => !isHeld(row)) : rows;
-    this.lines = this.by ? linesOf(kept, this) : kept;
+    ({ heads: this.heads, behind: this.behind } = this.folds ? gathered(kept, this) : { heads: kept, behind: new Map() });
+    const lines = this.by ? linesOf(this.heads, this) : this.heads;
+    this.lines = this.opened.size ? lines.flatMap((line) => [line, ...this.inside(isRow(line) ? line._id : "")]) : lines;
     super.set(rows);
+  }
+
+  /**
+   * Returns the rows that are drawn below the line of a cause.
+   * @param {string} id
+   */
+  inside(id) {
+    return (this.opened.has(id) && this.behind.get(id)) || [];
+  }
+
+  /**
+   * Returns the lines that some of the current alarms make, and the alarms behind each.
+   * @param {Row[]} rows
+   */
+  gather(rows) {
+    return gathered(rows, { isPlain: this.isPlain });
+  }
+
+  /**
+   * Opens the line of a cause, or closes it.
+   * @param {string} id
+   */
+  toggle(id) {
+    if (!this.opened.delete(id)) this.opened.add(id);
+    this.set(this.value);
+  }
+
+  /** How many lines `settle` would add and remove. */
+  get news() {
+    if (!this.folds || !(this.fresh.size + this.gone.size)) return { fresh: this.fresh.size, gone: this.gone.size };
+    const among = (/** @type {Row[]} */ rows, /** @type {Set<string>} */ ids) => rows.filter((row) => ids.has(row._id)).length;
+    const drawn = this.heads.flatMap((row) => [row, ...this.inside(row._id)]);
+    return { fresh: among(this.gather(this.current).heads, this.fresh), gone: among(drawn, this.gone) };
   }
 
   /** The rows that are drawn, in order. */
@@ -154,7 +213,7 @@ export class AlarmList extends Store {
    * @param {string} sort
    */
   begin(sort) {
-    for (const each of [this.known, this.gone, this.fresh, this.shown]) each.clear();
+    for (const each of [this.known, this.gone, this.fresh, this.shown, this.opened, this.storms]) each.clear();
     Object.assign(this, { sort, total: 0, whole: false, refused: "" });
     this.set([]);
   }
@@ -193,7 +252,8 @@ export class AlarmList extends Store {
     this.fresh.clear();
     this.shown = new Set(this.known.keys());
     this.strays = false;
-    const rows = [...this.known.values()].sort(ordering(this.sort));
+    const rows = [...this.known.values()].sort(ordering(this.sort, this.folds));
+    this.storms = new Set(rows.filter(weightOf).map((row) => row._id));
     const groupOf = grouper(this.by);
     this.places = new Map(this.by ? rows.map((row) => [row._id, groupOf(row)]) : []);
     this.set(this.by ? inGroups(rows, this.places) : rows);
@@ -203,8 +263,33 @@ export class AlarmList extends Store {
   draw() {
     this.drawing ||= requestAnimationFrame(() => {
       this.drawing = 0;
-      if ((this.fresh.size + this.gone.size || this.strays) && (this.follows || this.value.every(isOwn))) this.settle();
-      else this.set(this.value.map((row) => this.known.get(row._id) ?? row));
+      const waits = this.fresh.size + this.gone.size || this.strays;
+      if ((waits && (this.follows || this.value.every(isOwn))) || this.hasNewStorm()) this.settle();
+      else this.set(this.withFollowers(this.value.map((row) => this.known.get(row._id) ?? row)));
     });
+  }
+
+  /** Tells whether a storm has begun that does not have its place yet: that does not wait for the reader. */
+  hasNewStorm() {
+    return this.folds && this.current.some((row) => weightOf(row) && !this.storms.has(row._id));
+  }
+
+  /**
+   * Returns rows with the new followers of the causes among them: those only raise a count.
+   * @param {Row[]} rows
+   */
+  withFollowers(rows) {
+    if (!this.folds || !this.fresh.size) return rows;
+    const causes = rows.filter((row) => leads(row) && !this.gone.has(row._id));
+    const waiting = [...this.fresh].flatMap((id) => this.known.get(id) ?? []).filter(causeOf);
+    const { behind } = gathered([...causes, ...waiting], {});
+    for (const [cause, followers] of behind) {
+      for (const { _id } of followers) {
+        this.fresh.delete(_id);
+        this.shown.add(_id);
+        if (this.by) this.places.set(_id, this.places.get(cause) ?? "");
+      }
+    }
+    return rows.flatMap((row) => [row, ...(behind.get(row._id) ?? [])]);
   }
 }

@@ -7,6 +7,7 @@ import { me } from "../base/me.js";
 import { Store } from "../base/store.js";
 import { t } from "../base/text.js";
 import { subscribe } from "../stream/tab.js";
+import { causeOf } from "./causes/folding.js";
 import { isHeld, isUnhandled } from "./fields.js";
 import { alertOf, announce } from "./notice.js";
 
@@ -36,6 +37,8 @@ const LATE = 1000;
 const REST = 10_000;
 /** Seconds after which an alarm that comes into the list is no news: it only came back to what is asked for. */
 const NEWS = 300;
+/** Milliseconds that a folded list waits before it announces an alarm: its cause is known only a moment later. */
+const GATHER = 5000;
 /** The status of an answer to a search that has a wrong value. */
 const WRONG = 400;
 
@@ -57,6 +60,8 @@ export class Live {
     this.looks = false;
     /** Whether the site has taken the search: a wrong one would end the stream of all tabs. */
     this.isTaken = false;
+    /** @type {Set<string>} the causes that were announced */
+    this.rung = new Set();
   }
 
   start() {
@@ -136,12 +141,30 @@ export class Live {
   /** @param {import("./list.js").Row[]} changed @param {string[]} [gone] */
   take(changed, gone) {
     const { list } = this;
-    if (list.whole) announce(this.filter, changed.filter((each) => this.isNews(each)));
+    const news = list.whole && alertOf(this.filter) ? changed.filter((each) => this.isNews(each)) : [];
+    if (!list.folds) announce(this.filter, news);
+    else if (news.length) setTimeout(() => this.over || announce(this.filter, this.unheard(news)), GATHER);
     list.take(changed, gone);
   }
 
   /**
-   * Tells whether an alarm counts from now on: it opened, or its maintenance or delay ended.
+   * Returns what is to be announced of alarms that were news a moment ago: for a group its cause, and that only once.
+   * @param {import("./list.js").Row[]} news
+   */
+  unheard(news) {
+    const { known, gone } = this.list;
+    return news.flatMap(({ _id }) => {
+      const alarm = known.get(_id);
+      if (!alarm || gone.has(_id)) return [];
+      const cause = alarm.followers ? _id : causeOf(alarm);
+      if (this.rung.has(cause)) return [];
+      if (cause) this.rung.add(cause);
+      return [known.get(cause) ?? alarm];
+    });
+  }
+
+  /**
+   * Tells whether an alarm counts from now on: it opened, its maintenance or delay ended, or it burns without its cause.
    * @param {import("./list.js").Row} alarm
    */
   isNews(alarm) {
@@ -151,6 +174,7 @@ export class Live {
     const waited = unhandled === "true" || maintenance === "false" || pending === "false";
     if (isHeld(alarm)) return false;
     if (!before) return waited || alarm.created > Date.now() / 1000 - NEWS;
+    if (this.list.folds && before.cause && !alarm.cause && !alarm.placed) return alarm.open && isUnhandled(alarm);
     return isHeld(before) ? alarm.open && isUnhandled(alarm) : waited && this.list.gone.has(alarm._id);
   }
 
@@ -216,11 +240,17 @@ export class Live {
     let after = "";
     for (let count = 0; count < MOST && !this.over; ) {
       const page = await get("/api/v1/alarms", { ...this.filter, limit: after ? PAGE : FIRST, after }, this.ending.signal);
+      if (!after && page.next && this.list.folds && page.data.some(causeOf)) yield await this.causes();
       yield page;
       count += page.data.length;
       after = String(page.next ?? "");
       if (!after) return;
     }
+  }
+
+  /** Returns the page with the largest groups: a cause is older than its followers, and would come after all of them. */
+  causes() {
+    return get("/api/v1/alarms", { ...this.filter, show: "open", fold: true, sort: "-followers", limit: FIRST }, this.ending.signal);
   }
 
   /** Looks whether what is told is still true: the stream may be silent, and events may not come in. */

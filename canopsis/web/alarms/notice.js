@@ -37,8 +37,9 @@ export function announce(filter, alarms) {
   const [worst] = [...alarms].sort((one, other) => (TONES[other.state] ?? 0) - (TONES[one.state] ?? 0));
   if (!worst || !alert) return;
   const title = `${t(STATES[worst.state] ?? "")}: ${worst.component} ${worst.resource ?? ""}`;
+  const behind = worst.followers ? `${t("{count} behind it", { count: worst.followers.alarms })}\n` : "";
   const more = alarms.length > 1 ? ` (${t("{count} more", { count: alarms.length - 1 })})` : "";
-  if (globalThis.Notification?.permission === "granted") new Notification(title + more, { body: worst.output, tag: "canopsis" });
+  if (globalThis.Notification?.permission === "granted") new Notification(title + more, { body: behind + worst.output, tag: "canopsis" });
   if (alert === "sound") sound(TONES[worst.state] ?? 0);
 }
 

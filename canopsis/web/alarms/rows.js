@@ -4,6 +4,8 @@ import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { STATES } from "../ui/format.js";
+import { causeOf, stateOf } from "./causes/folding.js";
+import { InRow } from "./causes/parts.js";
 import { headOf } from "./columns.js";
 import { isHeld } from "./fields.js";
 import { Heading, isRow } from "./groups.js";
@@ -46,7 +48,7 @@ export function Rows({ list, selection, columns, sort, dense }) {
     <${Head} columns=${columns} sort=${sort} />
     <div class="sizer" role="rowgroup" style=${{ height: `${rows.length * view.row}px` }}>
       ${rows.slice(first, last).map((line, at) => isRow(line) ? html`<${Line} key=${line._id} alarm=${line} place=${first + at} top=${(first + at) * view.row} columns=${columns}
-        chosen=${chosen.has(line._id)} at=${selection.at === line._id} gone=${list.gone.has(line._id)} selection=${selection} />`
+        chosen=${chosen.has(line._id)} at=${selection.at === line._id} gone=${list.gone.has(line._id)} list=${list} selection=${selection} />`
         : html`<${Heading} key=${`group ${line.value}`} group=${line} place=${first + at} top=${(first + at) * view.row} list=${list} selection=${selection} />`)}
     </div>
   </div>`;
@@ -89,10 +91,14 @@ function Head({ columns, sort }) {
 
 /**
  * @param {{alarm: Row, place: number, top: number, columns: Column[], chosen: boolean, at: boolean, gone: boolean,
- *   selection: import("./selection.js").Selection}} props
+ *   list: import("./list.js").AlarmList, selection: import("./selection.js").Selection}} props
  */
-function Line({ alarm, place, top, columns, chosen, at, gone, selection }) {
-  const names = [STATES[alarm.state], chosen && "chosen", at && "at", gone && "gone", (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm)) && "handled"];
+function Line({ alarm, place, top, columns, chosen, at, gone, list, selection }) {
+  const shown = list.folds && alarm.followers ? { ...alarm, state: stateOf(alarm) } : alarm;
+  const isInside = list.inside(causeOf(alarm)).includes(alarm);
+  const roomy = columns.find((each) => each.name === "output") ?? columns.at(-1);
+  const group = (alarm.cause || alarm.followers) && html`<${InRow} alarm=${alarm} list=${list} isInside=${isInside} />`;
+  const names = [STATES[shown.state], isInside && "inside", chosen && "chosen", at && "at", gone && "gone", (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm)) && "handled"];
   const press = (/** @type {MouseEvent} */ event) => {
     if (event.shiftKey) return selection.reach(alarm._id);
     if (event.ctrlKey || event.metaKey || /** @type {HTMLElement} */ (event.target).closest(".pick")) return selection.toggle(alarm._id);
@@ -102,6 +108,6 @@ function Line({ alarm, place, top, columns, chosen, at, gone, selection }) {
   return html`<div id="row-${alarm._id}" class="row ${names.filter(Boolean).join(" ")}" role="row" aria-rowindex=${place + 2} aria-selected=${chosen}
       style=${{ transform: `translateY(${top}px)` }} onClick=${press}>
     <span role="gridcell" class="pick"><i></i></span>
-    ${columns.map((each) => html`<span role="gridcell" data-column=${each.name}>${each.cell(alarm)}</span>`)}
+    ${columns.map((each) => html`<span role="gridcell" data-column=${each.name}>${each === roomy && group}${each.cell(shown)}</span>`)}
   </div>`;
 }

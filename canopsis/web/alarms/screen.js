@@ -11,6 +11,8 @@ import { Menu } from "../ui/menu.js";
 import { Search } from "../ui/search.js";
 import { act, actions } from "./actions.js";
 import { Board } from "./board.js";
+import { isFolded } from "./causes/folding.js";
+import { switchFolding } from "./causes/parts.js";
 import { chosen } from "./columns.js";
 import { Detail } from "./detail.js";
 import { counted, Facets } from "./facets.js";
@@ -19,7 +21,7 @@ import { GroupBy } from "./groups.js";
 import { Handover } from "./handover.js";
 import { shortcuts } from "./keys.js";
 import { Columns } from "./layout.js";
-import { AlarmList, isOwn, OWN } from "./list.js";
+import { AlarmList, isOwn, OWN, USUAL } from "./list.js";
 import { Live, MOST } from "./live.js";
 import { alertOf, choose } from "./notice.js";
 import { Rows } from "./rows.js";
@@ -28,8 +30,6 @@ import { Summary } from "./summary.js";
 import { isDense, Views } from "./views.js";
 import { Welcome } from "./welcome.js";
 
-const USUAL = "-created";
-
 export function Alarms() {
   const state = useStore(route);
   const { follow, facets } = useStore(prefs);
@@ -37,9 +37,12 @@ export function Alarms() {
     const made = new AlarmList();
     return { list: made, selection: new Selection(made) };
   }, []);
-  const { sort = USUAL, ...filter } = filterOf(state);
+  // The list reads every alarm and folds them itself: its counters and filters count them all.
+  const { sort = USUAL, fold: _, ...filter } = filterOf(state);
+  const folds = isFolded(state);
   const asked = JSON.stringify(filter);
   useEffect(() => {
+    list.isPlain = Object.entries(filter).every(([name, value]) => name === "show" && value === "open");
     list.begin(sort);
     selection.none();
     const live = new Live(list, JSON.parse(asked));
@@ -47,9 +50,9 @@ export function Alarms() {
     return () => live.stop();
   }, [asked]);
   useEffect(() => {
-    list.sort = sort;
+    Object.assign(list, { sort, folds });
     list.settle();
-  }, [sort]);
+  }, [sort, folds]);
   useEffect(() => {
     list.by = state.by ?? "";
     list.closed.clear();
@@ -79,8 +82,11 @@ export function Alarms() {
   </main>`;
 }
 
-/** @param {Record<string, string>} filter @param {string} sort */
-const withSort = (filter, sort) => (sort === USUAL ? filter : { ...filter, sort });
+/**
+ * Returns a filter with how the list is shown, which a search does not change.
+ * @param {Record<string, string>} filter @param {string} sort
+ */
+const withSort = (filter, sort) => ({ fold: route.value.fold ?? "", ...filter, ...(sort !== USUAL && { sort }) });
 
 /** @param {{list: AlarmList, filter: Record<string, string>, sort: string}} props */
 function Tools({ list, filter, sort }) {
@@ -99,6 +105,7 @@ function Tools({ list, filter, sort }) {
     <${Views} />
     <${Menu} label=${t("Display")} plain=${true}>
       ${tick(t("Show new alarms immediately"), follow, () => prefer({ follow: !follow }))}
+      ${tick(t("One line for each cause"), isFolded(route.value), switchFolding)}
       ${tick(t("Compact rows"), dense, () => (prefer({ dense: !dense }), change({ dense: "" }, { replace: true })))}
       ${tick(t("Filter panel"), facets, () => prefer({ facets: !facets }))}
       ${tick(t("Notify me of new alarms"), alert !== "", () => choose(filter, alert ? "" : "notice"))}
@@ -123,7 +130,7 @@ function Refused({ list }) {
  */
 function News({ list }) {
   useStore(list);
-  const [fresh, gone] = [list.fresh.size, list.gone.size];
+  const { fresh, gone } = list.news;
   const more = list.known.size >= MOST && list.total > MOST;
   return html`<div class="news" role="status">
     ${(fresh > 0 || gone > 0) && html`<button onClick=${() => list.settle()}>${t("{fresh} new, {gone} gone", { fresh: number(fresh), gone: number(gone) })} <kbd>n</kbd></button>`}
@@ -141,7 +148,7 @@ function Nothing({ list, filtered }) {
     if (looks) Promise.all([count(""), count(OWN)]).then(([all, own]) => setEver(all.total > own.total), () => setEver(true));
   }, [looks]);
   if (looks && !ever) return html`<${Welcome} />`;
-  if (rows.length || list.refused) return "";
+  if (list.heads.length || list.refused) return "";
   if (!list.whole) return html`<p class="empty" aria-busy="true">${t("Loading alarms…")}</p>`;
   return html`<p class="empty">${filtered ? t("No match.") : t("No open alarms.")}</p>`;
 }
@@ -152,10 +159,11 @@ function Nothing({ list, filtered }) {
  */
 function Chosen({ list, selection }) {
   const { size } = useStore(selection);
-  const all = useStore(list.tally) ?? [];
+  const rows = useStore(list.tally) ?? [];
   if (!size) return "";
+  const all = list.folds ? list.gather(rows).heads : rows;
   return html`<div class="chosen" role="toolbar" aria-label=${t("Actions")}>
-    <b>${t("{count} selected", { count: number(size) })}</b>
+    <b>${t("{count} selected", { count: size })}</b>
     ${all.some((row) => !selection.value.has(row._id)) && html`<button class="quiet" onClick=${() => selection.all()}>${t("Select all {count}", { count: number(all.length) })}</button>`}
     ${actions().filter((each) => each.key || each.name === "ackremove").map((each) => html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, selection.rows, event.shiftKey)}>${each.label}</button>`)}
     <button class="quiet" aria-label=${t("Clear the selection")} onClick=${() => selection.none()}>✕</button>

@@ -38,9 +38,9 @@ export class Selection extends Store {
     return rows[Math.min(Math.max(place, 0), rows.length - 1)]?._id ?? "";
   }
 
-  /** Returns what an action is for: what is chosen, else the row on which the keys work, unless its group hides it. */
+  /** Returns what an action is for: what is chosen, else the row on which the keys work, unless that is hidden. */
   get rows() {
-    const ids = this.value.size ? [...this.value] : this.list.closed.has(this.list.places.get(this.at) ?? "") ? [] : [this.at];
+    const ids = this.value.size ? [...this.value] : this.place < 0 ? [] : [this.at];
     return ids.flatMap((id) => this.list.known.get(id) ?? []);
   }
 
@@ -77,11 +77,11 @@ export class Selection extends Store {
     this.set(new Set([...this.value, ...ids]));
   }
 
-  /** Chooses all alarms that the search finds, or none while they are not known. */
+  /** Chooses all lines that the search finds, or none while they are not known. */
   all() {
     if (!this.list.whole) return complain(new Error(t("Alarms are still loading: try again in a moment.")));
     this.list.settle();
-    return this.set(new Set(this.list.value.map((row) => row._id)));
+    return this.set(new Set(this.list.heads.map((row) => row._id)));
   }
 
   none() {

@@ -3,6 +3,7 @@ import { html, useMemo } from "../base/html.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { State, STATES } from "../ui/format.js";
+import { Counter } from "./causes/parts.js";
 import { counted } from "./facets.js";
 import { isHeld } from "./fields.js";
 
@@ -19,5 +20,6 @@ export function Summary({ list, filter, change }) {
   return html`<div class="summary" role="group" aria-label=${t("States")}>${SHOWN.map((state) => html`<button class=${STATES[state]}
     aria-pressed=${filter.state === String(state)} onClick=${() => press(String(state))}><b>${shown(state)}</b> <${State} state=${state} /></button>`)}
     ${(planned > 0 || isAsked) && html`<button class="planned" aria-pressed=${isAsked} onClick=${() => change({ ...filter, maintenance: isAsked ? "" : "true" })}>
-      <b>${rows ? number(planned) : "…"}</b> ${t("in maintenance")}</button>`}</div>`;
+      <b>${rows ? number(planned) : "…"}</b> ${t("in maintenance")}</button>`}
+    <${Counter} list=${list} /></div>`;
 }

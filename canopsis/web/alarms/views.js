@@ -101,7 +101,7 @@ async function importAll(event) {
   event.currentTarget.value = "";
   const found = await viewsIn(file);
   for (const each of found) await keep(each);
-  say({ text: t("{count} views imported", { count: found.length }) });
+  say({ text: t("{count} view imported|{count} views imported", { count: found.length }) });
 }
 
 /** @param {View} view */

@@ -48,10 +48,20 @@ function explain(status, detail) {
 
 /**
  * Returns `text` in the language of the reader, each `{name}` in it replaced.
+ * If `count` is a number, it chooses between a singular and a plural: `{count} alarm|{count} alarms`.
  * @param {string} text @param {Record<string, unknown>} [values]
  */
 export function t(text, values = {}) {
-  return (catalogue[text] ?? text).replace(/\{(\w+)\}/g, (whole, name) => String(values[name] ?? whole));
+  const { count } = values;
+  const known = catalogue[text] ?? text;
+  if (typeof count !== "number") return filled(known, values);
+  const [one = "", several = one] = known.split("|");
+  return filled(new Intl.PluralRules(language()).select(count) === "one" ? one : several, { ...values, count: number(count) });
+}
+
+/** @param {string} text @param {Record<string, unknown>} values */
+function filled(text, values) {
+  return text.replace(/\{(\w+)\}/g, (whole, name) => String(values[name] ?? whole));
 }
 
 /** Fields whose name in the API makes a poor title. */

@@ -20,13 +20,14 @@ const SUBJECTS = {
   "/api/v1/notification-rules": ofAlarm,
   "/api/v1/flapping-rules": ofAlarm,
   "/api/v1/delay-rules": ofAlarm,
+  "/api/v1/grouping-rules": ofAlarm,
   "/api/v1/maintenance-windows": ofAlarm,
   "/api/v1/silence-rules": ofEntity,
 };
 /** What people look for first. */
 const USUAL = ["component", "resource", "state", "output", "event_type", "tags", ...Object.keys(FACTS), "connector", "connector_name"];
 /** What a rule is about is asked first, then what it does, then when it applies. */
-const FIRST = ["id", "description", "watch"];
+const FIRST = ["id", "description", "watch", "by"];
 const LAST = ["priority", "enabled", "start", "stop", "timezone", "rrule", "exceptions"];
 const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop"] };
 
@@ -39,6 +40,8 @@ export async function formOf(path, schema) {
   if (!known.pattern && !known.notifier) return schema;
   /** @type {Record<string, Record<string, Schema>>} fields that are asked for in the place of others */
   const instead = { pattern: { pattern: { ...known.pattern, "x-fields": fieldsOf(path) } }, ...(known.notifier && (await receivers(known))) };
+  // Without its empty default, the editor begins with a row to fill in.
+  if (known.cause) instead.cause = { cause: { ...known.cause, default: undefined, "x-fields": fieldsOf(path) } };
   const schedule = Object.entries(known.pattern ? scheduleOf(known) : {}).map(([name, each]) => [name, { ...each, "x-folded": true }]);
   const properties = Object.entries({ ...known, ...Object.fromEntries(schedule) }).flatMap(([name, each]) => Object.entries(instead[name] ?? { [name]: each }));
   const place = (/** @type {[string, Schema]} */ [name]) => (FIRST.includes(name) ? FIRST.indexOf(name) - FIRST.length : LAST.indexOf(name) + 1);

@@ -1,0 +1,78 @@
+/** What the list and the details show of a group: its size, its cause, and why. */
+import { html, useMemo } from "../../base/html.js";
+import { change, follow, link, route } from "../../base/route.js";
+import { useStore } from "../../base/store.js";
+import { number, t } from "../../base/text.js";
+import { causeOf, isFolded, leads } from "./folding.js";
+
+/** @typedef {import("../list.js").Row} Row */
+/** @typedef {import("../list.js").AlarmList} AlarmList */
+
+const LINKS = [
+  { name: "parent", label: "the parent {detail} is down" },
+  { name: "host", label: "the host {detail} is down" },
+  { name: "cause", label: "the rule {detail} names the cause" },
+  { name: "field", label: "the rule {detail} finds the same fields" },
+  { name: "hand", label: "grouped by {detail}" },
+];
+
+/** @param {{by: string, detail: string}} found the `cause` or the `followers` of an alarm */
+const why = ({ by, detail }) => t(LINKS.find((each) => each.name === by)?.label ?? by, { detail });
+
+/** @param {number} count */
+const alarms = (count) => t("{count} alarm|{count} alarms", { count });
+
+/** @param {number} count */
+const burning = (count) => t("{count} still burns|{count} still burn", { count });
+
+/** @param {Row} cause */
+const ofFollowers = (cause) => link({ cause: cause._id, show: cause.open ? "" : "all" });
+
+/**
+ * What a row says of its group. That of a folded cause opens it; if the search finds none of its followers, it lists them.
+ * @param {{alarm: Row, list: AlarmList, isInside: boolean}} props
+ */
+export function InRow({ alarm, list, isInside }) {
+  if (!leads(alarm)) return causeOf(alarm) && !isInside ? html`<span class="tag" title=${why(alarm.cause)}>${t("behind {name}", alarm.cause)}</span>` : "";
+  const group = alarm.followers;
+  const here = list.behind.get(alarm._id)?.filter((row) => !list.gone.has(row._id)).length ?? 0;
+  const press = (/** @type {MouseEvent} */ event) => (event.stopPropagation(), here ? list.toggle(alarm._id) : follow(event));
+  const size = here && here < group.alarms && !list.isPlain ? t("{part} of {whole}", { part: number(here), whole: alarms(group.alarms) }) : alarms(group.alarms);
+  return html`${here ? html`<button class="tag followers" tabindex="-1" aria-expanded=${list.opened.has(alarm._id)} onClick=${press}>${size}</button>`
+    : html`<a class="tag followers" tabindex="-1" href=${ofFollowers(alarm)} onClick=${press}>${size}</a>`}
+    <span class="why">${alarm.state || !group.burning ? why(group) : t("OK again; {burning}", { burning: burning(group.burning) })}</span>`;
+}
+
+/**
+ * The counter that tells both: the lines, and the alarms that they stand for.
+ * @param {{list: AlarmList}} props
+ */
+export function Counter({ list }) {
+  const rows = useStore(list.tally);
+  const counts = useMemo(() => {
+    const { heads, behind } = list.gather(rows ?? []);
+    return { lines: heads.length, hidden: [...behind.values()].reduce((sum, each) => sum + each.length, 0) };
+  }, [rows]);
+  const folded = isFolded(useStore(route));
+  return counts.hidden > 0 && html`<button class="causes" aria-pressed=${folded} title=${t("One line for each cause")} onClick=${switchFolding}>
+    ${t("{count} cause|{count} causes", { count: counts.lines })}, ${alarms(counts.lines + counts.hidden)}</button>`;
+}
+
+export const switchFolding = () => change({ fold: isFolded(route.value) ? "false" : "" });
+
+/**
+ * The group of an alarm in sentences, for its details.
+ * @param {{alarm: Row, children?: any}} props `children` are what can be done to an open follower
+ */
+export function InDetails({ alarm, children }) {
+  const { cause, followers: group } = alarm;
+  const state = useStore(route);
+  if (cause) {
+    return html`<div class="explained">${t("Probably caused by")} <a href=${link({ ...state, item: cause.alarm_id })} onClick=${follow}>${cause.name}</a> (${why(cause)}).
+      ${alarm.open && html`<div class="corrections">${children}</div>`}</div>`;
+  }
+  return group && html`<p class="explained">${t("Probably the cause of")} <a href=${ofFollowers(alarm)} onClick=${follow}>${alarms(group.alarms)}</a>
+    ${group.hosts > 0 && ` ${t("on {count} other host|on {count} other hosts", { count: group.hosts })}`} (${why(group)}).
+    ${alarm.open && group.burning < group.alarms && ` ${burning(group.burning)}.`}
+    ${alarm.open && isFolded(state) && ` ${t("Actions apply to all of them.")}`}</p>`;
+}

@@ -1,0 +1,253 @@
+"""Alarms of one cause are one line, by the real engines."""
+
+from __future__ import annotations
+
+import re
+import sys
+import time
+import uuid
+from typing import Any
+
+import pytest
+from browser import PHONE, Visitor, visiting
+from console_site import ConsoleSite, check, running
+from playwright.sync_api import expect
+from servers import eventually
+
+NOTICES = """window.notices = [];
+window.Notification = class { static permission = "granted"; static async requestPermission() {}
+  constructor(title) { notices.push(title.trim()); } };"""
+BEHIND = 12
+"""Alarms behind the switch of a small storm."""
+
+
+def host(name: str, state: int, **facts: Any) -> dict[str, Any]:
+    return check(name, state, "", output="PING failed" if state else "PING is fine", **facts)
+
+
+def followers(name: str, state: int = 2) -> list[dict[str, Any]]:
+    """Return the events of four hosts behind a switch, with two services each."""
+    hosts = [f"{name}-h{number}" for number in range(4)]
+    services = [check(each, state, service) for each in hosts for service in ("disk", "queue")]
+    return [*(host(each, state, parents=[f"{name}-sw"]) for each in hosts), *services]
+
+
+def alarms_of(site: ConsoleSite, query: str) -> list[dict[str, Any]]:
+    return site.web.get(f"/api/v1/alarms?limit=1000&{query}").json["data"]
+
+
+def is_one_line(site: ConsoleSite, name: str) -> bool:
+    lines = alarms_of(site, f"search={name}&fold=true")
+    return [(each.get("followers") or {}).get("alarms") for each in lines] == [BEHIND]
+
+
+@pytest.fixture
+def name(site):
+    """What the hosts of a test begin with; their alarms end with it."""
+    found = f"c{uuid.uuid4().hex[:8]}"
+    yield found
+    if left := alarms_of(site, f"search={found}"):
+        site.send(*(check(each["component"], 0, each["resource"] or "") for each in left))
+    eventually(lambda: site.alarms(f"&search={found}") == 0)
+
+
+@pytest.fixture
+def storm(site, name):
+    """A switch that is down, and its followers."""
+    site.send(host(f"{name}-sw", 2), *followers(name))
+    eventually(lambda: is_one_line(site, name))
+    return name
+
+
+def button(visitor: Visitor, text: str):
+    return visitor.page.get_by_role("button", name=text, exact=True)
+
+
+def test_rows_that_were_shown_fold_behind_a_late_cause_which_comes_first(admin, site, name):
+    rows = admin.page.locator(".row")
+    site.send(*followers(name))
+    eventually(lambda: site.alarms(f"&search={name}&fold=true") == 4)
+    admin.open(f"search={name}")
+    admin.await_live()
+    expect(rows).to_have_count(4)
+    site.send(host(f"{name}-sw", 2, timestamp=time.time() - 60), check(f"{name}-other", 1))
+    expect(button(admin, "2 causes, 14 alarms")).to_be_visible()
+    expect(rows.first).to_contain_text(f"12 alarmsthe parent {name}-sw is down")
+    admin.press("n")
+    expect(rows).to_contain_text([f"{name}-sw", f"{name}-other"])
+
+    button(admin, "12 alarms").click()
+    expect(rows).to_have_count(14)
+    admin.page.locator(".row.inside", has_text="queue").first.click()
+    details = admin.page.get_by_role("complementary", name="Details")
+    expect(details.locator(".steps li").first).to_contain_text(re.compile(f"joined the group of.*{name}-sw"))
+    details.get_by_role("link", name=f"{name}-sw").click()
+    expect(details).to_contain_text(f"Probably the cause of 12 alarms on 4 other hosts (the parent {name}-sw is down).")
+    admin.take_picture("cause")
+    assert admin.barriers() == []
+    admin.press("o")
+    expect(rows).to_have_count(2)
+
+    button(admin, "2 causes, 14 alarms").click()
+    expect(rows).to_have_count(14)
+    expect(admin.row(f"behind {name}-sw")).to_have_count(BEHIND)
+
+
+def test_65_an_action_on_the_line_is_for_all_and_undo_takes_back_only_that(admin, site, storm):
+    site.send(check(f"{storm}-h0", 2, event_type="ack", author="bob"))
+    eventually(lambda: site.alarms(f"&search={storm}&acked=true") == 1)
+    admin.open(f"search={storm}")
+    expect(button(admin, "1 cause, 13 alarms")).to_be_visible()
+    admin.press("j", "a")
+    expect(admin.said("Acknowledge: 12 done")).to_be_visible()
+    admin.press("u")
+    expect(admin.said("Remove acknowledgement: 12 done")).to_be_visible()
+    assert [each["ack"]["author"] for each in alarms_of(site, f"search={storm}&acked=true")] == ["bob"]
+
+
+def test_followers_stand_under_the_heading_of_their_cause_and_a_view_keeps_the_switch(admin, site, storm):
+    admin.open(f"search={storm}&by=resource")
+    expect(admin.page.locator(".heading")).to_have_count(1)
+    admin.page.get_by_text("Display", exact=True).click()
+    admin.page.get_by_label("One line for each cause").click()
+    expect(admin.page.locator(".heading")).to_have_count(3)
+    admin.page.get_by_text("Views", exact=True).click()
+    admin.page.get_by_role("button", name="Save this view").click()
+    admin.page.get_by_label("Title").fill(storm)
+    admin.press("Enter")
+    expect(admin.page.locator("summary", has_text=storm)).to_be_visible()
+    [view] = site.web.get(f"/api/v1/views?search={storm}", "admin").json["data"]
+    site.web.call("DELETE", f"/api/v1/views/{view['id']}")
+    assert view["query"] == {"search": storm, "fold": "false"}
+
+
+def test_followers_have_rows_once_their_cause_has_left_the_list(admin, site, storm):
+    admin.open(f"search={storm}&acked=false")
+    admin.await_live()
+    expect(admin.page.locator(".row")).to_have_count(1)
+    site.send(host(f"{storm}-sw", 2, event_type="ack", author="bob"))
+    expect(admin.page.locator(".row:not(.gone)")).to_have_count(BEHIND)
+
+
+def test_a_line_shows_the_worst_state_behind_it_in_french_on_a_phone(browser, site, session, name):
+    site.send(host(f"{name}-sw", 3), check(f"{name}-sw", 2))
+    with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
+        visitor.open(f"search={name}")
+        expect(button(visitor, "1 cause, 2 alarmes")).to_be_visible()
+        expect(visitor.page.locator(".row")).to_have_class([re.compile("critical")])
+        button(visitor, "1 alarme").tap()
+        expect(visitor.page.locator(".row")).to_have_count(2)
+        visitor.take_picture("cause-on-a-phone")
+
+
+def test_a_storm_rings_once(browser, site, session, name):
+    with visiting(browser, site, storage_state=session) as visitor:
+        page = visitor.page
+        page.add_init_script(NOTICES)
+        page.clock.install()
+        visitor.open(f"search={name}")
+        visitor.await_live()
+        page.get_by_text("Display", exact=True).click()
+        page.get_by_label("Notify me of new alarms").click()
+        expect(page.get_by_label("Notify me of new alarms")).to_be_checked()
+        # However long the engines take, they are done before the page has waited for them.
+        page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 5)
+        site.send(*followers(name)[:6])
+        site.send(host(f"{name}-sw", 2), *followers(name)[6:])
+        eventually(lambda: is_one_line(site, name))
+        page.clock.resume()
+        expect(button(visitor, "1 cause, 13 alarms")).to_be_visible()
+        site.send(check(f"{name}-other", 1))
+        expect(button(visitor, "2 causes, 14 alarms")).to_be_visible()
+        page.clock.fast_forward(5000)
+        eventually(lambda: f"warning: {name}-other disk" in page.evaluate("notices"))
+        assert page.evaluate("notices") == [f"critical: {name}-sw", f"warning: {name}-other disk"]
+
+
+def test_an_operator_groups_alarms_names_another_cause_and_takes_one_out(admin, site, name):
+    page, rows = admin.page, admin.page.locator(".row")
+    site.send(*(check(f"{name}_{each}", 2) for each in "abc"))
+    eventually(lambda: site.alarms(f"&search={name}") == 3)
+    admin.open(f"search={name}&sort=component")
+    admin.await_live()
+    admin.press("*", "G")
+    page.get_by_role("dialog").get_by_label("Cause").select_option(label=f"{name}_b/disk")
+    page.get_by_role("dialog").get_by_role("button", name="Group").click()
+    expect(rows).to_contain_text([re.compile(f"{name}_b.*2 alarmsgrouped by some-admin")])
+    button(admin, "2 alarms").click()
+    admin.row(f"{name}_c").click()
+    button(admin, "This is the cause").click()
+    expect(rows).to_have_text([re.compile(f"{name}_c.*2 alarms")])
+    button(admin, "2 alarms").click()
+    admin.row(f"{name}_a").click()
+    expect(page.get_by_role("complementary", name="Details").get_by_role("heading").first).to_contain_text(f"{name}_a")
+    button(admin, "Take out of the group").click()
+    expect(button(admin, "2 causes, 3 alarms")).to_be_visible()
+
+
+def test_the_form_of_a_grouping_rule_asks_for_what_its_way_needs(admin, site, name):
+    admin.open("screen=grouping-rules")
+    admin.page.get_by_role("button", name="New").click()
+    dialog = admin.page.get_by_role("dialog")
+    asked = dialog.locator(".label", has_text=re.compile("^(Cause|Same|Within|At least)$"))
+    for way, fields in {
+        "Never": [],
+        "Field": ["Same", "Within", "At least"],
+        "Cause": ["Cause", "Same", "Within"],
+    }.items():
+        dialog.get_by_role("radio", name=way).check()
+        expect(asked).to_have_text(fields)
+    dialog.get_by_label("Id *").fill(name)
+    for group, value in (("Conditions", f"{name}-app"), ("Cause", f"{name}-db")):
+        conditions = dialog.get_by_role("group", name=re.compile(f"^{group}"))
+        conditions.get_by_label("Field").fill("component")
+        conditions.get_by_label("Value").fill(value)
+    admin.take_picture("grouping-rule")
+    try:
+        dialog.locator("button.main").click()
+        expect(dialog).to_have_count(0)
+        site.send(check(f"{name}-db", 2), check(f"{name}-app", 2))
+        admin.open(f"search={name}")
+        expect(admin.row(f"{name}-db")).to_contain_text(f"1 alarmthe rule {name} names the cause")
+    finally:
+        site.web.call("DELETE", f"/api/v1/grouping-rules/{name}")
+
+
+def network(state: int, switches: int, hosts: int) -> list[dict[str, Any]]:
+    """Return the events of some switches, then of their hosts with eight services each. The first has 60 hosts."""
+    found = [host(f"sw-par-{number + 1:02}", state) for number in range(switches)]
+    for number in range(hosts):
+        switch = 1 if number < 60 else 2 + number % 5
+        found.append(host(f"host{number}", state, parents=[f"sw-par-{switch:02}"]))
+        found += [check(f"host{number}", state, f"service{each}") for each in range(8)]
+    return found
+
+
+@pytest.mark.long
+def test_a_dead_switch_is_the_first_line_of_a_whole_site(browser, tmp_path):
+    with running(tmp_path) as site, visiting(browser, site) as visitor:
+        site.send(*network(0, 6, 300), check("mail1", 1))
+        eventually(
+            lambda: site.db.entities.count_documents({"type": "resource", "name": {"$regex": "^service"}}) == 2400
+        )
+        visitor.log_in()
+        visitor.await_live()
+        expect(visitor.row("mail1")).to_be_visible()
+        rows, (switch, *behind) = visitor.page.locator(".row"), network(2, 1, 60)
+        begin = time.monotonic()
+        site.send(*behind[:270], switch, *behind[270:], check("db1", 2))
+        expect(rows.first).to_contain_text(re.compile(r"sw-par-01.*\d alarms"))
+        first = time.monotonic() - begin
+        expect(button(visitor, "3 causes, 543 alarms")).to_be_visible()
+        sys.stdout.write(f"the switch is first after {first:.1f} s, whole after {time.monotonic() - begin:.1f} s\n")
+        visitor.take_picture("storm")
+        visitor.press("n")
+        expect(rows).to_contain_text(["540 alarms", "db1", "mail1"])
+        visitor.press("j", "a")
+        expect(visitor.said("Acknowledge: 541 done")).to_be_visible()
+        assert [each["component"] for each in alarms_of(site, "acked=false")] == ["db1", "mail1"]
+
+        site.send(*(each | {"state": 0} for each in (switch, *behind[9:])))
+        expect(button(visitor, "3 causes, 11 alarms")).to_be_visible()
+        expect(visitor.row("host0")).to_contain_text("8 alarms")
+        assert [each["component"] for each in alarms_of(site, "fold=true&unhandled=true&search=host")] == ["host0"]
