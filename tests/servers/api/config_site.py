@@ -47,7 +47,7 @@ EVERY_KIND: list[dict[str, Any]] = [
     },
     {"kind": "receiver", "id": "hook", "notifier": "webhook", "settings": {"url": f"https://b.invalid/{SECRETS[1]}"}},
     {"kind": "contact", "id": "a-team", "to": ["rota:ops", "contact:zoe"]},
-    {"kind": "contact", "id": "zoe", "name": "Zoé", "to": ["zoe@example.org", "hook"]},
+    {"kind": "contact", "id": "zoe", "name": "Zoé", "to": ["hook"]},
     {
         "kind": "rota",
         "id": "ops",

@@ -281,7 +281,7 @@ def test_the_command_exports_a_folder_finds_drift_and_mends_it(full, tmp_path, c
     assert told == [
         "~ event-filter owners",
         "    enabled: false → true",
-        "0 to create, 1 to change, 0 to delete, 13 unchanged",
+        f"0 to create, 1 to change, 0 to delete, {len(EVERY_KIND) - 1} unchanged",
     ]
     assert command.main(["apply", folder, "--json", "--expect", fingerprint.split()[1]]) == 0
     assert json.loads(capsys.readouterr().out)["applied"] is True
