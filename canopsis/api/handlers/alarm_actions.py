@@ -123,7 +123,8 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
             raise RequestError(409, f"{action.name} does not apply to alarm {alarm.id}: {why}")
         told = {name: value for name, value in given.items() if name not in ("event_id", "with_followers")}
         told |= {"cause": cause.id} if cause else {}
-        return _published(call, alarm, [event_of(action, each, told, call, "") for each in chosen])
+        events = [event_of(action, each, told | members.along(each, [alarm.id]), call, "") for each in chosen]
+        return _published(call, alarm, events)
 
     act.__name__ = action.name
     is_optional = all(each.default is not msgspec.NODEFAULT for each in msgspec.structs.fields(kind))

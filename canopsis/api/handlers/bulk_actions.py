@@ -213,6 +213,8 @@ class _Sending:
     def _events(self, begin: int) -> Iterator[dict[str, Any]]:
         action, ids = ACTIONS[self.task["action"]], self.task["alarm_ids"][begin : begin + _CHUNK]
         known = {each.id: each for each in self.call.ask(alarms.standing, ids) if self.call.reaches(each.entity_id)}
+        given: Bulk = self.call.body
+        named = set(given.alarm_ids or ())
         for number, alarm_id in enumerate(ids, begin):
             alarm = known.get(alarm_id)
             if alarm is None:
@@ -221,7 +223,8 @@ class _Sending:
                 self.refused.append(Refused(alarm_id, why))
             else:
                 event_id = tasks.event_id(self.task["_id"], number)
-                event = event_of(action, alarm, self.parameters, self.call, event_id)
+                along = members.along(alarm, named) if given.with_followers else {}
+                event = event_of(action, alarm, self.parameters | along, self.call, event_id)
                 # Sent again it is the same event, and it is looked for at this time.
                 yield event | {"timestamp": self.task["created"].timestamp()}
 

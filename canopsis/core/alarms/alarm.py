@@ -171,7 +171,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     ``infos``, ``team``, ``owner``, ``parents`` and the ``entity_tags`` among its ``tags`` follow its entity while it is
     open. Its problem does not count before ``pending_until``. ``resolve_delay`` is that of a delay rule, in seconds.
     ``needs`` are the ``parents`` that a service has itself, not from its host. An alarm has a ``cause`` or
-    ``followers``, never both; a resolved one keeps them.
+    ``followers``, never both; a resolved one keeps them. ``with_cause`` names those of its marks that it only got
+    along with its cause.
     """
 
     id: str = msgspec.field(name="_id")
@@ -214,6 +215,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     cause: Cause | None = None
     followers: Followers | None = None
     placed: Placed | None = None
+    with_cause: list[str] = msgspec.field(default_factory=list)
     maintenance: Maintenance | None = None
     silence: Silence | None = None
     unstable: Unstable | None = None

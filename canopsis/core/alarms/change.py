@@ -24,6 +24,9 @@ MAX_MESSAGE = 1024
 DISPLAY_NAME = re.compile("[A-Z2-7]{4}-[A-Z2-7]{4}")
 """What :func:`display_name` returns."""
 
+WITH_CAUSE = "with_cause"
+"""The extra field of an action that an alarm gets only because it was for its whole group."""
+
 ChangeType = Literal["opened", "changed", "seen", "repeat", "resolved"]
 
 
@@ -104,6 +107,11 @@ class Draft:
         for name, value in fields.items():
             if getattr(alarm, name) != value:
                 self.fields[name] = value
+
+    def mark(self, name: Literal["ack", "snooze"], mark: Mark) -> None:
+        """Set a mark that quiets the alarm, and note whether it came ``WITH_CAUSE``."""
+        others = [each for each in self.alarm.with_cause if each != name]
+        self.set(**{name: mark}, with_cause=[*others, name] if self.event.extra.get(WITH_CAUSE) else others)
 
     def put_right(self) -> None:
         """Set times that are yet to come to the present: delays are counted from them."""

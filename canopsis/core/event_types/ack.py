@@ -22,7 +22,7 @@ def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change
     mark = Mark(speaker(event), event.output, draft.t)
     if alarm.ack is not None and (alarm.ack.author, alarm.ack.message) == (mark.author, mark.message):
         return None
-    draft.set(ack=mark)
+    draft.mark("ack", mark)
     draft.step("ack", mark.author, alarm.state)
     return draft.change()
 

@@ -26,7 +26,7 @@ def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
         return None
     draft = Draft(event, alarm, now)
     until = draft.t + event.duration
-    draft.set(snooze=Snoozed(speaker(event), event.output, draft.t, until))
+    draft.mark("snooze", Snoozed(speaker(event), event.output, draft.t, until))
     draft.step("snooze", speaker(event), int(until))
     return draft.change()
 

@@ -100,7 +100,7 @@ def test_what_burns_on_after_its_cause_is_a_line_and_a_message_though_the_group_
     site.run(6)
     assert site.messages() == ["pager: [critical] web is down; 2 alarms behind it"]
     for name in ("web", "web/http", "web/disk"):
-        site.act("ack", name)
+        site.act("ack", name, with_cause=name != "web")
     site.checks(0, ["web", "web/http"])
     site.run(1)
     site.wait(60)

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Annotated, Any
 
 from msgspec import Meta, convert
 
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.change import DISPLAY_NAME
+from canopsis.core.alarms.change import DISPLAY_NAME, WITH_CAUSE
 from canopsis.core.event_types.declaration import Objection
 from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
@@ -39,6 +39,11 @@ def of_lines(call: Call, named: Sequence[Alarm], objects: Objection) -> list[Ala
     lines = [group for name, group in groups.items() if name not in behind or len(group) > 1]
     chosen = [each for group in lines for each in [one for one in group if not objects(one)] or group[:1]]
     return list({each.id: each for each in chosen}.values())
+
+
+def along(alarm: Alarm, named: Collection[str]) -> dict[str, bool]:
+    """Return the field that marks the action on a follower which the caller has not ``named`` itself."""
+    return {WITH_CAUSE: True} if alarm.cause is not None and alarm.id not in named else {}
 
 
 def named_cause(call: Call, parameters: Mapping[str, Any]) -> Alarm | None:

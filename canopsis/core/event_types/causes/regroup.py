@@ -34,16 +34,16 @@ def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -
             draft.step(JOIN, SYSTEM, alarm.state, new.name)
     elif old is not None:
         draft.step(LEAVE, SYSTEM, alarm.state, old.name)
-        _uncover(draft, old)
+        _uncover(draft)
     draft.set(cause=new, followers=wanted.followers)
     return draft.change()
 
 
-def _uncover(draft: Draft, old: Cause) -> None:
+def _uncover(draft: Draft) -> None:
     """End what was done to a whole group: an alarm that burns without its cause is a problem that nobody has seen."""
     alarm = draft.alarm
     for name, step, mark in (("ack", "ackremove", alarm.ack), ("snooze", "unsnooze", alarm.snooze)):
-        if alarm.state and mark is not None and mark.t >= old.since:
+        if alarm.state and mark is not None and name in alarm.with_cause:
             draft.set(**{name: None})
             draft.step(step, SYSTEM, alarm.state, "")
 

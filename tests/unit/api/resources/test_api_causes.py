@@ -61,6 +61,15 @@ def test_65_an_action_reaches_the_followers_only_if_asked_to(api):
     assert [(each["alarm_id"], each["event_id"]) for each in answer.json["data"]] == sent(api, "alarm_id", "event_id")
 
 
+@pytest.mark.parametrize("path", ["sw/ack", "actions"])
+def test_only_what_a_follower_gets_with_its_cause_is_marked_so(api, path):
+    bulk = {"action": "ack", "alarm_ids": ["sw"]} if path == "actions" else {}
+    api.post(f"/api/v1/alarms/{path}", ALL | bulk)
+    api.post("/api/v1/alarms/a/ack", ALL)
+    marked = [(each["alarm_id"], bool(each.get("extra"))) for each in api.broker.events]
+    assert marked == [("sw", False), ("a", True), ("b", True), ("a", False)]
+
+
 def test_a_cause_that_is_acknowledged_does_not_keep_its_new_followers_from_it(api):
     api.database.documents["sw"]["ack"] = MARK
     assert api.post("/api/v1/alarms/sw/ack", ALL).status_code == 202
