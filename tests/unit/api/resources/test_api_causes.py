@@ -66,7 +66,7 @@ def test_only_what_a_follower_gets_with_its_cause_is_marked_so(api, path):
     bulk = {"action": "ack", "alarm_ids": ["sw"]} if path == "actions" else {}
     api.post(f"/api/v1/alarms/{path}", ALL | bulk)
     api.post("/api/v1/alarms/a/ack", ALL)
-    marked = [(each["alarm_id"], bool(each.get("extra"))) for each in api.broker.events]
+    marked = [(each["alarm_id"], "with_cause" in each) for each in api.broker.events]
     assert marked == [("sw", False), ("a", True), ("b", True), ("a", False)]
 
 
