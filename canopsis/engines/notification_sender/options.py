@@ -27,9 +27,10 @@ class SenderOptions(Options, frozen=True):
         if self.console_url and not _ADDRESS.fullmatch(self.console_url):
             raise ConfigError(
                 f"console_url: {self.console_url!r} is refused; allowed: the address that people open, "
-                "such as https://canopsis.example.org, without a user, ? or #"
+                "such as https://canopsis.example.org/console, without a user, ? or #"
             )
 
     def link(self, **state: str) -> str:
         """Return the address of a state of the console; nothing where the console's is not known."""
-        return self.console_url and f"{self.console_url.rstrip('/')}/?{urlencode(state)}"
+        site = self.console_url.rstrip("/").removesuffix("/console")
+        return site and f"{site}/console?{urlencode(state)}"

@@ -74,7 +74,7 @@ class Threads:
             with self._lock:
                 del self._running[turn.lane]
                 self._rests[turn.lane] = turn.rests_until
-                (self._failing.add if turn.is_failing else self._failing.discard)(turn.lane)
+                (self._failing.add if turn.failures else self._failing.discard)(turn.lane)
                 self._start()
 
 

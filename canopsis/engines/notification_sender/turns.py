@@ -72,25 +72,30 @@ class _Way:
 
 
 class Turn:
-    """Afterwards, the lane is to be left alone until ``rests_until``; it ``is_failing`` if its receiver is away."""
+    """Afterwards, the lane is to be left alone until ``rests_until``."""
 
     def __init__(self, lane: Lane, given: Round) -> None:
         self.lane = lane
         self.rests_until = 0.0
-        self.is_failing = False
         self._round = given
         self._ask = given.ctx.ask
         self._digests = Digests(lane, given.rules, given.ctx)
+        self._held: Held | None = None
         self._claimed: Claimed | None = None
         self._blocked: set[str] = set()
         """Alarms of which an earlier notification waits."""
         self._is_back = False
         """Whether the receiver has just taken a message after an outage."""
 
+    @property
+    def failures(self) -> int:
+        """How often in a row the receiver could not take a message."""
+        return self._held.failures if self._held else 0
+
     def run(self) -> None:
         """Deliver what is due. Raises StoreError, and what notifiers do."""
         end = self._round.age + TURN_SECONDS
-        held = self._ask(lanes.take, self.lane, self._round.ctx.new_id(), self._round.now, CLAIM_SECONDS)
+        self._held = held = self._ask(lanes.take, self.lane, self._round.ctx.new_id(), self._round.now, CLAIM_SECONDS)
         if held is None:
             return
         with self._holding(held):
@@ -104,6 +109,7 @@ class Turn:
 
     def broke(self, error: BaseException) -> None:
         """Note what ``run`` raised."""
+        self._rest()
         if isinstance(error, CanopsisError):
             _LOG.warning("sending for the %s %s stopped: %s", *self.lane, error)
         else:
@@ -129,7 +135,6 @@ class Turn:
             yield
         finally:
             over.set()
-            self.is_failing = held.failures > 0
             self._ask(lanes.release, held)
 
     def _way(self) -> _Way:
@@ -183,8 +188,12 @@ class Turn:
         except DeliveryError as error:
             self._failed(self._claimed or claimed, error)
             if error.again:
-                self.rests_until = self._round.now + min(max(2.0 ** min(held.failures, 10), error.after), LONGEST_REST)
+                self._rest(error.after)
             return not error.again
+
+    def _rest(self, asked: float = 0.0) -> None:
+        """Leave the lane alone for longer with each failure, and for the seconds that its receiver ``asked``."""
+        self.rests_until = self._round.now + min(max(2.0 ** min(self.failures, 10), asked), LONGEST_REST)
 
     def _claim(self, room: int | None) -> Claimed | None:
         """Take what goes next; what is more than ``room`` is folded first."""
@@ -205,6 +214,8 @@ class Turn:
         if isinstance(way, DeliveryError):
             held.failures += way.again
             raise way
+        if claimed.folded and way.notifier.tracks:
+            raise DeliveryError(f"the receiver has the notifier {way.notifier.kind} now: no digests", again=False)
         message = self._message(claimed)
         self._claimed = claimed = replace(claimed, subject=message.subject)
         if way.per_minute is not None and not self._ask(lanes.spend, held, self._round.now + CLAIM_SECONDS):

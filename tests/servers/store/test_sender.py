@@ -133,7 +133,7 @@ def test_a_receiver_has_the_settings_and_the_rule_has_the_words(out):
     assert [message.rule for *_, message in out.got] == ["r", "gone", BY_HAND, "r"]
     (_, room, first), *_, (_, mail, _) = out.got
     assert (room.url, mail.to, mail.host) == ("http://room.test", ["ann@example.org"], "mx.test")
-    assert first.link == "https://c.example.org/x/?screen=alarms&item=a+b"
+    assert first.link == "https://c.example.org/x/console?screen=alarms&item=a+b"
     assert [each["alarm_id"] for each in out.listed(receiver="ann@example.org")] == ["d"]
 
 
@@ -170,6 +170,9 @@ def test_what_a_notifier_raises(out, error, state, reason):
     key, out.error = out.put("a"), error
     out.after()
     assert (out.row(key)["state"], out.row(key)["reason"]) == (state, reason)
+    out.error = None
+    out.put("b")
+    assert out.after(1) == (opened("b") if state == "failed" else [])
 
 
 def test_what_cannot_be_said_fails_and_what_the_site_lacks_is_waited_for(out):
@@ -243,7 +246,7 @@ def test_mailboxes_behind_a_dead_server_leave_the_next_free_thread_to_a_pager(ou
 
 
 def test_what_the_minute_allows_goes_alone_and_more_is_one_digest(out):
-    out.restart(console_url="http://c")
+    out.restart(console_url="http://c/console")
     out.receiver(per_minute=4)
     out.rule("bad", to=["room"], subject="{{ nothing }}")
     out.put("a"), out.put("b")
@@ -253,7 +256,7 @@ def test_what_the_minute_allows_goes_alone_and_more_is_one_digest(out):
     digest = out.last
     assert [each.notification_id for each in digest.folded] == keys
     assert digest.details == ["- [resolved] a: resolve", "- [warning] c: opened", "- [critical] d: opened"]
-    assert (digest.alert["alarm_id"], digest.link) == ("a", f"http://c/?screen=notifications&digest={digest.id}")
+    assert (digest.alert["alarm_id"], digest.link) == ("a", f"http://c/console?screen=notifications&digest={digest.id}")
     assert out.row(digest.id).items() >= {"state": "sent", "folded": 3, "subject": digest.subject}.items()
     found = {(each["_id"], each["state"], each["subject"]) for each in out.listed(digest=digest.id)}
     assert found == {(each.notification_id, "folded", each.subject) for each in digest.folded}
@@ -366,6 +369,17 @@ def test_a_digest_that_failed_can_be_retried(out):
     assert notifications.retry(out.db, failed["_id"], "ann", out.now)
     out.error = None
     assert (out.after(60), out.last.id) == (["2 messages: 2 critical"], failed["_id"])
+
+
+def test_a_receiver_that_has_become_a_pager_gets_no_digest_that_waited(out):
+    out.receiver(per_minute=1)
+    out.put("a"), out.put("b")
+    out.error = AWAY
+    out.after()
+    out.error = None
+    out.receiver(notifier="pager")
+    assert out.after(60) == []
+    assert [each["folded"] for each in out.listed(state="failed")] == [2]
 
 
 def test_a_digest_has_a_largest_size(out, monkeypatch):
