@@ -8,6 +8,7 @@ import { Alarms } from "./alarms/screen.js";
 import { Entities } from "./entities/screen.js";
 import { HeartbeatCall } from "./lists/heartbeat.js";
 import { Config } from "./config/screen.js";
+import { NotificationLinks, Notifications } from "./lists/notifications.js";
 import { Roles } from "./lists/roles.js";
 import { Status } from "./lists/status.js";
 import { Maintenance } from "./maintenance/screen.js";
@@ -39,7 +40,7 @@ export const SCREENS = [
   { name: "tables", title: "Tables", group: "Rules", path: "/api/v1/tables", columns: "id description author updated" },
   { name: "status", title: "Status", group: "Site", path: "/api/v1/status", view: Status },
   { name: "dead-letters", title: "Dead letters", group: "Site", path: "/api/v1/dead-letters", columns: "received engine reason field count replayed discarded" },
-  { name: "notifications", title: "Sent notifications", group: "Site", path: "/api/v1/notifications", columns: "created state rule entity_id happened attempts reason receipt" },
+  { name: "notifications", title: "Sent notifications", group: "Site", path: "/api/v1/notifications", columns: "created state receiver subject rule attempts reason receipt", view: Notifications, about: NotificationLinks },
   { name: "config", title: "Configuration", group: "Site", path: "/api/v1/config", view: Config },
   { name: "audit", title: "Audit trail", group: "Site", path: "/api/v1/audit", columns: "at user right path status reason address" },
   { name: "users", title: "Users", group: "Access", path: "/api/v1/users", columns: "id full_name roles enabled source last_login" },

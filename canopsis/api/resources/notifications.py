@@ -52,5 +52,6 @@ def retry(call: Call) -> Response:
     """Have the sender take it once more, as the rule is now."""
     found = NOTIFICATION.find(call)
     if not call.ask(notifications.retry, found["_id"], call.user, call.now):
-        raise RequestError(409, f"the notification {found['_id']} has not failed: it is {found['state']}")
+        state = f"folded; retry its digest {found['digest']}" if "digest" in found else found["state"]
+        raise RequestError(409, f"the notification {found['_id']} has not failed: it is {state}")
     return one(Marked(found["_id"]), status=202)

@@ -153,4 +153,6 @@ def test_a_notification_that_failed_is_tried_again(api):
         409,
         "the notification n1 has not failed: it is sent",
     )
+    found |= {"state": "folded", "digest": "d1"}
+    assert api.post(f"{path}/retry").json["detail"].endswith("it is folded; retry its digest d1")
     assert api.post("/api/v1/notifications/n2/retry").status_code == 404

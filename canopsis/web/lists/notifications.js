@@ -1,0 +1,40 @@
+/** Sent notifications: what went where, with links between a digest and its messages. */
+import { html } from "../base/html.js";
+import { me } from "../base/me.js";
+import { follow, link } from "../base/route.js";
+import { number, t } from "../base/text.js";
+import { List } from "./list.js";
+
+/** @typedef {Record<string, any>} Item */
+
+/** @type {Record<string, () => string>} */
+const STATES = { waiting: () => t("waiting"), sent: () => t("sent"), failed: () => t("failed"), folded: () => t("in a digest") };
+
+/**
+ * A link within the console; in a row, it does not open the row.
+ * @param {Record<string, string>} state @param {string} text
+ */
+const to = (state, text) => html`<a href=${link({ screen: "notifications", ...state })} onClick=${(/** @type {MouseEvent} */ event) => (event.stopPropagation(), follow(event))}>${text}</a>`;
+
+/** @type {import("./table.js").Cells} */
+const CELLS = {
+  state: (row) => (row.digest ? to({ digest: row.digest }, STATES.folded()) : STATES[row.state]()),
+  receiver: (row) => row.receiver && to({ receiver: row.receiver }, row.receiver),
+  // What waits for its first attempt has no words yet.
+  subject: (row) => (row.folded ? to({ digest: row._id }, row.subject) : row.subject || `${row.entity_id}: ${row.happened.join(", ")}`),
+};
+
+/** @param {{screen: import("../screens.js").Screen}} props */
+export const Notifications = ({ screen }) => html`<${List} screen=${screen} cells=${CELLS} />`;
+
+/** @param {{item: Item}} props */
+export function NotificationLinks({ item }) {
+  // A digest is about many entities, so no scope reaches it.
+  const isScoped = me.value?.bounded.includes("notifications:read");
+  const links = [
+    item.folded && to({ digest: item._id }, t("Show its {count} messages", { count: number(item.folded) })),
+    item.digest && !isScoped && to({ digest: item.digest, item: item.digest }, t("Show its digest")),
+    item.alarm_id && to({ screen: "alarms", item: item.alarm_id }, t("Show its alarm")),
+  ];
+  return html`${item.subject && html`<h3>${item.subject}</h3>`}<p class="actions">${links.filter(Boolean)}</p>`;
+}
