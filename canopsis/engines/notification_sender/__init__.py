@@ -6,6 +6,8 @@ time, in a thread; the beat itself waits for nobody.
 
 from __future__ import annotations
 
+import time
+
 from canopsis.core.rules.notification import KIND
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.options import SenderOptions
@@ -39,9 +41,12 @@ class NotificationSender(Engine):
         return self._threads.is_idle
 
     def _start_turns(self, now: float, ctx: Context) -> None:
+        before = time.monotonic()
         due = ctx.ask(notifications.due_lanes, now)
         # A rule that is newer than what we know would be taken for one that is gone.
         rules = self._rules.current(ctx, fresh=bool(due)).rules
+        # A turn whose clock lags would count its attempts too early for the limit.
+        now += time.monotonic() - before
         self._threads.offer(due, Round(ctx, now, self._options, {each.rule.id: each.act for each in rules}))
 
 

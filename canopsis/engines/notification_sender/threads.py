@@ -43,7 +43,7 @@ class Threads:
         """Put those of the lanes ``due`` in line that neither have a turn nor rest. Raises StoreError."""
         with self._lock:
             # A longer rest is of a clock that was set back.
-            self._rests = {lane: at for lane, at in self._rests.items() if 0 < at - newest.began < 2 * LONGEST_REST}
+            self._rests = {lane: at for lane, at in self._rests.items() if 0 < at - newest.now < 2 * LONGEST_REST}
             busy = self._line.keys() | self._running.keys() | self._rests.keys()
             failing = set(self._failing)
         sorts = _notifiers([lane for lane in due if lane not in busy], newest)
