@@ -39,14 +39,12 @@ def room(site):
     rows.delete_many({"receiver": name})
 
 
-@pytest.mark.parametrize(
-    ("language", "folded", "digest", "messages"),
-    [
-        ("en", "in a digest", "Show its digest", "Show its 2 messages"),
-        ("fr", "dans un récapitulatif", "Voir son récapitulatif", "Voir ses 2 messages"),
-    ],
-)
-def test_a_digest_and_its_messages_lead_to_each_other(browser, site, session, room, language, folded, digest, messages):
+@pytest.mark.parametrize("language", ["en", "fr"])
+def test_a_digest_and_its_messages_lead_to_each_other(browser, site, session, room, language):
+    folded, digest, messages = {
+        "en": ("in a digest", "Show its digest", "Show its 2 messages"),
+        "fr": ("dans un récapitulatif", "Voir son récapitulatif", "Voir ses 2 messages"),
+    }[language]
     with visiting(browser, site, storage_state=session, locale=language) as visitor:
         page, rows = visitor.page, visitor.page.locator("tbody tr")
         visitor.open(f"screen=notifications&receiver={room}")
