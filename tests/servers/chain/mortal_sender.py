@@ -1,0 +1,137 @@
+"""Starts one sender process after the other, each to be killed at a point that the test names.
+
+``mortal_sender.py STORE CLOCK``. For each line ``KIND NUMBER`` of its input it forks a sender, which saves the imports
+and needs no broker. That dies at its ``NUMBER``th point of this kind, or ends when nothing is left to do. The answer is
+a line: the fatal point, or nothing.
+"""
+
+from __future__ import annotations
+
+import itertools
+import mmap
+import os
+import signal
+import sys
+import threading
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import msgspec
+from pymongo import monitoring
+
+from canopsis.engines.notification_sender import MANIFEST, NotificationSender, turns
+from canopsis.notifiers.notifier import notifier_of
+from canopsis.ops.wait import until
+from canopsis.runtime.beat import Beating, Beats, Publishing
+from canopsis.runtime.monitoring.counters import Counters
+from canopsis.runtime.partitions.assignment import Instance
+from canopsis.store import news, notices, notifications
+from canopsis.store.mongo import client
+from canopsis.store.mongo.settings import StoreSettings
+from canopsis.store.outbox import lanes
+from canopsis.transport.settings import AmqpSettings
+
+KINDS = ("dispatch", "lane", "fold", "claim", "request", "settle")
+"""A point is the moment before or after one of these."""
+
+_REAL = time.time
+
+
+class Clock:
+    """The real time, plus what was skipped; all processes that have the file share it."""
+
+    def __init__(self, path: Path):
+        with path.open("a+b") as file:
+            file.truncate(8)
+            self._skipped = memoryview(mmap.mmap(file.fileno(), 0)).cast("d")
+
+    def now(self) -> float:
+        return _REAL() + self._skipped[0]
+
+    def skip(self, seconds: float):
+        self._skipped[0] += seconds
+
+
+class Points(monitoring.CommandListener):
+    def __init__(self, kind: str, number: int):
+        self._kind, self._number = kind, number
+        self._passed = itertools.count(1)
+        self._begun: dict[int, str] = {}
+
+    def meet(self, side: str, kind: str):
+        if kind == self._kind and next(self._passed) == self._number:
+            os.write(sys.stdout.fileno(), f"{side} {kind}".encode())
+            os.kill(os.getpid(), signal.SIGKILL)
+
+    def started(self, event: monitoring.CommandStartedEvent):
+        if event.command_name in ("insert", "update", "delete", "findAndModify"):
+            self._begun[event.request_id] = kind = _kind_of(event.command[event.command_name], event.command)
+            self.meet("before", kind)
+
+    def succeeded(self, event: monitoring.CommandSucceededEvent):
+        self.meet("after", self._begun.pop(event.request_id, ""))
+
+    def failed(self, event: monitoring.CommandFailedEvent):
+        self._begun.pop(event.request_id, "")
+
+
+def _kind_of(collection: str, command: Any) -> str:
+    if collection == lanes.COLLECTION:
+        return "lane"
+    if not threading.current_thread().name.startswith("notify"):
+        return "dispatch" if collection in (news.COLLECTION, notices.COLLECTION, notifications.COLLECTION) else ""
+    if "documents" in command or "digest" in command["updates"][0]["u"]["$set"]:
+        return "fold"
+    return "claim" if "$inc" in command["updates"][0]["u"] else "settle"
+
+
+def _live(store: StoreSettings, clock: Clock, points: Points):
+    webhook = notifier_of("webhook")
+
+    def deliver(*arguments: Any) -> str:
+        points.meet("before", "request")
+        try:
+            return webhook.deliver(*arguments)
+        finally:
+            points.meet("after", "request")
+
+    turns.notifier_of = lambda _kind: replace(webhook, deliver=deliver)
+    monitoring.register(points)
+    time.time = clock.now
+    sender = MANIFEST.engine({"attempts": 100, "give_up": 2.6e6}, 1)
+    assert isinstance(sender, NotificationSender)
+    with client.opened(store) as db:
+        beating = Beating(sender, 0.0, measured=False)
+        unused = Publishing(AmqpSettings(), "sender")
+        beats = Beats(db, unused, Instance("sender", "test-host", 1), Counters([sender.name]), [beating])
+
+        def is_done() -> bool:
+            beats.turn(time.monotonic())
+            assert not beats.failures(), beats.failures()
+            if not sender.is_idle:
+                return False
+            # Nobody waits for a pause or a minute. Only now: a turn under way would not see the clock jump.
+            clock.skip(45)
+            is_told = not db[news.COLLECTION].find_one() and not notices.due(db, clock.now() + 3600, 1)
+            return is_told and not notifications.count_waiting(db)
+
+        assert until(is_done, 600)
+
+
+def main(settings: str, path: str):
+    store, clock = msgspec.json.decode(settings, type=StoreSettings), Clock(Path(path))
+    notifier_of("webhook")
+    for line in sys.stdin:
+        kind, number = line.split()
+        if not (child := os.fork()):
+            _live(store, clock, Points(kind, int(number)))
+            os._exit(0)
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        assert code in (0, -signal.SIGKILL), code
+        os.write(sys.stdout.fileno(), b"\n")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

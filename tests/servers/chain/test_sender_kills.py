@@ -1,0 +1,218 @@
+"""Senders are killed at random points while receivers misbehave: every message arrives, in order, within the limit."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import os
+import random
+import subprocess
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+
+import mortal_sender
+import msgspec
+import pytest
+from chain_processes import ROOT
+from mortal_sender import KINDS, Clock
+from receiver import Receiver
+from servers import patient
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.notifying.notice import Heard
+from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
+from canopsis.store import alarms, news, notifications, rules
+from canopsis.store.mongo.client import Store
+from canopsis.store.rules import RuleUpdate
+
+SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
+LIMIT = 3
+
+LANES = ("good", "limited", "slow", "busy", "lying", "silent", "direct")
+"""Each has a rule and a receiver of this name; the rule ``direct`` has a notifier of its own instead."""
+
+Said = tuple[str, str]
+"""An alarm, and ``opened`` or ``resolve``."""
+
+
+@dataclass(frozen=True)
+class Arrival:
+    at: float
+    key: str
+    said: tuple[Said, ...]
+
+
+class Moody(Receiver):
+    """Takes the webhooks of all lanes, each in its own bad way; ``taken`` is what it accepted."""
+
+    def __init__(self, clock: Clock):
+        super().__init__()
+        self.taken: dict[str, list[Arrival]] = {lane: [] for lane in LANES}
+        self._clock = clock
+        self._requests = {lane: itertools.count() for lane in LANES}
+
+    def take(self, request: BaseHTTPRequestHandler):
+        size, lane = int(request.headers["Content-Length"] or 0), request.path.rpartition("/")[2]
+        if len(body := request.rfile.read(size)) < max(size, 1):
+            return
+        is_moody = next(self._requests[lane]) % 3 == 0
+        status, said = 200, b"ok"
+        if is_moody and lane == "silent":
+            request.rfile.read(1)
+            return
+        if is_moody and lane == "busy":
+            status = 429
+        elif is_moody and lane == "lying":
+            said = b'{"ok": false, "error": "internal_error"}'
+        else:
+            self._keep(lane, json.loads(body))
+        if lane == "slow":
+            self._over.wait(0.2)
+        request.wfile.write(b"HTTP/1.0 %d -\r\nRetry-After: 30\r\n\r\n%s" % (status, said))
+
+    def _keep(self, lane: str, body: dict):
+        said = tuple((each["alarm_id"], each["happened"][0]) for each in body.get("folded") or [body])
+        self.taken[lane].append(Arrival(self._clock.now(), body["notification_id"], said))
+
+
+class Alarms:
+    """Writes what the worker would: alarms with their news, or with a notification. ``owed`` is what must arrive."""
+
+    def __init__(self, db: Store, clock: Clock, bulk: int):
+        self.owed: dict[str, set[Said]] = {lane: set() for lane in LANES}
+        self._db, self._clock = db, clock
+        self._sizes = dict.fromkeys(LANES, 1) | {"good": bulk, "limited": LIMIT}
+        self._open: dict[str, Alarm] = {}
+        self._ids = map(str, itertools.count())
+
+    def begin(self):
+        now = self._clock.now()
+        facts = {"source_type": "component", "connector": "test", "state": 2, "status": 1, "output": ""}
+        times = {"created": now, "updated": now, "last_event": now}
+        named = ((lane, f"{lane}{next(self._ids)}") for lane, size in self._sizes.items() for _ in range(size))
+        new = [
+            Alarm(id=name, entity_id=f"component:{name}", component=name, connector_name=lane, **facts, **times)
+            for lane, name in named
+        ]
+        self._db[alarms.COLLECTION].insert_many(msgspec.to_builtins(new))
+        self._open |= {each.id: each for each in new}
+        self._tell(new, "opened")
+
+    def end(self):
+        """Resolve those whose message is in the outbox, sent or not: nobody is told of one that ends sooner."""
+        told = {alarm_id for alarm_id, _ in notifications.told(self._db, self._open)}
+        change = {"$set": {"open": False, "state": 0, "status": 0, "resolved": self._clock.now()}}
+        self._db[alarms.COLLECTION].update_many({"_id": {"$in": sorted(told)}}, change)
+        self._tell([self._open.pop(name) for name in sorted(told)], "resolve")
+
+    def _tell(self, changed: list[Alarm], word: str):
+        now, heard = self._clock.now(), []
+        for alarm in changed:
+            lane, event_id = alarm.connector_name, next(self._ids)
+            self.owed[lane].add((alarm.id, word))
+            if lane == "direct":
+                alert = standing_alert(alarm) | {"event_id": event_id, "kind": word, "steps": [{"type": word}]}
+                notifications.add(self._db, notifications.waiting(lane, alert, [word], now))
+            elif word == "opened":
+                heard.append(Heard(alarm.id, event_id, (word,), (lane,), state=2, at=now))
+            else:
+                heard.append(Heard(alarm.id, event_id, (word,), state=0, at=now))
+        news.add(self._db, news.posted(news.NOTICES, heard, next(self._ids), now))
+
+
+@dataclass
+class Trial:
+    db: Store
+    clock: Clock
+    receiver: Moody
+    senders: subprocess.Popen[str]
+
+    def live(self, kind: str, number: int) -> str:
+        """Have a sender work; return the point at which it died, nothing if it got done."""
+        assert self.senders.stdin and self.senders.stdout
+        self.senders.stdin.write(f"{kind} {number}\n")
+        self.senders.stdin.flush()
+        answer = self.senders.stdout.readline()
+        assert answer.endswith("\n"), "a sender failed; see its output"
+        self.clock.skip(CLAIM_SECONDS)
+        return answer.strip()
+
+    def play(self, kills: int, bulk: int) -> Counter[str]:
+        """Kill so many senders, with ``bulk`` new alarms for the good receiver before each; return where they died."""
+        chance, source, deaths = random.Random(SEED), Alarms(self.db, self.clock, bulk), Counter[str]()
+        while deaths.total() < kills:
+            source.end()
+            source.begin()
+            kind = KINDS[deaths.total() % len(KINDS)]
+            # About as many points as the new messages have: the outbox is seldom empty, and does not pile up.
+            most = {"dispatch": 12, "fold": 4}.get(kind, 10 * bulk)
+            deaths.update(filter(None, [self.live(kind, chance.randint(1, most))]))
+        for _ in range(2):
+            source.end()
+            self.live("none", 0)
+        for lane, taken in self.receiver.taken.items():
+            _check(taken, source.owed[lane])
+        self._check_limit()
+        assert not self.db[notifications.COLLECTION].find_one({"state": {"$in": ["waiting", "failed"]}})
+        return deaths
+
+    def _check_limit(self):
+        taken = self.receiver.taken["limited"]
+        last = {said: each for each in taken for said in each.said}
+        # Without what a crash repeated: that may have been read only after the clock had jumped.
+        times = [each.at for each in taken if last[each.said[0]] is each]
+        assert all(later - first >= 60 for first, later in zip(times, times[LIMIT:], strict=False))
+        assert any(len(each.said) > 1 for each in taken)
+
+
+def _check(taken: list[Arrival], owed: set[Said]):
+    first = {said: place for place, said in enumerate(dict.fromkeys(said for each in taken for said in each.said))}
+    assert first.keys() == owed
+    assert [alarm for alarm, word in owed if word == "opened" and first[alarm, word] > first[alarm, "resolve"]] == []
+
+
+def _configure(db: Store, url: str):
+    for lane in LANES:
+        way = {"notifier": "webhook", "settings": {"url": f"{url}/{lane}", "timeout": 0.3 if lane == "silent" else 30}}
+        rule = {"id": lane, "pattern": {"connector_name": lane}, "on": ["opened", "resolve"]}
+        rules.put(db, RuleUpdate("notification-rule", rule | (way if lane == "direct" else {"to": [lane], "after": 0})))
+        rules.put(db, RuleUpdate("receiver", way | {"id": lane, "per_minute": LIMIT if lane == "limited" else 100_000}))
+
+
+@pytest.fixture
+def trial(store, mongodb, tmp_path: Path) -> Iterator[Trial]:
+    clock = Clock(tmp_path / "clock")
+    settings = msgspec.json.encode(patient(replace(mongodb.settings(), database=store.name))).decode()
+    command = [sys.executable, mortal_sender.__file__, settings, str(tmp_path / "clock")]
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "env": os.environ | {"PYTHONPATH": str(ROOT)}}
+    with ExitStack() as stack:
+        receiver = Moody(clock)
+        stack.callback(receiver.close)
+        _configure(store, receiver.url)
+        yield Trial(store, clock, receiver, stack.enter_context(subprocess.Popen(command, text=True, **pipes)))
+
+
+def test_a_kill_loses_nothing_and_repeats_at_most_one_request_of_each_receiver(trial):
+    kills = trial.play(kills=len(KINDS), bulk=1).total()
+    for lane, taken in trial.receiver.taken.items():
+        # On a busy machine, the short timeout also strikes requests that the silent one takes.
+        assert lane == "silent" or len(taken) - len({each.key for each in taken}) <= kills
+
+
+@pytest.mark.long
+@pytest.mark.timeout(3600)
+def test_200_kills_lose_nothing_and_repeat_less_than_one_message_in_a_hundred(trial):
+    deaths = trial.play(kills=200, bulk=40)
+    taken = [each for lane in trial.receiver.taken.values() for each in lane]
+    counts = Counter(said for each in taken for said in each.said)
+    repeats, digests = counts.total() - len(counts), len({each.key for each in taken if len(each.said) > 1})
+    figures = f"{len(counts)} messages, {digests} digests, {repeats} repeats ({repeats / len(counts):.2%})"
+    sys.stdout.write(f"\nseed {SEED}: {figures}; killed {dict(sorted(deaths.items()))}\n")
+    assert len(deaths) == 2 * len(KINDS)
+    assert repeats < len(counts) / 100
