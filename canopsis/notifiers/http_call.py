@@ -6,7 +6,7 @@ import re
 from base64 import b64encode
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Annotated, Any, Self
+from typing import Annotated, Any, Self, TypeVar
 from urllib.parse import urlsplit
 
 import msgspec
@@ -14,6 +14,8 @@ import msgspec
 from canopsis.errors import DeliveryError, HttpError, InputError, bounded
 from canopsis.http_client import Client, host_of
 from canopsis.notifiers.notifier import Receipt, Settings, setting, without_secrets
+
+T = TypeVar("T")
 
 MOST_SHOWN = 400
 """Characters of an answer that a receipt keeps."""
@@ -78,8 +80,18 @@ class Answer:
         """Like ``accepted``, for a ``service`` that confirms in the content: a proxy's page of 200 is no receipt."""
         self.accepted()
         if not is_confirmed:
-            raise DeliveryError(f"{self.receipt} (this is no confirmation of {service}: check url)", again=True)
+            raise self._unconfirmed(service)
         return self
+
+    def read(self, kind: type[T], service: str, *path: str | int) -> T:
+        """Return what is ``at`` a path as ``kind``, which confirms the answer. Raises DeliveryError."""
+        try:
+            return msgspec.convert(self.accepted().at(*path), kind, strict=False)
+        except msgspec.ValidationError:
+            raise self._unconfirmed(service) from None
+
+    def _unconfirmed(self, service: str) -> DeliveryError:
+        return DeliveryError(f"{self.receipt} (this is no confirmation of {service}: check url)", again=True)
 
 
 def request(

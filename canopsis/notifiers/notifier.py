@@ -12,7 +12,7 @@ from urllib.parse import quote, urlsplit
 import msgspec
 
 from canopsis import extensions
-from canopsis.core.rules.notification import Message
+from canopsis.core.rules.notification import Filed, Message
 from canopsis.core.structs import prepare, refusal
 from canopsis.errors import InputError, shorten
 from canopsis.http_client import host_of
@@ -62,6 +62,14 @@ Receipt = str
 
 
 @dataclass(frozen=True, slots=True)
+class Ticketed:
+    """The receipt of a ticket system, with the alarm's ticket if it has one: later messages get that as ``ticket``."""
+
+    receipt: Receipt
+    ticket: Filed | None
+
+
+@dataclass(frozen=True, slots=True)
 class Notifier:
     """A notifier. ``deliver`` gets a message and settings of the struct ``settings``; threads call it.
 
@@ -74,7 +82,7 @@ class Notifier:
     kind: str
     summary: str
     settings: type[Settings]
-    deliver: Callable[[Message, Any], Receipt]
+    deliver: Callable[[Message, Any], Receipt | Ticketed]
     tracks: bool = False
 
     def __post_init__(self) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from hashlib import blake2b
 from typing import Annotated, Any
 
 import msgspec
@@ -125,6 +126,14 @@ class Folded(msgspec.Struct, frozen=True):
     happened: tuple[str, ...]
 
 
+class Filed(msgspec.Struct, frozen=True):
+    """A ticket that a notifier has made. ``handle`` is its id in the system's API, where that is not its number."""
+
+    number: str
+    url: str = ""
+    handle: str = ""
+
+
 @dataclass(frozen=True, slots=True)
 class Message:
     """A notification. ``id`` is the same when it is sent again.
@@ -135,7 +144,8 @@ class Message:
 
     The alert of a cause has ``followers`` and, as ``behind``, the first of them. ``people`` are the names of the
     contacts that it is for. A digest stands for the messages ``folded`` into it, and has the alert of the first.
-    ``link`` is the alarm's page, where the site's address is known.
+    ``link`` is the alarm's page, where the site's address is known. ``ticket`` is what an earlier message of the alarm
+    has made at the same ``destination``, a receiver or a rule with a notifier of its own.
     """
 
     id: str
@@ -148,6 +158,13 @@ class Message:
     people: tuple[str, ...] = ()
     folded: tuple[Folded, ...] = ()
     link: str = ""
+    destination: str = ""
+    ticket: Filed | None = None
+
+    @property
+    def mark(self) -> str:
+        """A word that the messages of one alarm to one destination share: a ticket that has it can be found again."""
+        return "canopsis-" + blake2b(f"{self.alert['alarm_id']} {self.destination}".encode(), digest_size=8).hexdigest()
 
     @property
     def is_end(self) -> bool:

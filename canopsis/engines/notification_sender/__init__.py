@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 
 from canopsis.core.rules.notification import KIND
+from canopsis.engines.notification_sender import tickets
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import Threads
@@ -31,9 +32,11 @@ class NotificationSender(Engine):
         self._dispatcher = Dispatcher(self._rules)
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Start turns, and fill the outbox. Raises StoreError."""
+        """Start turns, fill the outbox, and announce new tickets. Raises StoreError."""
         self._start_turns(now, ctx)
-        return self._dispatcher.beat(now, ctx)
+        effects = self._dispatcher.beat(now, ctx)
+        tickets.announce(effects, now, ctx)
+        return effects
 
     @property
     def is_idle(self) -> bool:

@@ -13,6 +13,7 @@ from math import inf
 from canopsis.core.rules.notification import USUAL, Message, Telling
 from canopsis.core.rules.notifying import receiver
 from canopsis.core.rules.rule import parse
+from canopsis.engines.notification_sender import tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.errors import CanopsisError, DeliveryError, InputError, RuleFailure, StoreError, bounded
@@ -227,7 +228,7 @@ class Turn:
     def _deliver(self, message: Message, held: Held, way: _Way) -> str:
         is_away = True
         try:
-            receipt = way.notifier.deliver(message, way.settings)
+            receipt = tickets.deliver(message, self.lane, way.notifier, way.settings, self._round.ctx)
             is_away = False
         except DeliveryError as error:
             is_away = error.again

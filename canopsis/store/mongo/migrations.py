@@ -32,7 +32,7 @@ from canopsis.store.inventory import comments, staging
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
-from canopsis.store.outbox import lanes
+from canopsis.store.outbox import lanes, tickets
 
 META = "meta"
 _LOCK = "migration"
@@ -65,6 +65,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     tasks.COLLECTION: tasks.INDEXES,
     notifications.COLLECTION: notifications.INDEXES,
     lanes.COLLECTION: lanes.INDEXES,
+    tickets.COLLECTION: tickets.INDEXES,
     news.COLLECTION: news.INDEXES,
     notices.COLLECTION: notices.INDEXES,
     metrics.HOURLY: (),

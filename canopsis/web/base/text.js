@@ -68,15 +68,18 @@ function filled(text, values) {
 const TITLES = [
   { name: "acked", title: "Acknowledged" },
   { name: "acked_by", title: "Acknowledged by" },
+  { name: "api_key", title: "API key" },
   { name: "at", title: "Time" },
   { name: "ca_file", title: "CA file" },
   { name: "entity_id", title: "Entity" },
   { name: "events_count", title: "Event count" },
   { name: "happened", title: "Trigger" },
   { name: "perimeter", title: "Scope" },
+  { name: "site_url", title: "Site URL" },
   { name: "ticket_url", title: "Ticket URL" },
   { name: "timezone", title: "Time zone" },
   { name: "url", title: "URL" },
+  { name: "url_path", title: "URL path" },
 ];
 
 /**

@@ -113,7 +113,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(said.content)
 
-    do_GET = do_PUT = do_POST  # noqa: N815 - the names are the library's
+    do_GET = do_PUT = do_PATCH = do_POST  # noqa: N815 - the names are the library's
 
     def log_message(self, *_arguments: Any):
         return

@@ -1,0 +1,120 @@
+"""GLPI, by its REST API ``apirest.php``: a ticket for each alarm, with our mark at the end of its title."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from html import escape
+from typing import Annotated, Any
+from urllib.parse import urlencode
+
+import msgspec
+
+from canopsis.core.rules.notification import Filed, Message
+from canopsis.errors import DeliveryError
+from canopsis.notifiers.http_call import Answer, HttpSettings, check_token, check_url, request
+from canopsis.notifiers.notifier import Notifier, Ticketed, secret, setting
+from canopsis.notifiers.paging.actions import state_of
+from canopsis.notifiers.texts import OPEN, fitted, subject_of
+from canopsis.notifiers.tickets.desk import text_of, track
+
+_URGENCIES = (1, 3, 5, 3)
+"""By state; 5 is very high."""
+
+_INCIDENT = 1
+_SOLVED, _CLOSED = 5, 6
+_MOST_TITLE = 220
+"""A title has 255 characters, with the mark."""
+
+_MOST_TEXT = 30_000
+
+
+class GlpiSettings(HttpSettings, frozen=True):
+    """The server and the account."""
+
+    url: Annotated[str, setting("The URL of GLPI, without /apirest.php.")]
+    user_token: Annotated[str, secret("The API token in the settings of a GLPI user.")]
+    app_token: Annotated[str, secret("The token of the API client, if it has one.")] = ""
+    fields: Annotated[dict[str, Any], setting("More fields of a new ticket, as the system's API takes them.")] = (
+        msgspec.field(default_factory=dict)
+    )
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        check_url(self.url, credentials="put them in user_token")
+        check_token(self.user_token, "user_token")
+        if self.app_token:
+            check_token(self.app_token, "app_token")
+
+
+class _Found(msgspec.Struct):
+    id: int
+    name: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _Glpi:
+    settings: GlpiSettings
+    login: dict[str, str]
+
+    def filed(self, number: str, handle: str = "") -> Filed:
+        return Filed(number, f"{self.settings.url.rstrip('/')}/front/ticket.form.php?id={number}", handle)
+
+    def find(self, mark: str) -> Filed | None:
+        query = urlencode({"searchText[name]": mark, "range": "0-0", "get_hateoas": "false"})
+        found = self.ask("GET", f"Ticket?{query}").read(list[_Found], "GLPI")
+        return next((self.filed(str(each.id)) for each in found if mark in each.name), None)
+
+    def create(self, message: Message) -> Filed:
+        usual = {"type": _INCIDENT, "urgency": _URGENCIES[state_of(message)], "content": _html(message)}
+        title = f"{fitted(subject_of(message), _MOST_TITLE, _stored_size)} [{message.mark}]"
+        return self.filed(str(self._add("Ticket", usual | self.settings.fields | {"name": title})))
+
+    def is_open(self, ticket: Filed) -> bool:
+        return self.ask("GET", f"Ticket/{ticket.number}").read(int, "GLPI", "status") not in (_SOLVED, _CLOSED)
+
+    def comment(self, ticket: Filed, message: Message) -> None:
+        self._add("ITILFollowup", _about(ticket, message))
+
+    def close(self, ticket: Filed, message: Message) -> None:
+        self._add("ITILSolution", _about(ticket, message))
+
+    def _add(self, kind: str, fields: dict[str, Any]) -> int:
+        return self.ask("POST", kind, {"input": fields}).read(int, "GLPI", "id")
+
+    def ask(self, method: str, path: str, body: object = None) -> Answer:
+        settings = self.settings
+        client = {"App-Token": settings.app_token} if settings.app_token else {}
+        headers = {"Content-Type": "application/json", **client, **self.login}
+        return request(settings, method, f"{settings.url.rstrip('/')}/apirest.php/{path}", body, headers)
+
+
+def _stored_size(text: str) -> int:
+    """GLPI 10 stores each of ``<``, ``>`` and ``&`` as five characters, and cuts a title afterwards."""
+    return len(text) + 4 * sum(map(text.count, "<>&"))
+
+
+def _about(ticket: Filed, message: Message) -> dict[str, Any]:
+    return {"itemtype": "Ticket", "items_id": int(ticket.number), "content": _html(message)}
+
+
+def _html(message: Message) -> str:
+    lines = escape(fitted(text_of(message), _MOST_TEXT)).splitlines()
+    link = f'<p><a href="{escape(message.link)}">{OPEN}</a></p>' if message.link else ""
+    return f"<p>{'<br>'.join(lines)}</p>{link}"
+
+
+def deliver(message: Message, settings: GlpiSettings) -> Ticketed:
+    """Make, follow up or solve the ticket of the alarm, in a session of its own. Raises DeliveryError."""
+    begun = _Glpi(settings, {"Authorization": f"user_token {settings.user_token}"}).ask("GET", "initSession")
+    token = begun.read(str, "GLPI", "session_token")
+    begun.confirmed(token.isascii() and token.isprintable(), "GLPI")
+    glpi = _Glpi(settings, {"Session-Token": token})
+    try:
+        return track(glpi, message)
+    finally:
+        with suppress(DeliveryError):  # The session expires by itself.
+            glpi.ask("GET", "killSession")
+
+
+NOTIFIER = Notifier("glpi", "Tickets in GLPI.", GlpiSettings, deliver, tracks=True)

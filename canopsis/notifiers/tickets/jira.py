@@ -1,0 +1,196 @@
+"""Jira Cloud (REST API 3) and Data Center (REST API 2): an issue for each alarm, with our mark as a label."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Annotated, Any, Literal
+from urllib.parse import quote
+
+import msgspec
+
+from canopsis.core.rules.notification import Filed, Message
+from canopsis.errors import DeliveryError, InputError
+from canopsis.notifiers.http_call import Answer, HttpSettings, basic, check_token, check_url, request
+from canopsis.notifiers.notifier import Notifier, Ticketed, secret, setting
+from canopsis.notifiers.texts import OPEN, UNSEEN, fitted, json_size, subject_of, utf16_size
+from canopsis.notifiers.tickets.desk import text_of, track
+
+INDEXED_IN = 30.0
+"""Seconds that a creation without an answer waits for its next attempt: Jira's search lags behind its issues."""
+
+_MOST_SUMMARY = 255
+_MOST_TEXT = 30_000
+"""Jira takes 32,767 characters, with the markup."""
+
+_GOOD_ENDS = ("done", "resolved", "fixed", "completed", "closed")
+"""Names of statuses and resolutions, the best first: "Cancelled" and "Won't Do" also count as done."""
+
+_NOFORMAT = re.compile(r"\{(?=noformat)", re.IGNORECASE)
+
+
+class JiraSettings(HttpSettings, frozen=True):
+    """The site, the account and the project."""
+
+    url: Annotated[str, setting("The URL of Jira, such as https://example.atlassian.net.")]
+    project: Annotated[str, setting("The key of the project, such as OPS.", min_length=1, max_length=255)]
+    token: Annotated[str, secret("Cloud: an API token. Data Center: a personal access token.")]
+    user: Annotated[str, setting("Cloud: the mail address of the token's account. Data Center: empty.")] = ""
+    edition: Annotated[Literal["cloud", "datacenter"], setting("Which Jira this is.")] = "cloud"
+    issue_type: Annotated[str, setting("The name of the issue type.", min_length=1)] = "Task"
+    fields: Annotated[dict[str, Any], setting("More fields of a new ticket, as the system's API takes them.")] = (
+        msgspec.field(default_factory=dict)
+    )
+    transition: Annotated[str, setting("The transition that closes an issue; empty: one to a done status.")] = ""
+    resolution: Annotated[str, setting("The resolution, if the transition asks for one; empty: Done.")] = ""
+    site_url: Annotated[str, setting("The URL for links, if url is a gateway such as api.atlassian.com.")] = ""
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        check_url(self.url, credentials="put them in user and token")
+        check_url(self.site_url or self.url, "site_url")
+        check_token(self.token)
+        if self.edition == "cloud" and not self.user:
+            raise InputError("user", self.user, "the mail address of the token's account; or set edition: datacenter")
+        labels = self.fields.get("labels", [])
+        if not isinstance(labels, list):
+            raise InputError("fields.labels", labels, "a list of labels")
+
+
+class _Named(msgspec.Struct):
+    id: str = ""
+    name: str = ""
+
+
+class _Category(msgspec.Struct):
+    key: str = ""
+
+
+class _Status(_Named, rename="camel"):
+    status_category: _Category = msgspec.field(default_factory=_Category)
+
+    @property
+    def is_done(self) -> bool:
+        return self.status_category.key == "done"
+
+
+class _Resolutions(msgspec.Struct, rename="camel"):
+    allowed_values: list[_Named] = []
+
+
+class _Screen(msgspec.Struct):
+    resolution: _Resolutions | None = None
+
+
+class _Transition(_Named):
+    to: _Status = msgspec.field(default_factory=_Status)
+    fields: _Screen = msgspec.field(default_factory=_Screen)
+
+
+@dataclass(frozen=True, slots=True)
+class _Jira:
+    settings: JiraSettings
+
+    def filed(self, number: str, handle: str = "") -> Filed:
+        site = self.settings.site_url or self.settings.url
+        return Filed(number, f"{site.rstrip('/')}/browse/{quote(number, safe='')}", handle)
+
+    def find(self, mark: str) -> Filed | None:
+        asked = {"jql": f'labels = "{mark}" ORDER BY created ASC', "fields": ["labels"], "maxResults": 1}
+        answer = self._ask("POST", "search/jql" if self._is_cloud else "search", asked)
+        if not answer.read(list[Any], "Jira", "issues"):
+            return None
+        return self.filed(answer.read(str, "Jira", "issues", 0, "key"))
+
+    def create(self, message: Message) -> Filed:
+        settings = self.settings
+        fields = {
+            "project": {"key": settings.project},
+            "issuetype": {"name": settings.issue_type},
+            "summary": fitted(subject_of(message), _MOST_SUMMARY, utf16_size),
+            "description": self._rich(message),
+            **settings.fields,
+            "labels": [*settings.fields.get("labels", ()), message.mark],
+        }
+        try:
+            return self.filed(self._ask("POST", "issue", {"fields": fields}).read(str, "Jira", "key"))
+        except DeliveryError as error:
+            raise DeliveryError(str(error), again=error.again, after=max(error.after, INDEXED_IN)) from None
+
+    def is_open(self, ticket: Filed) -> bool:
+        answer = self._ask("GET", f"{_path(ticket)}?fields=status")
+        return not answer.read(_Status, "Jira", "fields", "status").is_done
+
+    def comment(self, ticket: Filed, message: Message) -> None:
+        self._ask("POST", f"{_path(ticket)}/comment", {"body": self._rich(message)}).read(str, "Jira", "id")
+
+    def close(self, ticket: Filed, message: Message) -> None:
+        path = f"{_path(ticket)}/transitions"
+        offered = self._ask("GET", f"{path}?expand=transitions.fields").read(list[_Transition], "Jira", "transitions")
+        # Apart and before: a transition without a screen drops its comment, and a closed issue may take none.
+        self.comment(ticket, message)
+        chosen = self._closing(ticket, offered)
+        self._ask("POST", path, {"transition": {"id": chosen.id}, **self._resolved(chosen.fields)}).accepted()
+
+    def _closing(self, ticket: Filed, offered: list[_Transition]) -> _Transition:
+        wanted = self.settings.transition.casefold()
+        found = [each for each in offered if (each.name.casefold() == wanted if wanted else each.to.is_done)]
+        if not found:
+            lacking = f"called {self.settings.transition}" if wanted else "to a done status"
+            names = ", ".join(each.name for each in offered) or "none; let the account transition issues"
+            reason = f"{ticket.number} has no transition {lacking}: set transition (offered: {names})"
+            raise DeliveryError(reason, again=False)
+        return min(found, key=lambda each: _rank(each.to))
+
+    def _resolved(self, screen: _Screen) -> dict[str, Any]:
+        """Return the fields of a transition: Jira refuses a resolution that its screen does not have."""
+        if screen.resolution is None:
+            return {}
+        best = min(screen.resolution.allowed_values, key=_rank, default=_Named(name="Done"))
+        return {"fields": {"resolution": {"name": self.settings.resolution or best.name}}}
+
+    @property
+    def _is_cloud(self) -> bool:
+        return self.settings.edition == "cloud"
+
+    def _rich(self, message: Message) -> object:
+        """Return the text as a block in which nothing is markup, and the link."""
+        text = fitted(text_of(message), _MOST_TEXT, json_size)
+        return _document(text, message.link) if self._is_cloud else _wiki(text, message.link)
+
+    def _ask(self, method: str, path: str, body: object = None) -> Answer:
+        settings = self.settings
+        login = basic(settings.user, settings.token) if settings.user else {"Authorization": f"Bearer {settings.token}"}
+        url = f"{settings.url.rstrip('/')}/rest/api/{3 if self._is_cloud else 2}/{path}"
+        return request(settings, method, url, body, {"Accept": "application/json", **login})
+
+
+def _path(ticket: Filed) -> str:
+    return f"issue/{quote(ticket.number, safe='')}"
+
+
+def _rank(named: _Named) -> int:
+    name = named.name.casefold()
+    return _GOOD_ENDS.index(name) if name in _GOOD_ENDS else len(_GOOD_ENDS)
+
+
+def _document(text: str, link: str) -> dict[str, Any]:
+    """Return the Atlassian Document Format."""
+    content: list[dict[str, Any]] = [{"type": "codeBlock", "content": [{"type": "text", "text": text}]}]
+    if link:
+        linked = {"type": "text", "text": OPEN, "marks": [{"type": "link", "attrs": {"href": link}}]}
+        content.append({"type": "paragraph", "content": [linked]})
+    return {"type": "doc", "version": 1, "content": content}
+
+
+def _wiki(text: str, link: str) -> str:
+    block = _NOFORMAT.sub(f"{{{UNSEEN}", text)
+    return f"{{noformat}}\n{block}\n{{noformat}}" + (f"\n[{OPEN}|{link}]" if link else "")
+
+
+def deliver(message: Message, settings: JiraSettings) -> Ticketed:
+    """Make, comment on or close the issue of the alarm. Raises DeliveryError."""
+    return track(_Jira(settings), message)
+
+
+NOTIFIER = Notifier("jira", "Issues in Jira Cloud or Data Center.", JiraSettings, deliver, tracks=True)

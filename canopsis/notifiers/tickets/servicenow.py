@@ -1,0 +1,135 @@
+"""ServiceNow, by its Table API: an incident for each alarm, with our mark as its correlation ID."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Annotated, Any
+from urllib.parse import quote, urlencode
+
+import msgspec
+
+from canopsis.core.rules.notification import Filed, Message
+from canopsis.errors import DeliveryError, InputError
+from canopsis.notifiers.http_call import Answer, HttpSettings, basic, check_token, check_url, request
+from canopsis.notifiers.notifier import MASK, Notifier, Ticketed, secret, setting
+from canopsis.notifiers.paging.actions import state_of
+from canopsis.notifiers.texts import UNSEEN, fitted, subject_of, utf16_size
+from canopsis.notifiers.tickets.desk import text_of, track
+
+_NAME = "ServiceNow"
+_URGENCIES = ("3", "2", "1", "2")
+"""By state; 1 is high."""
+
+_RESOLVED = {"state": "6", "close_code": "Solution provided"}
+_MOST_TITLE = 160
+_MOST_TEXT = 4000
+_CODE = re.compile(r"\[(?=/?code\])", re.IGNORECASE)
+"""Between these tags, a work note is HTML."""
+
+
+class ServiceNowSettings(HttpSettings, frozen=True):
+    """The instance, and either a user with a password or an API key."""
+
+    url: Annotated[str, setting("The URL of the instance, such as https://example.service-now.com.")]
+    user: Annotated[str, setting("A user with the role itil; empty with an API key.")] = ""
+    password: Annotated[str, secret("The password of this user.")] = ""
+    api_key: Annotated[str, secret("A REST API key, in place of user and password.")] = ""
+    table: Annotated[str, setting("The table of the tickets: one that extends task.", pattern="^[a-z0-9_]{1,80}$")] = (
+        "incident"
+    )
+    fields: Annotated[dict[str, Any], setting("More fields of a new ticket, as the system's API takes them.")] = (
+        msgspec.field(default_factory=dict)
+    )
+    close_fields: Annotated[
+        dict[str, str], setting("Fields that close a ticket, if not state 6 and close_code Solution provided.")
+    ] = msgspec.field(default_factory=dict)
+
+    def check(self) -> None:
+        """Raise InputError for what the types do not tell."""
+        check_url(self.url, credentials="put them in user and password")
+        if self.api_key:
+            check_token(self.api_key, "api_key")
+            if self.user or self.password:
+                raise InputError("api_key", MASK, "either api_key, or user and password")
+        elif not self.user or not self.password:
+            raise InputError("password" if self.user else "user", "", "user and password, or api_key in their place")
+
+
+class _Record(msgspec.Struct):
+    sys_id: str
+    number: str
+    state: str = ""
+    active: str = "true"
+    correlation_id: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _ServiceNow:
+    settings: ServiceNowSettings
+
+    def filed(self, number: str, handle: str = "") -> Filed:
+        page = f"{self.settings.table}.do?{urlencode({'sys_id': handle})}"
+        return Filed(number, f"{self.settings.url.rstrip('/')}/{page}", handle)
+
+    def find(self, mark: str) -> Filed | None:
+        answer = self._ask("GET", sysparm_query=f"correlation_id={mark}", sysparm_limit="1")
+        # A condition on a field that the table lacks is ignored, and finds everything.
+        ours = (each for each in answer.read(list[_Record], _NAME, "result") if each.correlation_id == mark)
+        return next((self.filed(each.number, each.sys_id) for each in ours), None)
+
+    def create(self, message: Message) -> Filed:
+        fields = {
+            "short_description": fitted(subject_of(message), _MOST_TITLE, utf16_size),
+            "description": _text(message),
+            "urgency": _URGENCIES[state_of(message)],
+            "correlation_display": "Canopsis",
+            **self.settings.fields,
+            "correlation_id": message.mark,
+        }
+        made = self._ask("POST", body=fields).read(_Record, _NAME, "result")
+        return self.filed(made.number, made.sys_id)
+
+    def is_open(self, ticket: Filed) -> bool:
+        return self._is_open(self._record("GET", ticket))
+
+    def comment(self, ticket: Filed, message: Message) -> None:
+        self._record("PATCH", ticket, {"work_notes": _text(message)})
+
+    def close(self, ticket: Filed, message: Message) -> None:
+        after = self._record("PATCH", ticket, {"close_notes": _text(message), **self._closing})
+        # What the user may not write is left out without a word.
+        if self._is_open(after):
+            reason = f"{ticket.number} stays in state {after.state}: check close_fields and the roles of the user"
+            raise DeliveryError(reason, again=False)
+
+    @property
+    def _closing(self) -> dict[str, str]:
+        return _RESOLVED | self.settings.close_fields
+
+    def _is_open(self, record: _Record) -> bool:
+        """A resolved incident is still active."""
+        return record.active == "true" and record.state != self._closing["state"]
+
+    def _record(self, method: str, ticket: Filed, body: object = None) -> _Record:
+        return self._ask(method, f"/{quote(ticket.handle, safe='')}", body).read(_Record, _NAME, "result")
+
+    def _ask(self, method: str, path: str = "", body: object = None, **query: str) -> Answer:
+        settings = self.settings
+        login = {"x-sn-apikey": settings.api_key} if settings.api_key else basic(settings.user, settings.password)
+        asked = urlencode({**query, "sysparm_fields": ",".join(_Record.__struct_fields__)})
+        url = f"{settings.url.rstrip('/')}/api/now/table/{settings.table}{path}?{asked}"
+        return request(settings, method, url, body, {"Accept": "application/json", **login})
+
+
+def _text(message: Message) -> str:
+    link = message.link and f"\n\n{message.link}"
+    return fitted(_CODE.sub(f"[{UNSEEN}", text_of(message)), _MOST_TEXT - len(link), utf16_size) + link
+
+
+def deliver(message: Message, settings: ServiceNowSettings) -> Ticketed:
+    """Make, annotate or resolve the incident of the alarm. Raises DeliveryError."""
+    return track(_ServiceNow(settings), message)
+
+
+NOTIFIER = Notifier("servicenow", "Incidents in ServiceNow.", ServiceNowSettings, deliver, tracks=True)

@@ -1,0 +1,44 @@
+"""From an event to a ticket, its number back on the alarm, and its end with the alarm: through real engines."""
+
+from __future__ import annotations
+
+import time
+
+from chain_processes import with_options
+from feeding import check
+from servers import eventually
+from services import serving
+from ticket_systems import Glpi, JiraCloud
+
+from canopsis.core.notifying.notice import Heard
+from canopsis.engines.chain import default_chain
+from canopsis.store import news, rules
+from canopsis.store.outbox import tickets
+from canopsis.store.rules import RuleUpdate
+
+
+def test_two_rules_make_one_ticket_an_operator_another_and_the_end_closes_both(site, feed):
+    def numbers() -> list[tuple[str, str, str]]:
+        return [(x["system"], x["number"], x["url"]) for x in (site.db.alarms.find_one() or {}).get("tickets", ())]
+
+    site.configure(with_options(default_chain(partitions=4, beat_interval=0.5), "alarm", resolve_delay=0.0))
+    with serving(JiraCloud()) as jira, serving(Glpi()) as glpi:
+        for each in (jira, glpi):
+            receiver = {"id": each.kind, "notifier": each.kind, "settings": each.settings()}
+            rules.put(site.db, RuleUpdate("receiver", receiver))
+        for name in ("one", "two"):
+            rule = {"id": name, "pattern": {"connector": "test"}, "to": ["jira"], "after": "0s"}
+            rules.put(site.db, RuleUpdate("notification-rule", rule))
+        for process in ("cleaner", "worker", "sender"):
+            site.run_in_thread(process)
+        site.await_running()
+        feed.events([check("web", 2, resource="disk")])
+        eventually(lambda: numbers() == [("jira", "OPS-1", f"{jira.url}/browse/OPS-1")])
+
+        heard = Heard(site.db.alarms.find_one()["_id"], "by-hand", to=("glpi",))
+        news.add(site.db, news.posted(news.NOTICES, [heard], "by-hand", time.time()))
+        eventually(lambda: [each[:2] for each in numbers()] == [("jira", "OPS-1"), ("glpi", "1")])
+
+        feed.events([check("web", 0, resource="disk")])
+        eventually(lambda: [each.end for each in (*jira.tickets, *glpi.tickets)] == ["Done", "solved"])
+        assert tickets.unannounced(site.db) == []

@@ -1,0 +1,261 @@
+"""Each ticket system by its protocol: one ticket an alarm, its comments and its end."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from messages import EMPTY, END, LINK, LONG, MARKUP, PROBLEM, STORM, TEST, message
+from services import KEY, Said, serving
+from ticket_systems import Glpi, JiraCloud, JiraDataCenter, ServiceNow, TicketHook, TicketSystem
+
+from canopsis.core.rules.notification import Filed, Message
+from canopsis.errors import DeliveryError, InputError
+from canopsis.notifiers.notifier import Ticketed, notifier_of
+from canopsis.notifiers.tickets.jira import INDEXED_IN
+
+SEARCHED = (JiraCloud, JiraDataCenter, Glpi, ServiceNow)
+ACK = message("ack")
+
+
+@pytest.fixture(params=(*SEARCHED, TicketHook))
+def system(request):
+    with serving(request.param()) as found:
+        yield found
+
+
+def only(*kinds: type[TicketSystem]):
+    return pytest.mark.parametrize("system", kinds, indirect=True)
+
+
+def send(system: TicketSystem, sent: Message, ticket: Filed | None = None, **settings: Any) -> Ticketed:
+    notifier = notifier_of(system.kind)
+    return notifier.deliver(replace(sent, ticket=ticket), notifier.read(system.settings() | settings))
+
+
+def failure(system: TicketSystem, sent: Message, ticket: Filed | None = None, **settings: Any) -> DeliveryError:
+    with pytest.raises(DeliveryError) as failed:
+        send(system, sent, ticket, **settings)
+    return failed.value
+
+
+def test_the_first_message_makes_the_ticket_later_ones_comment_and_the_end_closes_it(system):
+    other, made = send(system, message(alarm_id="a2")), send(system, STORM)
+    stranger, ticket = system.tickets
+    assert (made.ticket.number, other.ticket.number) == (ticket.number, stranger.number)
+    assert made.receipt == f"made {ticket.number}: {made.ticket.url}"
+    assert ticket.title.startswith("[critical] sw1 is down; 60 hosts and 480 alarms behind it")
+    assert send(system, ACK, made.ticket).ticket == made.ticket
+    assert not ticket.end
+    send(system, END, made.ticket)
+    assert (bool(ticket.end), stranger.end, len(stranger.texts)) == (True, "", 1)
+    for said, seen in zip(("web19/http", "happened: ack", "[resolved] sw1"), ticket.texts, strict=True):
+        assert said in seen
+    assert set(system.links) == {LINK}
+
+
+@pytest.mark.parametrize(
+    ("system", "page"),
+    [
+        (JiraCloud, "/browse/OPS-1"),
+        (Glpi, "/glpi/front/ticket.form.php?id=1"),
+        (ServiceNow, "/incident.do?sys_id=sys0000001"),
+        (TicketHook, "/t/1"),
+    ],
+    indirect=["system"],
+)
+def test_a_ticket_has_the_address_that_people_open(system, page):
+    assert send(system, PROBLEM).ticket.url == system.url + page
+
+
+@pytest.mark.parametrize("first", [PROBLEM, LONG["escaped"]], ids=["short", "long"])
+def test_a_creation_whose_answer_is_lost_makes_no_second_ticket(system, first):
+    system.lost = 1
+    assert failure(system, first).again
+    assert [send(system, first).ticket.number] == [each.number for each in system.tickets]
+
+
+def test_the_end_closes_a_ticket_whose_number_never_came_back(system):
+    system.lost = 1
+    failure(system, PROBLEM)
+    send(system, END)
+    assert [bool(each.end) for each in system.tickets] == [True]
+
+
+def test_an_end_makes_no_ticket(system):
+    assert (send(system, END).ticket, system.tickets) == (None, [])
+
+
+def test_two_receivers_of_one_system_have_a_ticket_each(system):
+    assert len({send(system, replace(PROBLEM, destination=name)).ticket for name in ("ops", "network")}) == 2
+
+
+def test_a_test_leaves_no_open_ticket_even_when_it_is_repeated(system):
+    system.lost = 1
+    failure(system, TEST)
+    assert send(system, TEST).receipt.startswith(f"made and closed {system.tickets[0].number}")
+    assert [bool(each.end) for each in system.tickets] == [True]
+
+
+def test_text_stays_text(system):
+    output = f"{MARKUP} {{noformat}}[here|https://evil.example] [code]<i>x</i>[/code]"
+    send(system, message(output=output))
+    assert output in system.tickets[0].texts[0].replace("\N{ZERO WIDTH SPACE}", "")
+    assert system.links == [LINK]
+
+
+@only(*SEARCHED)
+def test_long_and_empty_messages_fit(system):
+    for name, sent in (LONG | {"empty": EMPTY}).items():
+        send(system, replace(sent, destination=name))
+    assert len(system.tickets) == len(LONG) + 1
+
+
+@only(*SEARCHED)
+def test_what_people_have_closed_is_left_alone(system):
+    ticket = send(system, PROBLEM).ticket
+    system.tickets[0].end = "Done"
+    for sent in (ACK, END):
+        assert send(system, sent, ticket).receipt == f"{ticket.number} is closed already: nothing was added"
+    assert [len(each.texts) for each in system.tickets] == [1]
+
+
+@only(*SEARCHED)
+def test_a_number_from_the_receivers_former_address_closes_no_strangers_ticket(system):
+    stranger = send(system, message(alarm_id="a2")).ticket
+    send(system, END, Filed(stranger.number, "https://former.example.org/1", stranger.handle))
+    assert system.tickets[0].end == ""
+
+
+@only(*SEARCHED)
+def test_a_deleted_ticket_is_a_failure(system):
+    ticket = send(system, PROBLEM).ticket
+    system.tickets.clear()
+    error = failure(system, END, ticket)
+    assert (str(error)[:3], error.again) == ("404", False)
+
+
+@only(*SEARCHED)
+def test_a_wrong_secret_is_refused_and_not_shown(system):
+    name = next(name for name, value in system.settings().items() if value == KEY)
+    error = failure(system, PROBLEM, **{name: "an0ther-secret"})
+    assert (str(error)[:3], error.again) == ("401", False)
+    system.script.append(Said(500, f"cannot handle {KEY}"))
+    assert KEY not in str(failure(system, PROBLEM))
+
+
+@only(*SEARCHED)
+@pytest.mark.parametrize("said", [Said(200, "<html>Log in</html>"), Said(429, "", {"Retry-After": "7"})])
+def test_a_login_page_or_a_limit_is_tried_again_and_makes_no_ticket(system, said):
+    system.script.append(said)
+    error = failure(system, PROBLEM)
+    assert (error.again, error.after, system.tickets) == (True, 7 if said.status == 429 else 0, [])
+
+
+@only(JiraCloud)
+class TestJira:
+    def test_fields_are_added_and_the_mark_stays(self, system):
+        send(system, PROBLEM, fields={"labels": ["noc"], "priority": {"name": "High"}}, issue_type="Incident")
+        wanted = {"labels": ["noc", PROBLEM.mark], "priority": {"name": "High"}, "issuetype": {"name": "Incident"}}
+        assert system.tickets[0].fields.items() >= wanted.items()
+
+    def test_a_refusal_has_jiras_reason(self, system):
+        error = failure(system, PROBLEM, project="NONE")
+        assert ("valid project is required" in str(error), error.again) == (True, False)
+
+    def test_a_lost_creation_waits_for_the_search_index(self, system):
+        system.lost = 1
+        assert failure(system, PROBLEM).after == INDEXED_IN
+
+    def test_behind_a_gateway_links_lead_to_the_site(self, system):
+        assert (
+            send(system, PROBLEM, site_url="https://x.example.org/").ticket.url == "https://x.example.org/browse/OPS-1"
+        )
+
+    @pytest.mark.parametrize(
+        ("screen", "settings", "end"),
+        [
+            ([], {}, "Done"),
+            ([], {"transition": "cancel", "resolution": "Fixed"}, "Cancelled"),
+            (["Won't Do", "Fixed"], {}, "Done/Fixed"),
+            (["Done", "Recovered"], {"resolution": "Recovered"}, "Done/Recovered"),
+        ],
+    )
+    def test_the_transition_and_the_resolution_are_the_best_or_those_set(self, system, screen, settings, end):
+        system.workflow["Finish"] = ("Done", screen)
+        send(system, END, send(system, PROBLEM).ticket, **settings)
+        assert system.tickets[0].end == end
+
+    def test_without_the_transition_it_says_which_there_are_and_what_stays_open(self, system):
+        error = failure(system, TEST, transition="Close")
+        said = (
+            "OPS-1 is still open: OPS-1 has no transition called Close: set transition (offered: Wait, Cancel, Finish)"
+        )
+        assert (said in str(error), error.again) == (True, False)
+
+
+@only(Glpi)
+def test_glpi_gets_urgency_and_fields_and_keeps_no_session(system):
+    ticket = send(system, PROBLEM, fields={"entities_id": 3}).ticket
+    assert system.tickets[0].fields.items() >= {"type": 1, "urgency": 5, "entities_id": 3}.items()
+    system.tickets.clear()
+    failure(system, END, ticket)
+    assert system.sessions == set()
+
+
+@only(ServiceNow)
+class TestServiceNow:
+    def test_a_key_fields_and_another_close_code(self, system):
+        own = {"user": "", "password": "", "api_key": KEY, "close_fields": {"close_code": "Resolved by caller"}}
+        send(system, END, send(system, PROBLEM, fields={"assignment_group": "Network"}, **own).ticket, **own)
+        assert system.tickets[0].fields.items() >= {"urgency": "1", "assignment_group": "Network"}.items()
+        assert system.tickets[0].end == "Resolved by caller"
+
+    def test_a_state_that_is_silently_ignored_is_a_failure(self, system):
+        system.locked = ("state",)
+        assert "INC0000001 stays in state 1" in str(failure(system, END, send(system, PROBLEM).ticket))
+
+    def test_a_search_that_finds_everything_finds_nothing_of_ours(self, system):
+        system.locked = ("correlation_id",)
+        assert send(system, message(alarm_id="a2")).ticket != send(system, PROBLEM).ticket
+
+
+@only(TicketHook)
+class TestWebhook:
+    @pytest.mark.parametrize("said", ["thanks", {"number": True}, {"number": " "}, {"number": "7" * 256}])
+    def test_an_answer_without_a_number_names_the_setting(self, system, said):
+        system.script.append(Said(200, said))
+        error = failure(system, PROBLEM, number_path="$.number")
+        assert ("no ticket number at $.number: set number_path" in str(error), error.again) == (True, False)
+
+    def test_a_test_is_closed_though_its_number_is_not_found(self, system):
+        failure(system, TEST, number_path="$.number")
+        assert system.tickets[0].end
+
+    @pytest.mark.parametrize("page", [None, 7, "javascript:alert(1)", "https://me:pass@desk.example.org/7"])
+    def test_only_a_web_address_becomes_the_link(self, system, page):
+        system.script.append(Said(200, {"made": [{"id": "T-7", "page": page}]}))
+        assert send(system, PROBLEM) == Ticketed("made T-7", Filed("T-7"))
+
+
+@pytest.mark.parametrize(
+    ("kind", "given", "field"),
+    [
+        (JiraCloud, {"user": ""}, "user"),
+        (JiraCloud, {"token": f"{KEY}\n"}, "token"),
+        (JiraCloud, {"site_url": "example.atlassian.net"}, "site_url"),
+        (JiraCloud, {"fields": {"labels": "noc"}}, "fields.labels"),
+        (Glpi, {"url": f"https://me:{KEY}@glpi.example.org"}, "url"),
+        (Glpi, {"app_token": f"{KEY} "}, "app_token"),
+        (ServiceNow, {"password": ""}, "password"),
+        (ServiceNow, {"api_key": KEY}, "api_key"),
+        (ServiceNow, {"table": "incident/1"}, "table"),
+        (TicketHook, {"number_path": "id"}, "number_path"),
+        (TicketHook, {"url_path": "$.["}, "url_path"),
+    ],
+)
+def test_a_wrong_setting_is_named_without_its_secret(kind, given, field):
+    with pytest.raises(InputError) as refused:
+        notifier_of(kind.kind).read(kind("https://desk.example.org").settings() | given)
+    assert (refused.value.field, KEY in str(refused.value)) == (f"settings.{field}", False)

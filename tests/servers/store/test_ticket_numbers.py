@@ -1,0 +1,97 @@
+"""The way back of a ticket over a real store: later messages know it, and it is announced until the broker has it."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+from messages import END, PROBLEM, TEST, message
+from services import Said, serving
+from ticket_systems import TicketHook
+
+from canopsis.core.rules.notification import Message
+from canopsis.engines.notification_sender import tickets
+from canopsis.errors import DeliveryError
+from canopsis.notifiers.notifier import Notifier, notifier_of
+from canopsis.runtime.context import StoreContext
+from canopsis.runtime.contract import Effects
+from canopsis.store.mongo.client import Store
+from canopsis.store.notifications import Lane
+from canopsis.store.outbox.tickets import COLLECTION
+
+NOW = 1_800_000_000.0
+ACK, LAST = replace(message("ack"), id="n2"), replace(END, id="n3")
+
+
+@pytest.fixture
+def hook():
+    with serving(TicketHook()) as found:
+        yield found
+
+
+def send(db: Store, hook: TicketHook, sent: Message, to: str = "desk", notifier: Notifier | None = None) -> str:
+    notifier = notifier or notifier_of(hook.kind)
+    return tickets.deliver(sent, Lane("receiver", to), notifier, notifier.read(hook.settings()), StoreContext(db, NOW))
+
+
+def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
+    """Return the events of a beat; one that ``dies`` has published them, and no more."""
+    effects = Effects()
+    tickets.announce(effects, NOW, StoreContext(db, NOW))
+    for update in () if dies else effects.afterwards.get(COLLECTION, ()):
+        db[COLLECTION].update_many(update.where, update.change)
+    return [json.loads(each.body) for each in effects.publish]
+
+
+def test_a_number_is_announced_by_the_same_event_until_the_broker_has_it(store, hook):
+    send(store, hook, PROBLEM)
+    [event] = beat(store, dies=True)
+    names = {"event_type": "assocticket", "alarm_id": "a1", "component": "sw1", "author": "canopsis"}
+    assert event.items() >= (names | {"ticket": "1", "ticket_system": "desk", "ticket_url": f"{hook.url}/t/1"}).items()
+    send(store, hook, ACK)
+    assert beat(store) == [event]
+    send(store, hook, replace(ACK, id="n9"))
+    assert beat(store) == []
+
+
+def test_each_receiver_has_a_ticket_and_an_event_of_its_own(store, hook):
+    for name in ("desk", "network"):
+        send(store, hook, PROBLEM, name)
+    assert len({each["event_id"] for each in beat(store)}) == 2
+    send(store, hook, LAST, "network")
+    assert [each.end for each in hook.tickets] == ["", "closed"]
+
+
+def test_later_messages_know_the_ticket_though_the_alarm_never_heard_of_it(store, hook):
+    for sent in (PROBLEM, ACK, LAST):
+        send(store, hook, sent)
+    assert [(len(each.texts), each.end) for each in hook.tickets] == [(3, "closed")]
+
+
+def test_a_message_that_a_kill_repeats_adds_nothing(store, hook):
+    for sent in (PROBLEM, PROBLEM, ACK, ACK, LAST, LAST):
+        send(store, hook, sent)
+    assert [len(each.texts) for each in hook.tickets] == [3]
+
+
+def test_an_old_message_that_is_retried_after_the_end_opens_nothing(store, hook):
+    send(store, hook, LAST)
+    assert send(store, hook, PROBLEM) == "nothing was sent: the receiver already has the end of the alarm"
+    assert hook.tickets == []
+
+
+def test_an_end_that_failed_can_be_retried(store, hook):
+    send(store, hook, PROBLEM)
+    hook.script.append(Said(403))
+    with pytest.raises(DeliveryError):
+        send(store, hook, LAST)
+    send(store, hook, LAST)
+    assert hook.tickets[0].end == "closed"
+
+
+def test_tests_and_notifiers_that_return_a_text_leave_nothing(store, hook):
+    send(store, hook, TEST)
+    pager = replace(notifier_of(hook.kind), deliver=lambda _message, _settings: "paged")
+    assert [send(store, hook, sent, notifier=pager) for sent in (PROBLEM, LAST)] == ["paged", "paged"]
+    assert store[COLLECTION].count_documents({}) == 0
