@@ -23,6 +23,7 @@ COMMANDS = {
     "status": SubCommand("admin.status", "show running services and problems"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
+    "ticket": SubCommand("daily.ticket", "make a ticket of an alarm, or send it to another receiver"),
     "maintenance": SubCommand("daily.maintenance.verbs", "plan, preview, list or end maintenance windows"),
     "on-call": SubCommand("daily.on_call", "show who is on call; stand in; import or export shifts"),
     "availability": SubCommand("daily.availability", "show how long a host or service was in each state"),

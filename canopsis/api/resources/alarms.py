@@ -8,6 +8,7 @@ import msgspec
 from flask import Response
 
 from canopsis.api.handlers import alarm_actions, bulk_actions
+from canopsis.api.handlers.notifying import by_hand
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import page_of, part_of
@@ -73,3 +74,4 @@ def steps(call: Call) -> Response:
 
 alarm_actions.declare(resource, ALARM)
 bulk_actions.declare(resource)
+by_hand.declare(resource, ALARM)

@@ -10,6 +10,7 @@ import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { isFolded, leads } from "./causes/folding.js";
 import { askCause, lead } from "./causes/hand.js";
+import { makeTicket } from "./ticket.js";
 
 /** @typedef {import("../base/document.js").Operation} Operation */
 /** @typedef {import("./list.js").Row} Row */
@@ -33,6 +34,7 @@ const KNOWN = [
   { name: "comment", label: "Comment", key: "c" },
   { name: "assign", label: "Assign", key: "w" },
   { name: "assocticket", label: "Ticket", key: "t" },
+  { name: "send", label: "Make a ticket", key: "" },
   { name: "cancel", label: "Cancel alarm", key: "d", undo: "uncancel" },
   { name: "changestate", label: "Change state", key: "" },
   { name: "declareticket", label: "Declare ticket", key: "" },
@@ -73,6 +75,7 @@ export async function act(action, rows, asks = false) {
   }
   const about = rows.length > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(rows.length) }) : action.label;
   if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
+  if (action.name === "send") return makeTicket(/** @type {Row} */ (rows[0])).catch(complain);
   if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
   const { event_id: _, with_followers: __, message, ...own } = action.operation.body?.properties ?? {};
   const properties = { ...own, message };

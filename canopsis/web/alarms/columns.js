@@ -4,6 +4,7 @@ import { exact, t } from "../base/text.js";
 import { Moment, shown, State, statusOf } from "../ui/format.js";
 import { INFO, reader, titleOf } from "./fields.js";
 import { Marks } from "./marks.js";
+import { Tickets } from "./ticket.js";
 
 /** @typedef {import("./list.js").Row} Row */
 /**
@@ -69,12 +70,12 @@ export const written = (columns) =>
  * @param {Row} alarm
  */
 export function marks(alarm) {
-  const { ack, assignee, cancel, snooze, ticket, last_comment: said } = alarm;
+  const { ack, assignee, cancel, snooze, last_comment: said } = alarm;
   return html`
     ${ack && html`<span class="tag" title=${`${exact(ack.t)} ${ack.message}`}>✓ ${ack.author}</span>`}
     ${assignee && html`<span class="tag" title=${`${t("Assigned by {name}", { name: assignee.author })}, ${exact(assignee.t)} ${assignee.message}`}>→ ${assignee.name}</span>`}
     ${cancel && html`<span class="tag" title=${cancel.message}>⊘ ${t("cancelled")}</span>`}
     ${snooze && html`<span class="tag" title=${snooze.message}>⏾ <${Moment} at=${snooze.until ?? snooze.t} /></span>`}
-    ${ticket && html`<span class="tag" title=${ticket.message}># ${ticket.number || t("ticket")}</span>`}
+    <${Tickets} alarm=${alarm} />
     ${said && html`<span class="said" title=${`${said.author}, ${exact(said.t)}`}>“${said.message}”</span>`}`;
 }

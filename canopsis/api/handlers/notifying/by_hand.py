@@ -1,0 +1,100 @@
+"""An operator sends an alarm to a receiver, usually to make a ticket. The dispatcher tells it of the end as well."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+from flask import Response
+
+from canopsis.api.handlers.alarm_actions import Accepted
+from canopsis.api.handlers.rules import stored_rule, stored_rules
+from canopsis.api.http.body import body_of, text
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.responses import many, one
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.notifying.notice import Heard
+from canopsis.core.rules.notification import BY_HAND
+from canopsis.core.rules.notifying.receiver import KIND
+from canopsis.errors import InputError, RequestError, bounded
+from canopsis.notifiers.notifier import notifiers
+from canopsis.store import news, notices
+
+
+class Send(msgspec.Struct, forbid_unknown_fields=True):
+    """Where an alarm goes."""
+
+    receiver: Annotated[str, text("The id of a receiver.", 64)]
+
+
+class TrackingReceiver(msgspec.Struct):
+    """A receiver that opens something for each alarm and closes it with the alarm: a ticket system or a pager."""
+
+    id: str
+    notifier: str
+
+
+_ANSWERS = {
+    202: "The message is queued; the notification with this `event_id` shows the result.",
+    404: "There is no such alarm.",
+    409: "The alarm is resolved, or the receiver has it already.",
+}
+
+
+def declare(resource: Resource, thing: Thing) -> None:
+    """Declare the calls."""
+
+    @resource.post(
+        "/alarms/<alarm_id>/send",
+        "Send an alarm to a receiver: a ticket system makes a ticket, and closes it with the alarm.",
+        role="operator",
+        verb="act",
+        bounded=True,
+        segments=thing.segments,
+        body=body_of(Send),
+        answer=Accepted,
+        answers=_ANSWERS,
+    )
+    def send(call: Call) -> Response:
+        return _send(call, msgspec.convert(thing.find(call), Alarm), call.body.receiver)
+
+    @resource.get(
+        "/tracking-receivers",
+        "List the ticket systems and pagers among the receivers, without their settings.",
+        role="operator",
+        verb="act",
+        bounded=True,
+        answer=TrackingReceiver,
+    )
+    def tracking_receivers(call: Call) -> Response:
+        return many(_tracking(call))
+
+
+def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
+    call.changes["after"] = call.body
+    if stored_rule(call, KIND.name, receiver) is None:
+        known = bounded(", ".join(each.id for each in _tracking(call))) or "none yet: make one (kind: receiver)"
+        raise InputError("receiver", receiver, f"the id of a receiver; those that make tickets or page: {known}")
+    if why := _objection(call, alarm, receiver):
+        raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")
+    event_id = call.backend.new_id()
+    heard = Heard(alarm.id, event_id, to=(receiver,), at=call.now)
+    call.ask(news.add, news.posted(news.NOTICES, [heard], event_id, call.now))
+    return one(Accepted(alarm.id, event_id), status=202)
+
+
+def _objection(call: Call, alarm: Alarm, receiver: str) -> str:
+    if not alarm.open:
+        return "it is resolved"
+    if numbers := [each.number for each in alarm.tickets if each.system == receiver and each.number]:
+        return f"it has the ticket {numbers[-1]} there"
+    if any(each.rule == BY_HAND and receiver in each.told for each in call.ask(notices.of_alarms, [alarm.id])):
+        return "it was sent before; its notification shows the result, and can be retried if it failed"
+    return ""
+
+
+def _tracking(call: Call) -> list[TrackingReceiver]:
+    kinds = {kind for kind, each in notifiers().things.items() if each.tracks}
+    stored = sorted((each["id"], each["notifier"]) for each in stored_rules(call, KIND.name)[KIND.name])
+    return [TrackingReceiver(name, kind) for name, kind in stored if kind in kinds]
