@@ -36,9 +36,14 @@ def alarms_of(site: ConsoleSite, query: str) -> list[dict[str, Any]]:
     return site.web.get(f"/api/v1/alarms?limit=1000&{query}").json["data"]
 
 
-def is_one_line(site: ConsoleSite, name: str) -> bool:
-    lines = alarms_of(site, f"search={name}&fold=true")
-    return [(each.get("followers") or {}).get("alarms") for each in lines] == [BEHIND]
+def await_lines(site: ConsoleSite, name: str, *sizes: int):
+    """Wait until the alarms of a test are lines with so many followers each."""
+
+    def found() -> list[int]:
+        lines = alarms_of(site, f"search={name}&fold=true")
+        return [(each.get("followers") or {}).get("alarms", 0) for each in lines]
+
+    eventually(lambda: found() == list(sizes))
 
 
 @pytest.fixture
@@ -55,7 +60,7 @@ def name(site):
 def storm(site, name):
     """A switch that is down, and its followers."""
     site.send(host(f"{name}-sw", 2), *followers(name))
-    eventually(lambda: is_one_line(site, name))
+    await_lines(site, name, BEHIND)
     return name
 
 
@@ -66,7 +71,7 @@ def button(visitor: Visitor, text: str):
 def test_rows_that_were_shown_fold_behind_a_late_cause_which_comes_first(admin, site, name):
     rows = admin.page.locator(".row")
     site.send(*followers(name))
-    eventually(lambda: site.alarms(f"&search={name}&fold=true") == 4)
+    await_lines(site, name, 2, 2, 2, 2)
     admin.open(f"search={name}")
     admin.await_live()
     expect(rows).to_have_count(4)
@@ -131,6 +136,7 @@ def test_followers_have_rows_once_their_cause_has_left_the_list(admin, site, sto
 
 def test_a_line_shows_the_worst_state_behind_it_in_french_on_a_phone(browser, site, session, name):
     site.send(host(f"{name}-sw", 3), check(f"{name}-sw", 2))
+    await_lines(site, name, 1)
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
         visitor.open(f"search={name}")
         expect(button(visitor, "1 cause, 2 alarmes")).to_be_visible()
@@ -154,9 +160,9 @@ def test_a_storm_rings_once(browser, site, session, name):
         page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 5)
         site.send(*followers(name)[:6])
         site.send(host(f"{name}-sw", 2), *followers(name)[6:])
-        eventually(lambda: is_one_line(site, name))
+        await_lines(site, name, BEHIND)
+        eventually(lambda: page.clock.run_for(25) or button(visitor, "1 cause, 13 alarms").is_visible())
         page.clock.resume()
-        expect(button(visitor, "1 cause, 13 alarms")).to_be_visible()
         site.send(check(f"{name}-other", 1))
         expect(button(visitor, "2 causes, 14 alarms")).to_be_visible()
         page.clock.fast_forward(5000)
@@ -207,6 +213,7 @@ def test_the_form_of_a_grouping_rule_asks_for_what_its_way_needs(admin, site, na
         dialog.locator("button.main").click()
         expect(dialog).to_have_count(0)
         site.send(check(f"{name}-db", 2), check(f"{name}-app", 2))
+        await_lines(site, name, 1)
         admin.open(f"search={name}")
         expect(admin.row(f"{name}-db")).to_contain_text(f"1 alarmthe rule {name} names the cause")
     finally:
