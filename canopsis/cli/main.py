@@ -24,6 +24,7 @@ COMMANDS = {
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "ticket": SubCommand("daily.ticket", "make a ticket of an alarm, or send it to another receiver"),
+    "why": SubCommand("daily.why.command", "show who was told of an alarm, who was not and why, and who is next"),
     "maintenance": SubCommand("daily.maintenance.verbs", "plan, preview, list or end maintenance windows"),
     "on-call": SubCommand("daily.on_call", "show who is on call; stand in; import or export shifts"),
     "availability": SubCommand("daily.availability", "show how long a host or service was in each state"),

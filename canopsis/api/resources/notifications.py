@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 from flask import Response
 
+from canopsis.api.handlers.notifying import why
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource, Thing
 from canopsis.api.http.responses import one
@@ -55,3 +56,6 @@ def retry(call: Call) -> Response:
         state = f"folded; retry its digest {found['digest']}" if "digest" in found else found["state"]
         raise RequestError(409, f"the notification {found['_id']} has not failed: it is {state}")
     return one(Marked(found["_id"]), status=202)
+
+
+why.declare(resource)

@@ -62,7 +62,7 @@ NONE = "no alarms"
 _COLUMNS = ", ".join((*USUAL, *FIELDS, *MARKS, f"{INFOS}.NAME"))
 _EXCLUDED = re.compile("-(?!-|h$)")
 _HELD = {"maintenance": "maintenance", "pending_until": "pending"}
-_LINKS = {
+LINKS = {
     "parent": "the parent {} is down",
     "host": "the host {} is down",
     "cause": "the rule {} names the cause",
@@ -296,7 +296,7 @@ def _group(alarm: Mapping[str, Any]) -> str:
     if not found:
         return ""
     place = f"{found['alarms']} behind it" if "alarms" in found else f"behind {found['name']}"
-    return f"{place}: {_LINKS[found['by']].format(found['detail'])}"
+    return f"{place}: {LINKS[found['by']].format(found['detail'])}"
 
 
 def _cut_lines(text: str, width: int) -> str:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import argparse
 import json
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import datetime
 from typing import Any
 from urllib.parse import quote
 
@@ -12,10 +14,15 @@ import msgspec
 
 from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json, table
 from canopsis.cli.daily.alarms import cut
+from canopsis.cli.daily.maintenance import times
+from canopsis.cli.daily.why.command import ALARM, alarm_named
+from canopsis.cli.daily.why.texts import Wording
 from canopsis.core.config.items import USUAL_KIND, item_of, kind_names
 from canopsis.core.config.yaml_text import yaml_of
+from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ADDED, DeclaredKind, Rule
+from canopsis.core.why.trial import Told
 from canopsis.ops.client import config
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import pages
@@ -29,6 +36,7 @@ canopsis rules show owners               one rule as YAML, with its counts and l
 canopsis rules apply rules.yml more/     create or replace rules (YAML or JSON; - for standard input)
 canopsis rules try rules.yml --event event.json        dry run, together with the saved rules
 canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored event, without the saved rules
+canopsis rules try ops.yml --alarm web1/disk --at "sunday 03:00"   who would be told of an alarm, and when
 canopsis rules delete owners
 canopsis rules list --kind table         lookup tables
 canopsis rules list --kind notification-rule           notification rules
@@ -86,11 +94,15 @@ def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParser
 def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:
     verbs = add_verbs(parse, first)
     if first == FIRST:
-        _add_try(verbs.add_parser("try", help="show what rules would do to events, without changing anything"))
+        _add_try(
+            verbs.add_parser("try", help="show what rules would do to events or alarms, without changing anything")
+        )
     args = parse.parse_args(argv)
     if args.verb == "try" and len(_tried(args)) != 1:
         ways = [f"--{kind.tried_on} FILE" for kind in KINDS.values() if kind.tried_on]
-        parse.error(f"give the input for the dry run: {', '.join(ways)} or --stored EVENT_ID")
+        parse.error(f"give the input for the dry run: {', '.join(ways)}, --stored EVENT_ID or --alarm ALARM")
+    if args.verb == "try" and args.at and not args.alarm:
+        parse.error("--at is for notification rules: give it together with --alarm")
     return args
 
 
@@ -102,6 +114,8 @@ def _add_try(attempt: argparse.ArgumentParser) -> None:
             told = f"{kind.tried_on}s to try each {kind.noun or kind.name} on"
             attempt.add_argument(f"--{kind.tried_on}", action="append", default=[], metavar="FILE", help=told)
     attempt.add_argument("--stored", action="append", default=[], metavar="EVENT_ID", help="try it on a stored event")
+    attempt.add_argument("--alarm", action="append", default=[], help=f"try notification rules on {ALARM}")
+    attempt.add_argument("--at", metavar="TIME", help="with --alarm: at this time, such as 22:00 or 'sunday 03:00'")
     attempt.add_argument("--alone", action="store_true", help="ignore the saved rules")
     attempt.add_argument("--json", action="store_true", help="print JSON")
 
@@ -206,10 +220,30 @@ def _tell(args: argparse.Namespace, results: Mapping[str, tuple[bool, str]]) -> 
 def _tried(args: argparse.Namespace) -> set[str]:
     """Return the kinds of rules that are to be tried, as what they are tried on tells."""
     given = {kind.name for kind in KINDS.values() if kind.tried_on and getattr(args, kind.tried_on)}
-    return given | {FIRST} if args.stored else given
+    return given | {name for name, ids in ((FIRST, args.stored), (notification.KIND.name, args.alarm)) if ids}
+
+
+def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
+    name, now = notification.KIND.name, time.time()
+    rules = [document for file in args.files for kind, document in rules_in(file, name) if kind == name]
+    named = {alarm_named(api, each): each for each in args.alarm}
+    wish = {"rules": rules, "alarm_ids": [*named], "alone": args.alone}
+    if args.at:
+        local = datetime.fromtimestamp(now)
+        wish["at"] = times.read(args.at, "--at", local, local).astimezone()
+    found = api.data("POST", f"{_path(name)}/try", _json(wish))
+    if args.json:
+        show_json(found)
+        return DONE
+    told = msgspec.convert(found, list[Told])
+    for alarm_id, given in named.items():
+        say(Wording(now).trial(given, [each for each in told if each.alarm_id == alarm_id]))
+    return DONE
 
 
 def _try(api: Api, args: argparse.Namespace) -> int:
+    if args.alarm:
+        return _try_on_alarms(api, args)
     (tried,) = map(KINDS.__getitem__, _tried(args))
     given = [pair for name in args.files for pair in rules_in(name)]
     files = getattr(args, tried.tried_on)

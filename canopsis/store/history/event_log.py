@@ -71,6 +71,19 @@ def outcomes(db: Store, event_ids: Sequence[str], timestamp: float) -> dict[str,
     return {head.event_id: head.outcome for head in heads if head.event_id in wanted}
 
 
+def trails(db: Store, entity_id: str, named: Iterable[Named]) -> dict[str, list[Decision]]:
+    """Return what was decided about those of these events of an entity that are stored, by id. Raises StoreError."""
+    wanted = {event_id: segments.hours_of_id(event_id, timestamp) for event_id, timestamp in named}
+    needle = segments.needle("entity_id", entity_id)
+    return {
+        event.event_id: group.trail.get(event.event_id, [])
+        for segment in _with_ids(db, _keys(wanted))
+        for group in segments.raw_groups(segment)
+        for event in segments.events(group, needle)
+        if event.event_id in wanted
+    }
+
+
 def _keys(wanted: Mapping[str, tuple[int, ...]]) -> set[int]:
     return {segments.id_key(hour, event_id) for event_id, hours in wanted.items() for hour in hours}
 

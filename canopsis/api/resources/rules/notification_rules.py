@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Annotated, Any
 
@@ -20,9 +20,13 @@ from canopsis.api.http.responses import many
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import standing_alert
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
-from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule import Time, parse
 from canopsis.core.rules.rule_set import RuleSet
-from canopsis.errors import InputError, RequestError, RuleFailure
+from canopsis.core.rules.timing import maintenance_window
+from canopsis.core.schedules.durations import LONGEST
+from canopsis.core.why.forecast import as_at
+from canopsis.core.why.trial import Hearing, Told, began, tried
+from canopsis.errors import InputError, RequestError
 from canopsis.notifiers.notifier import notifiers
 from canopsis.store import alarms
 from canopsis.store.mongo.operations import Document
@@ -74,30 +78,50 @@ class RuleTrial(TrialBody, kw_only=True):
             max_length=MOST_TRIED, description="Ids of open or resolved alarms; empty: only validate the rules."
         ),
     ] = msgspec.field(default_factory=list)
-
-
-class Told(msgspec.Struct, omit_defaults=True):
-    """The message that a rule would send when one of ``on`` happens, or the ``failure`` that prevents it."""
-
-    alarm_id: str
-    rule: str
-    on: list[str]
-    subject: str = ""
-    body: str = ""
-    failure: str = ""
+    at: Annotated[
+        Time | None, msgspec.Meta(description="Try the alarms, as they are now, at this time; empty: now.")
+    ] = None
 
 
 def _try(call: Call, found: RuleSet[NotificationRule, Telling]) -> list[Told]:
     trial: RuleTrial = call.body
     for rule in trial.rules:
         demand_settings(parse(NotificationRule, rule))
-    alerts = [standing_alert(alarm) for alarm in _alarms(call, trial.alarm_ids)]
-    return [_told(each.act, alert) for alert in alerts for each in found.matching(alert, call.now)]
+    return [
+        told
+        for hearing in _hearings(call, trial)
+        for told in tried([*found.matching_ever(standing_alert(hearing.alarm))], hearing)
+    ]
 
 
 TrialRoute(KIND, RuleTrial, Told, _try).declare(
-    resource, "Show which rules match alarms now, and the messages they would send; nothing is sent."
+    resource, "Show how alarms pass the stages of the rules that match them, and who would be told; nothing is sent."
 )
+
+
+def _hearings(call: Call, trial: RuleTrial) -> Iterator[Hearing]:
+    now = call.now
+    at = now if trial.at is None else trial.at.timestamp()
+    if trial.at is not None and abs(at - now) > LONGEST:
+        raise InputError("at", trial.at.isoformat(), "a time within a year of now")
+    if not trial.alarm_ids:
+        return
+    named, people = _alarms(call, trial.alarm_ids), directory(call)
+    wanted = sorted({each.cause.alarm_id for each in named if each.cause is not None})
+    causes = {each.id: each for each in call.ask(alarms.by_ids, wanted)} if wanted else {}
+    for alarm in named:
+        cause = None if alarm.cause is None else causes.get(alarm.cause.alarm_id)
+        # At an earlier time, the problem is as old as it is now.
+        since = began(alarm) + min(0.0, at - now)
+        if trial.at is None:
+            yield Hearing(alarm, cause, people, since, at)
+        else:
+            yield Hearing(_then(call, alarm, at), cause and _then(call, cause, at), people, since, at)
+
+
+def _then(call: Call, alarm: Alarm, at: float) -> Alarm:
+    mark = maintenance_window.covering(call.rules(maintenance_window.KIND), alarm, at)
+    return msgspec.structs.replace(as_at(alarm, at), maintenance=mark)
 
 
 def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
@@ -106,16 +130,6 @@ def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
         if name not in found:
             raise InputError("alarm_ids", name, "ids of alarms; GET /api/v1/alarms lists them")
     return [found[name] for name in alarm_ids]
-
-
-def _told(telling: Telling, alert: Mapping[str, Any]) -> Told:
-    on, rule = telling.rule.on, telling.rule.id
-    steps = [{"type": word} for word in on]
-    try:
-        message = telling.message("", {**alert, "steps": steps})
-    except RuleFailure as error:
-        return Told(alert["alarm_id"], rule, on, failure=str(error))
-    return Told(alert["alarm_id"], rule, on, message.subject, message.text)
 
 
 @resource.post(

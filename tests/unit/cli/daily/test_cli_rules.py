@@ -221,7 +221,7 @@ def test_mappers_are_listed_and_tried_on_payloads(api, capsys, tmp_path):
 def test_try_wants_what_one_kind_is_tried_on(api, capsys, words):
     with pytest.raises(SystemExit):
         rules.main(["try", *words])
-    assert "--event FILE, --payload FILE or --stored EVENT_ID" in capsys.readouterr().err
+    assert "--event FILE, --payload FILE, --stored EVENT_ID or --alarm ALARM" in capsys.readouterr().err
     assert api.asked == []
 
 

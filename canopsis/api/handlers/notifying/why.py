@@ -1,0 +1,138 @@
+"""``GET /alarms/ID/why``: reads what the engines have left anyway, by indexes, and has it summed up."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal, cast
+
+import msgspec
+from flask import Response
+
+from canopsis.api.auth import Identity
+from canopsis.api.handlers.notifying.references import directory
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.responses import one
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.notifying.notice import Notice
+from canopsis.core.notifying.rounds import Round
+from canopsis.core.notifying.wording import name_of
+from canopsis.core.rules.notification import BY_HAND, KIND
+from canopsis.core.rules.timing import delay, flapping
+from canopsis.core.why import rules_met
+from canopsis.core.why.explanation import Delivery, EventTrail, Why
+from canopsis.core.why.findings import Finding, log_of
+from canopsis.core.why.forecast import forecast
+from canopsis.core.why.summary import Record, folded_by
+from canopsis.store import alarms, notices, notifications
+from canopsis.store.history import event_log
+from canopsis.store.outbox import about_alarm
+
+MOST_UNMATCHED = 50
+
+_ALARM = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
+
+
+def declare(resource: Resource) -> None:
+    """Add the route to the resource of notifications, whose right it needs."""
+    summary = "Show who was told of an alarm, who was not and why, who is next, and which rules it met."
+    facts = {"segments": _ALARM.segments, "bounded": True, "answer": Why, "answers": {404: _ALARM.none}}
+    resource.get("/alarms/<alarm_id>/why", summary, **facts)(why)
+
+
+def why(call: Call) -> Response:
+    """Explain an alarm, open or resolved."""
+    return one(_Inquiry(call, msgspec.convert(_ALARM.find(call), Alarm)).answer())
+
+
+class _Inquiry:
+    """What is read for one answer. The cause counts within the caller's scope, by the rules that folded into it."""
+
+    def __init__(self, call: Call, alarm: Alarm) -> None:
+        self._call, self._alarm, self._now = call, alarm, call.now
+        self._rules = call.rules(KIND)
+        causes = [] if alarm.cause is None else call.ask(alarms.by_ids, [alarm.cause.alarm_id])
+        self._causes = [each for each in causes if call.reaches(each.entity_id)]
+        self._through = "" if alarm.cause is None else alarm.cause.name
+        self._is_cause_hidden = len(self._causes) < len(causes)
+        found = call.ask(notices.of_alarms, [alarm.id, *(each.id for each in self._causes)])
+        self._own = [each for each in found if each.alarm_id == alarm.id]
+        self._folding = {*folded_by(self._own)}
+        self._of_cause = [each for each in found if each.alarm_id != alarm.id]
+
+    def answer(self) -> Why:
+        alarm, alerts = self._alarm, rules_met.alerts_of(self._alarm)
+        met = {each.rule.id: each for alert in alerts for each in self._rules.matching_ever(alert)}
+        (messages, is_cut), events = self._messages(), self._events()
+        own = {each.rule: each for each in self._own}
+        record = Record(alarm, self._now, met, own, events, messages, self._foreseen())
+        matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
+        others = [] if "rules" in withheld else [each for each in self._rules.rules if each.rule.id not in matching]
+        return Why(
+            alarm_id=alarm.id,
+            display_name=alarm.display_name,
+            name=name_of(alerts[0]),
+            state=alarm.state,
+            open=alarm.open,
+            created=alarm.created,
+            told=record.told(),
+            held=record.held(),
+            next=record.next(),
+            matching=sorted(matching),
+            unmatched=[rules_met.missed(each.rule, alerts[-1]) for each in others[:MOST_UNMATCHED]],
+            unmatched_total=len(others),
+            timing=rules_met.timing_of(alarm, self._timing_rules(), self._now),
+            cause=alarm.cause,
+            followers=alarm.followers,
+            events=[] if "events" in withheld else events,
+            log=self._log(),
+            messages=messages,
+            incomplete=is_cut or alarm.created < self._now - notifications.KEPT,
+            withheld=withheld,
+        )
+
+    def _timing_rules(self) -> TimingRules:
+        return TimingRules(flapping=self._call.rules(flapping.KIND), delays=self._call.rules(delay.KIND))
+
+    def _events(self) -> list[EventTrail]:
+        events = rules_met.events_of(self._alarm)
+        named = [(each.event_id, each.t) for each in events]
+        return rules_met.with_trails(events, self._call.ask(event_log.trails, self._alarm.entity_id, named))
+
+    def _messages(self) -> tuple[list[Delivery], bool]:
+        found, is_cut = self._call.ask(about_alarm.deliveries, self._alarm.id)
+        for cause in self._causes:
+            more, is_cut_too = self._call.ask(about_alarm.deliveries, cause.id, self._folding)
+            found += [msgspec.structs.replace(each, through=self._through) for each in more]
+            is_cut |= is_cut_too
+        return sorted(found, key=lambda each: each.created), is_cut
+
+    def _log(self) -> list[Finding]:
+        own = [found for each in self._own for found in log_of(each)]
+        more = [found for each in self._of_cause if each.rule in self._folding for found in log_of(each, self._through)]
+        return sorted([*own, *more], key=lambda each: each.t)
+
+    def _foreseen(self) -> list[Finding]:
+        call, alarm = self._call, self._alarm
+        waiting = [each for each in self._own if not each.over]
+        if not waiting:
+            return []
+        rules = {each.rule.id: each for each in self._rules.rules if each.rule.to}
+        known = {each.id: each for each in (alarm, *self._causes)}
+        by_id = {each.id: each for each in (*waiting, *self._of_cause)}
+        return forecast(Round(rules, directory(call), self._now, None, known, by_id, self._members(waiting)), alarm)
+
+    def _members(self, waiting: Sequence[Notice]) -> dict[str, dict[str, list[str]]]:
+        """Return what is folded into the notices of a cause; behind one, only the alarm itself is of interest."""
+        return self._call.ask(notices.members, [each.id for each in waiting]) if self._alarm.followers else {}
+
+    def _withheld(self) -> list[Literal["cause", "events", "rules"]]:
+        roles, identity = self._call.site.roles, cast(Identity, self._call.identity)
+        events = roles.reach(identity, "events:read")
+        hidden: dict[Literal["cause", "events", "rules"], bool] = {
+            "cause": self._is_cause_hidden,
+            "events": events is not None and not events.holds(self._alarm.entity_id),
+            "rules": roles.reach(identity, "notification_rules:read") is not None,
+        }
+        return [name for name, is_hidden in hidden.items() if is_hidden]

@@ -1,0 +1,1 @@
+"""``canopsis why``, and the words that the trial of notification rules shares with it."""

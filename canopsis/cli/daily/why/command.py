@@ -1,0 +1,64 @@
+"""``canopsis why``: who was told of an alarm, who was not and why, and who is next."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Sequence
+
+import msgspec
+
+from canopsis.cli.common import DONE, command, parser, say, show_json
+from canopsis.cli.daily.why.texts import Wording
+from canopsis.core.alarms.change import DISPLAY_NAME
+from canopsis.core.entities.entity import id_of
+from canopsis.core.why.explanation import Why
+from canopsis.errors import SiteError
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.configuration.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis why web1/disk       the newest alarm of a service, open or resolved
+canopsis why sw-par-01       the same for a host
+canopsis why K7QX-27AB       an open alarm by its name; an id finds a resolved one too
+canopsis why web1/disk --json | jq .told
+"""
+
+ALARM = "the id or name of an alarm, or HOST or HOST/SERVICE for their newest alarm"
+
+_ID = re.compile("[0-9a-f]{32}")
+_MOST_SLASHES = 8
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis why``; return its exit code."""
+    parse = parser("canopsis why", "Show who was told of an alarm, who was not and why, and who is next.", EXAMPLES)
+    parse.add_argument("alarm", metavar="ALARM", help=ALARM)
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    api = Api(client(Prefix.find()))
+    (found,) = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/why")
+    if args.json:
+        show_json(found)
+    else:
+        say(Wording(time.time()).why(msgspec.convert(found, Why)))
+    return DONE
+
+
+def alarm_named(api: Api, given: str) -> str:
+    """Return the id of the alarm that somebody means: see ``ALARM``. Raises SiteError."""
+    key = given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given if _ID.fullmatch(given) else ""
+    if key and (answer := api.call("GET", f"{PREFIX}/alarms/{key}")).good:
+        return str(answer.json()["data"][0]["_id"])
+    # Both names may have slashes of their own.
+    cuts = [place for place, letter in enumerate(given) if letter == "/"][:_MOST_SLASHES]
+    for entity in (*(id_of(given[:cut], given[cut + 1 :]) for cut in cuts), id_of(given)):
+        for alarm in api.data("GET", f"{PREFIX}/alarms", query={"entity_id": entity, "show": "all", "limit": 1}):
+            return str(alarm["_id"])
+    raise SiteError(
+        f"there is no alarm {given!r}: give {ALARM}. canopsis alarms --show all WORD finds alarms. If an event should"
+        " have opened one, canopsis rules list shows what the event filter drops, and canopsis dead-letters list what"
+        " was refused"
+    )

@@ -1,0 +1,1 @@
+"""What an alarm has led to, and what it would lead to: for people who ask why."""

@@ -1,0 +1,226 @@
+"""The trial of notification rules, the forecast, and the summary of what an alarm led to."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+import msgspec
+import pytest
+
+from canopsis.core.alarms.alarm import Alarm, Cause, Maintenance, Mark, Muted, Silence, Snoozed, Step, Unstable
+from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.events.envelope import Decision
+from canopsis.core.notifying.notice import Entry, Notice
+from canopsis.core.notifying.rounds import Round
+from canopsis.core.notifying.stages import STAGES, Verdict
+from canopsis.core.notifying.who import Directory
+from canopsis.core.rules.notification import KIND
+from canopsis.core.rules.notifying.contact import Contact
+from canopsis.core.rules.notifying.rota import Rota
+from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.timing import delay, flapping
+from canopsis.core.why import forecast as forecasts
+from canopsis.core.why import rules_met
+from canopsis.core.why.explanation import Delivery, EventTrail
+from canopsis.core.why.findings import verdict_at
+from canopsis.core.why.forecast import forecast
+from canopsis.core.why.summary import Record, folded_by
+from canopsis.core.why.trial import Hearing, began, tried
+
+NOW = datetime(2030, 1, 7, 8, 50, tzinfo=UTC).timestamp()
+"""Ten minutes before the rota is handed from Ann to Bob."""
+DIRECTORY = Directory(
+    {"chat", "pager"},
+    {name: Contact(id=name, name=name.title(), to=[f"{name}@x.org"]) for name in ("ann", "bob")},
+    {"ops": parse(Rota, {"id": "ops", "members": ["ann", "bob"], "start": "2029-12-31T09:00:00Z"})},
+)
+DIRECT = {"notifier": "webhook"}
+LATER = {"start": "2030-01-07T09:50:00Z"}
+ACKED = {"ack": Mark("eve", "", NOW)}
+PLANNED = {"maintenance": Maintenance("work", "maintenance", "", "eve", NOW + 300)}
+BEHIND = {"cause": Cause("c", "sw", "parent", "sw", "c")}
+
+
+def alarm(**fields) -> Alarm:
+    known = dict.fromkeys(("entity_id", "source_type", "connector", "connector_name"), "x")
+    known |= dict.fromkeys(("created", "updated", "last_event"), NOW - 60)
+    return Alarm(**known | {"id": "a", "component": "web", "state": 2, "status": 1} | fields)
+
+
+def rules(*given, kind=KIND):
+    found = make(kind, [{"id": f"r{n}", "pattern": {"component": "web"}} | each for n, each in enumerate(given)], {})
+    assert found.refused == ()
+    return found
+
+
+def trial(*given, leader=None, **fields):
+    return list(tried(rules(*given).rules, Hearing(alarm(**fields), leader, DIRECTORY, NOW - 60, NOW)))
+
+
+def said(found):
+    return [f"{each.t - NOW:.0f} {' '.join(each.happened) or each.reason} {each.detail}".strip() for each in found]
+
+
+def step(kind, value=2, t=0.0, e="e", message=""):
+    return Step(kind, t, "", message, value, e)
+
+
+def test_a_trial_follows_the_escalations_through_a_handover_and_a_gap():
+    steps = [{"after": "15m", "to": ["rota:ops/3", "chat"]}, {"after": "2d", "to": ["pager"]}]
+    (found,) = trial({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
+    assert [(each.stage, each.passed) for each in found.stages] == [(name, True) for name in STAGES]
+    assert said(found.plan) == [
+        "0 opened ann@x.org",
+        "300 reminder ann@x.org",
+        "900 opened bob@x.org",
+        "900 gap rota:ops/3",
+        "900 escalation chat",
+        "173700 escalation pager",
+    ]
+    assert (found.plan[0].people, found.subject) == (("Ann",), "[critical] web: opened")
+    assert "for: Ann" in found.body
+
+
+@pytest.mark.parametrize(
+    ("rule", "fields", "holding", "plan"),
+    [
+        ({"to": ["chat"]}, PLANNED, {"maintenance": "maintenance"}, ["300 opened chat"]),
+        ({"to": ["chat"]}, ACKED, {"handled": "acknowledged"}, []),
+        ({"to": ["chat"]}, {"snooze": Snoozed("eve", "", 0, NOW + 90)}, {"handled": "snoozed"}, ["90 opened chat"]),
+        ({"to": ["chat"], "after": "3m"}, {}, {"lasts": "young"}, ["120 opened chat"]),
+        ({"to": ["chat"]}, {"open": False}, {"lasts": "ok"}, []),
+        ({"to": ["chat"]} | LATER, {}, {"schedule": "off_hours"}, ["3600 opened chat"]),
+        ({"to": ["chat"]} | LATER, ACKED, {"handled": "acknowledged", "schedule": "off_hours"}, []),
+        ({"to": ["alarm:team"]}, {}, {"who": "unknown"}, ["0 unknown alarm:team"]),
+        ({"to": ["chat"], "on": ["ack"]}, ACKED, {}, ["0 ack chat"]),
+        ({"to": ["chat"], "on": ["ack"]}, {"pending_until": NOW + 9}, {"lasts": "pending"}, []),
+        (DIRECT, ACKED, {}, ["0 told webhook"]),
+        (DIRECT, BEHIND, {}, ["0 told webhook"]),
+        (DIRECT, PLANNED, {"maintenance": "maintenance"}, []),
+        (DIRECT, {"muted": Muted(2, 3)}, {"lasts": "unstable"}, []),
+    ],
+)
+def test_each_stage_says_why_it_holds_an_alarm_back(rule, fields, holding, plan):
+    (found,) = trial(rule, **fields)
+    *before, outbox = found.stages
+    assert {each.stage: each.verdicts[0].reason for each in before if not each.passed} == holding
+    assert (said(found.plan), outbox.passed) == (plan, not holding)
+    assert bool(found.subject) == ("schedule" not in holding)
+
+
+def test_a_follower_is_told_through_its_cause_unless_that_is_handled():
+    (found,) = trial({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
+    assert (said(found.stages[5].verdicts), said(found.plan)) == (["0 folded sw"], ["0 opened chat"])
+    assert (found.plan[0].through, found.subject) == ("sw", "[critical] sw: opened")
+    (found,) = trial({"to": ["chat"]}, leader=alarm(id="c", component="sw", **ACKED), **BEHIND)
+    assert (said(found.plan), found.stages[-1].passed) == (["0 acknowledged eve"], False)
+
+
+def test_two_rules_tell_a_receiver_once_and_a_template_may_fail():
+    _, second, third = trial({"to": ["chat"]}, {"to": ["chat"]}, {"to": ["chat", "pager"], "body": "{{ nothing }}"})
+    assert (second.stages[5].passed, said(second.stages[5].verdicts), second.plan) == (False, ["0 twice chat"], [])
+    assert (third.stages[5].passed, said(third.plan)) == (True, ["0 opened pager"])
+    assert "undefined" in third.failure
+
+
+def test_a_problem_began_when_the_alarm_last_left_ok():
+    steps = [step("stateinc", 1, 10), step("statedec", 0, 20), step("stateinc", 1, 30), step("stateinc", 2, 40)]
+    assert (began(alarm(steps=steps)), began(alarm(steps=steps[:1]))) == (30, NOW - 60)
+
+
+def test_a_forecast_changes_no_notice_and_has_an_end(monkeypatch):
+    (ready,) = rules({"to": ["chat"], "escalate": [{"after": "1m", "to": ["pager"]}] * 5}).rules
+    notice = Notice(id="a/r0", rule="r0", alarm_id="a", armed=True, since=0.0, told=["chat"], level_at=NOW - 10)
+    before = msgspec.json.encode(notice)
+    monkeypatch.setattr(forecasts, "MOST_ROUNDS", 3)
+    found = forecast(Round({"r0": ready}, DIRECTORY, NOW, None, {"a": alarm()}, {notice.id: notice}, {}), alarm())
+    assert said(found) == ["50 escalation pager", "110 escalation pager"]
+    assert msgspec.json.encode(notice) == before
+
+
+def message(t, receiver="", rule="r0"):
+    facts = {"happened": [], "state": "sent", "attempts": 1}
+    return Delivery(notification_id=f"{rule}{receiver}{t}", rule=rule, t=t, created=t, receiver=receiver, **facts)
+
+
+def record(*, decided=(), messages=(), notice=None, foreseen=(), matches=True, **fields):
+    events = [
+        EventTrail("e", NOW - 30, [], [Decision("notification", what, "r0", "…", code)]) for what, code in decided
+    ]
+    met = {"r0": rules(DIRECT).rules[0]} if matches else {}
+    return Record(alarm(**fields), NOW, met, {"r0": notice} if notice else {}, events, messages, foreseen)
+
+
+@pytest.mark.parametrize(
+    ("facts", "held"),
+    [
+        ({}, ["0 idle"]),
+        (PLANNED, ["0 maintenance work"]),
+        ({"messages": [message(NOW)]}, []),
+        ({"decided": [("held", "pending"), ("told", "")]}, []),
+        ({"decided": [("met", "")]}, ["0 unseen"]),
+        ({"decided": [("met", "")], "open": False}, []),
+        ({"decided": [("held", "maintenance")]} | PLANNED, ["-30 maintenance work"]),
+        ({"decided": [("held", "off_hours")], "matches": False}, ["-30 off_hours"]),
+        ({"decided": [("held", "pending")], "messages": [message(NOW - 5)]}, []),
+        ({"decided": [("held", "unstable")], "messages": [message(NOW - 40)]}, ["-30 unstable"]),
+    ],
+)
+def test_a_rule_without_a_notice_says_why_it_is_silent(facts, held):
+    found = record(**facts)
+    assert (said(found.held()), found.matching()) == (held, ["r0"])
+
+
+def test_a_notice_says_what_holds_it_now_and_whom_it_missed():
+    def notice(*reasons, **fields):
+        log = [Entry(NOW - 9, Verdict(each)) for each in reasons]
+        return Notice(id="a/r0", rule="r0", alarm_id="a", log=log, **fields)
+
+    soon = [verdict_at("r0", NOW, Verdict("snoozed")), verdict_at("r0", NOW + 5, Verdict("told"))]
+    found = record(notice=notice("young", "gap", "gap", "told"), foreseen=soon)
+    assert (said(found.held()), said(found.next())) == (["-9 gap", "0 snoozed"], ["5 told"])
+    assert said(record(notice=notice("young", "ok")).held()) == ["-9 ok"]
+    assert record(notice=notice("told", "ok", told=["chat"])).held() == []
+    assert (list(folded_by([notice("folded", "ok")])), list(folded_by([notice("ok")]))) == (["r0"], [])
+
+
+def test_the_summary_has_the_first_and_the_latest_message_to_each_receiver():
+    sent = [message(1, "chat"), message(2, "chat", "r1"), message(3, "chat"), message(4), message(5, rule="r1")]
+    assert [each.t for each in record(messages=sent).told()] == [1, 3, 4, 5]
+
+
+def test_an_alarm_that_is_over_meets_rules_as_it_was():
+    steps = [step("stateinc", 1), step("stateinc", 2), step("statedec", 1), step("statedec", 0)]
+    assert [each["state"] for each in rules_met.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
+    (alert,) = rules_met.alerts_of(alarm(steps=steps))
+    (ready,) = rules(DIRECT | {"pattern": {"component": "db", "state": 2, "team": "x"}}).rules
+    assert rules_met.missed(ready.rule, alert).fields == ["component", "team"]
+
+
+def test_the_first_event_and_the_newest_are_shown():
+    steps = [step("statecounter", e=""), *(step(kind, e=str(n)) for n in range(30) for kind in ("ack", "comment"))]
+    found = rules_met.with_trails(rules_met.events_of(alarm(steps=steps)), {"0": []})
+    assert [each.event_id for each in found] == ["0", *map(str, range(11, 30))]
+    assert (found[0].steps, found[0].trail, found[1].trail) == (["ack", "comment"], [], None)
+
+
+def test_windows_and_timing_rules_mark_an_alarm_have_ended_or_match():
+    def timing(around, **fields):
+        found = rules_met.timing_of(alarm(**fields), around, NOW)
+        return [f"{each.kind} {each.rule} {each.effect}" for each in found]
+
+    delays = rules({"resolve_delay": "1m"}, {"problem_delay": "1m"}, {"problem_delay": "2m"}, kind=delay.KIND)
+    around = TimingRules(delays=delays, flapping=rules({}, kind=flapping.KIND))
+    assert timing(around, pending_until=NOW + 1) == [
+        *(f"delay-rule {each}" for each in ("r0 matches", "r1 marks", "r2 matches")),
+        "flapping-rule r0 matches",
+    ]
+    steps = [step("pbhenter", message="old: a: b"), step("ack"), step("pbhenter", message="work")]
+    marks = PLANNED | {"unstable": Unstable(3, "f", NOW), "silence": Silence(0, "s", 0, "")}
+    assert timing(TimingRules(), steps=steps, **marks) == [
+        "maintenance-window work marks",
+        "flapping-rule f marks",
+        "silence-rule s marks",
+        "maintenance-window old ended",
+    ]
