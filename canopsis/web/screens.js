@@ -27,7 +27,7 @@ export const SCREENS = [
   { name: "maintenance", title: "Maintenance", path: "/api/v1/maintenance-windows", columns: "reason status period repeat type covers requested_by", view: Maintenance },
   { name: "on-call", title: "On call", path: "/api/v1/on-call", view: OnCall },
   { name: "event-filters", title: "Event filter", group: "Rules", path: "/api/v1/event-filters", columns: "id enabled priority type description counts.matched counts.dropped counts.failed updated" },
-  { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority notifier on description counts.matched counts.failed updated" },
+  { name: "notification-rules", title: "Notifications", group: "Rules", path: "/api/v1/notification-rules", columns: "id enabled priority to notifier on description counts.matched counts.failed updated" },
   { name: "silence-rules", title: "Silence", group: "Rules", path: "/api/v1/silence-rules", columns: "id enabled priority watch after state description updated" },
   { name: "heartbeats", title: "Heartbeats", group: "Rules", path: "/api/v1/heartbeats", columns: "id enabled every grace last_call overdue component state description", about: HeartbeatCall },
   { name: "flapping-rules", title: "Flapping", group: "Rules", path: "/api/v1/flapping-rules", columns: "id enabled priority changes within shorter_than description updated" },

@@ -74,6 +74,8 @@ class NotificationRule(Rule, kw_only=True):
     on: Annotated[
         list[Happening],
         msgspec.Meta(title="Notify when", description="Any of these happens to an alarm.", min_length=1, max_length=50),
+        # A schema leaves out what a factory makes, and a form would show nothing chosen.
+        msgspec.Meta(extra_json_schema={"default": [*USUALLY_ON]}),
     ] = msgspec.field(default_factory=lambda: [*USUALLY_ON])
     to: Annotated[list[str], msgspec.Meta(description=ADDRESSES, max_length=MOST_ADDRESSES)] = msgspec.field(
         default_factory=list

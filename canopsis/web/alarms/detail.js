@@ -6,6 +6,7 @@ import { brief, exact, t, title } from "../base/text.js";
 import { worded } from "../forms/control.js";
 import { shown, State, STATES, statusOf } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
+import { Why } from "../why/section.js";
 import { act, actions, isMissing } from "./actions.js";
 import { InDetails } from "./causes/parts.js";
 import { marks } from "./columns.js";
@@ -58,6 +59,7 @@ function Known({ alarm }) {
     <${Explained} alarm=${alarm} />
     <pre class="output">${alarm.output}${alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
+    <${Why} alarm=${alarm} />
     <${Steps} alarm=${alarm} />
     <h3>${t("Properties")}</h3>
     <dl>${FACTS.filter((name) => shown(name, alarm[name]) !== "").map((name) => html`<dt>${title(name)}</dt><dd>${shown(name, alarm[name])}</dd>`)}</dl>

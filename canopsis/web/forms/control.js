@@ -3,6 +3,7 @@ import { html, useEffect, useState } from "../base/html.js";
 import { resolved } from "../base/document.js";
 import { span, t } from "../base/text.js";
 import { STATES, STATUSES, statusOf } from "../ui/format.js";
+import { Addresses } from "./addresses.js";
 import { expectYaml } from "./source.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -76,6 +77,7 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
     const choices = listed.map(String).includes(given) ? listed : [given, ...listed];
     return html`<select ...${props}>${choices.map((/** @type {any} */ each) => html`<option value=${String(each)}>${schema["x-labels"]?.get(each) ?? worded(name, each)}</option>`)}</select>`;
   }
+  if (kind === "lines" && schema["x-addresses"]) return html`<${Addresses} input=${props} change=${change} />`;
   if (kind === "lines" || kind === "source" || LONG.includes(name)) {
     const rows = Math.min(MOST_ROWS, Math.max(LONG.includes(name) ? 6 : 3, given.split("\n").length));
     return html`<textarea ...${props} rows=${rows} class=${kind === "lines" ? kind : "source"} spellcheck="false" onFocus=${kind === "source" ? expectYaml : undefined}></textarea>`;

@@ -29,7 +29,7 @@ function kindOf(schema) {
   if (schema.type === "string") return schema.format === "date-time" ? "moment" : "text";
   if (schema.type === "array") {
     const items = resolved(schema.items ?? {});
-    if (items.discriminator) return "list";
+    if (items.discriminator || schema["x-item"]) return "list";
     if (items.type === "string") return items.enum ? "ticks" : "lines";
   }
   return schema.type || schema.anyOf ? WHOLE : "any";
@@ -39,17 +39,18 @@ function kindOf(schema) {
 export const fieldsOf = (schema) => Object.entries(schema.properties ?? {}).map(([name, each]) => [name, resolved(/** @type {Schema} */ (each))]);
 
 /**
- * Returns the fields that a form asks for as it is: some are only for a certain type, or only beside another field.
+ * Returns the fields that a form asks for as it is: some are only for a certain type, beside another field, or without one.
  * @param {Schema} schema @param {Drafts} drafts
  */
 export const askedOf = (schema, drafts) =>
-  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && (!each["x-with"] || [each["x-with"]].flat().some((other) => drafts[other]?.given)));
+  fieldsOf(schema).filter(([, each]) => applies(each, (other) => drafts[other]?.given) && !drafts[each["x-without"]]?.given && (!each["x-with"] || [each["x-with"]].flat().some((other) => drafts[other]?.given)));
 
 /**
- * Returns the schema of an item of a type, without the type itself.
+ * Returns the schema of an item of a type, without the type itself. The items of a list with `x-item` have no type.
  * @param {Schema} schema of the list @param {string} type
  */
 export function variantOf(schema, type) {
+  if (!schema.items.discriminator) return resolved(schema.items);
   const { mapping, propertyName } = schema.items.discriminator;
   const { [propertyName]: _, ...properties } = resolved({ $ref: mapping[type] }).properties;
   return { ...resolved({ $ref: mapping[type] }), properties };
@@ -136,7 +137,7 @@ function valueOf(schema, { kind, given }, field) {
   if (kind === "days") return given.some(Boolean) ? given.filter(Boolean) : undefined;
   if (kind === "conditions") return given.some((/** @type {pattern.Row} */ each) => each.field) ? pattern.patternOf(given, schema["x-fields"], field) : undefined;
   if (kind === "list") {
-    const items = given.map((/** @type {any} */ each, /** @type {number} */ place) => ({ type: each.type, ...valuesOf(variantOf(schema, each.type), each.fields, `${field}[${place}].`) }));
+    const items = given.map((/** @type {any} */ each, /** @type {number} */ place) => ({ ...(each.type && { type: each.type }), ...valuesOf(variantOf(schema, each.type), each.fields, `${field}[${place}].`) }));
     return items.length ? items : undefined;
   }
   if (given === "" || (kind !== "text" && !given.trim())) return undefined;

@@ -28,10 +28,15 @@ export function Fields({ schema, drafts, change, wrong, first = false }) {
       required=${schema.required?.includes(name) ?? false} wrong=${wrong && owner && owner.name === shown ? { ...wrong, field: owner.rest } : null}
       change=${(/** @type {Draft} */ draft) => change({ ...drafts, [name]: draft })} />`;
   };
-  const folded = asked.filter(([, each]) => each["x-folded"]);
+  // A field names its fold, or is in that of the form.
+  const foldOf = (/** @type {[string, Schema]} */ [, each]) => (each["x-folded"] === true ? schema["x-fold"] : each["x-folded"]);
+  const folded = (/** @type {{title: string, shownWith: string[]}} */ fold) => {
+    const own = asked.filter((each) => foldOf(each) === fold);
+    return html`<${Folded} key=${fold.title} title=${fold.title} isUsed=${fold.shownWith.some((name) => drafts[name]?.given)}
+      isWrong=${own.some(([name, each]) => (each["x-name"] ?? name) === owner?.name)}>${own.map((each) => field(each))}<//>`;
+  };
   return html`${asked.filter(([, each]) => !each["x-folded"]).map(field)}
-    ${folded.length > 0 && html`<${Folded} ...${schema["x-fold"]} isUsed=${schema["x-fold"].shownWith.some((/** @type {string} */ name) => drafts[name]?.given)}
-      isWrong=${folded.some(([name]) => name === owner?.name)}>${folded.map((each) => field(each))}<//>`}
+    ${[...new Set(asked.map(foldOf))].filter(Boolean).map(folded)}
     ${wrong && !owner && html`<p class="error" role="alert">${wrong.message}</p>`}`;
 }
 

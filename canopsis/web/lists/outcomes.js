@@ -2,9 +2,10 @@
 import { html } from "../base/html.js";
 import { number, t, title } from "../base/text.js";
 import { shown, State } from "../ui/format.js";
+import { Stages } from "../why/findings.js";
 
 /** @typedef {Record<string, any>} Item */
-/** @typedef {{rule: string, outcome: string, failure?: string, changes?: Record<string, {from: any, to: any}>}} Step */
+/** @typedef {{rule: string, outcome: string, failure?: string, tried?: Item, changes?: Record<string, {from: any, to: any}>}} Step */
 
 /** What follows from other changes. */
 const FOLLOWS = ["entity_id", "source_type", "moved_by"];
@@ -41,14 +42,16 @@ function ofEvent(outcome, subject, only) {
 function ofAlarm(told, subjects, only) {
   const alarm = subjects.find((each) => each._id === told.alarm_id) ?? {};
   /** @type {Step[]} */
-  const steps = only && told.rule !== only ? [] : [{ rule: told.rule, outcome: "", failure: told.failure }];
-  return { key: told.alarm_id, name: nameOf(alarm), state: alarm.state, outcome: told.failure ? "failed" : "notified", steps, text: told.body ?? "" };
+  const steps = only && told.rule !== only ? [] : [{ rule: told.rule, outcome: "", failure: told.failure, tried: told }];
+  const outcome = told.stages.at(-1).passed ? "notified" : "held back";
+  return { key: told.alarm_id, name: nameOf(alarm), state: alarm.state, outcome: told.failure ? "failed" : outcome, steps, text: told.body ?? "" };
 }
 
 /** @param {{step: Step}} props */
 function Did({ step }) {
   const changes = Object.entries(step.changes ?? {}).filter(([name]) => !FOLLOWS.includes(name));
   return html`<p><small>${t("Rule")}</small> ${step.rule} ${step.failure && html`<span class="error">${step.failure}</span>`}</p>
+    ${step.tried && html`<${Stages} ...${step.tried} />`}
     ${changes.length > 0 && html`<table><thead><tr><th scope="col">${t("Field")}</th><th scope="col">${t("Before")}</th><th scope="col">${t("After")}</th></tr></thead>
       <tbody>${changes.flatMap(([name, { from, to }]) => parts(name, from, to)).map(([name, from, to]) => html`<tr><td>${name.includes(".") ? name : title(name)}</td><td>${shown(name, from)}</td><td>${shown(name, to)}</td></tr>`)}</tbody></table>`}`;
 }

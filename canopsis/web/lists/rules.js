@@ -30,6 +30,7 @@ const USUAL = ["component", "resource", "state", "output", "event_type", "tags",
 const FIRST = ["id", "description", "watch", "by"];
 const LAST = ["priority", "enabled", "start", "stop", "timezone", "rrule", "exceptions"];
 const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop"] };
+const DIRECT = { title: "Or send each change at once, without a receiver", shownWith: ["notifier"] };
 
 /**
  * Returns the schema of a form for what a list has.
@@ -42,6 +43,7 @@ export async function formOf(path, schema) {
   const instead = { pattern: { pattern: { ...known.pattern, "x-fields": fieldsOf(path) } }, ...(known.notifier && (await receivers(known))) };
   // Without its empty default, the editor begins with a row to fill in.
   if (known.cause) instead.cause = { cause: { ...known.cause, default: undefined, "x-fields": fieldsOf(path) } };
+  if (known.escalate) Object.assign(instead, telling(known, instead));
   const schedule = Object.entries(known.pattern ? scheduleOf(known) : {}).map(([name, each]) => [name, { ...each, "x-folded": true }]);
   const properties = Object.entries({ ...known, ...Object.fromEntries(schedule) }).flatMap(([name, each]) => Object.entries(instead[name] ?? { [name]: each }));
   const place = (/** @type {[string, Schema]} */ [name]) => (FIRST.includes(name) ? FIRST.indexOf(name) - FIRST.length : LAST.indexOf(name) + 1);
@@ -59,6 +61,24 @@ function fieldsOf(path) {
   const usual = USUAL.filter((name) => name in known).map((name) => [name, known[name]]);
   const listed = { ...(known.state && { state: { enum: [...STATES.keys()] } }), ...(known.status && { status: { enum: [...STATUSES.keys()] } }) };
   return plain.length ? { ...Object.fromEntries(usual), ...known, ...listed } : {};
+}
+
+/**
+ * Returns the fields of a notification rule: who is told and when; a notifier only as long as nobody is named.
+ * @param {Record<string, Schema>} known @param {Record<string, Record<string, Schema>>} instead with the notifier and its settings
+ */
+function telling({ on, to, after, repeat, escalate = {} }, instead) {
+  const step = resolved(escalate.items);
+  const items = { ...step, properties: { ...step.properties, to: { ...step.properties.to, "x-addresses": true } } };
+  const direct = (/** @type {string} */ name) =>
+    Object.fromEntries(Object.entries(instead[name] ?? {}).map(([key, each]) => [key, { ...each, "x-without": "to", "x-folded": DIRECT }]));
+  const who = {
+    to: { ...to, "x-addresses": true },
+    after: { ...after, "x-with": "to" },
+    repeat: { ...repeat, title: "Remind every", "x-with": "to" },
+    escalate: { ...escalate, title: "Escalation", items, "x-with": "to", "x-item": { title: "Step {number}", label: "Add a step" } },
+  };
+  return { on: { ...who, on }, to: {}, after: {}, repeat: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
 }
 
 /**

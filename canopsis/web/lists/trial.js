@@ -38,13 +38,13 @@ export function trying(path, id) {
 
 /**
  * Has the latest events, or alarms, meet the stored rules and those given.
- * @param {string} path @param {Rule[]} rules
+ * @param {string} path @param {Rule[]} rules @param {string} [at] another time than now
  */
-async function onLatest(path, rules) {
+async function onLatest(path, rules, at) {
   const { trial, subject } = trialOf(path);
   if (!trial || !subject) return { subjects: [], outcomes: [] };
   const subjects = (await get(subject.path, { ...subject.query, limit: LATEST })).data;
-  const { data } = await post(trial.path, { rules, [subject.ids]: subjects.map((/** @type {any} */ each) => each._id) });
+  const { data } = await post(trial.path, { rules, at, [subject.ids]: subjects.map((/** @type {any} */ each) => each._id) });
   return { subjects, outcomes: data };
 }
 
@@ -63,6 +63,16 @@ export function Trial({ path }) {
 /** @param {{path: string}} props */
 function Latest({ path }) {
   const [found, setFound] = useState(/** @type {any} */ (null));
-  useEffect(() => void onLatest(path, []).then(setFound, complain), []);
-  return found && html`<${Outcomes} ...${found} />`;
+  const [at, setAt] = useState("");
+  useEffect(() => {
+    let isLatest = true;
+    onLatest(path, [], at ? new Date(at).toISOString() : undefined).then((answer) => isLatest && setFound(answer), complain);
+    return () => void (isLatest = false);
+  }, [at]);
+  // Whoever types a year passes through 0002 and 0020.
+  const typed = (/** @type {any} */ event) => event.currentTarget.validity.valid && setAt(event.currentTarget.value);
+  const year = new Date().getFullYear();
+  return html`${trialOf(path).trial?.body?.properties?.at && html`<label class="field"><span class="label">${t("Try at another time")}</span>
+      <input type="datetime-local" min="${year - 1}-01-01T00:00" max="${year + 1}-12-31T23:59" onInput=${typed} /></label>`}
+    ${found && html`<${Outcomes} ...${found} />`}`;
 }

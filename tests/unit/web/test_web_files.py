@@ -12,6 +12,8 @@ import pytest
 
 import canopsis
 from canopsis.api.http.arguments import parameters_of
+from canopsis.core.notifying.stages import REASONS, STAGES
+from canopsis.core.why.findings import SILENCES
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.entities import EntityQuery
 from canopsis.store.history.events import EventQuery
@@ -50,6 +52,13 @@ def test_every_text_is_translated(catalogue):
 def test_what_a_search_suggests_is_translated(catalogue, kind):
     suggested = [each for each in parameters_of(kind).values() if each.name not in UNNAMED]
     assert {each.description for each in suggested} - json.loads(catalogue.read_text()).keys() == set()
+
+
+def test_the_console_has_words_for_every_stage_and_reason_of_a_notification():
+    labels = re.findall(r'name: "(\w+)", label: "(.+)"', (WEB / "why" / "findings.js").read_text())
+    reasons = {name: text for name, (_, text) in REASONS.items()} | SILENCES
+    assert dict(labels[: -len(STAGES)]) == reasons
+    assert [name for name, _ in labels[-len(STAGES) :]] == [*STAGES]
 
 
 def test_the_libraries_are_those_that_the_documentation_names():

@@ -1,0 +1,90 @@
+/** What the stages of a notification rule say, in the reader's language. */
+import { html } from "../base/html.js";
+import { brief, exact, t } from "../base/text.js";
+import { worded } from "../forms/control.js";
+
+/** @typedef {{rule: string, t: number, reason: string, text: string, detail?: string, until?: number, happened?: string[], people?: string[], through?: string}} Finding */
+/** @typedef {{stage: string, passed: boolean, verdicts: Finding[]}} StageResult */
+
+const BY_HAND = "(by hand)";
+
+const REASONS = [
+  { name: "maintenance", label: "the maintenance window {detail} covers the alarm" },
+  { name: "acknowledged", label: "{detail} has acknowledged the alarm" },
+  { name: "snoozed", label: "{detail} has snoozed the alarm" },
+  { name: "cancelled", label: "{detail} has cancelled the alarm" },
+  { name: "ok", label: "the problem is over" },
+  { name: "unmatched", label: "the alarm no longer meets the conditions of the rule" },
+  { name: "pending", label: "a delay rule holds the alarm back" },
+  { name: "unstable", label: "the alarm changes too often" },
+  { name: "young", label: "the problem has not lasted long enough yet" },
+  { name: "off_hours", label: "the rule is not in force at this time" },
+  { name: "no_rule", label: "the rule is turned off or deleted" },
+  { name: "gap", label: "nobody is on call for {detail}" },
+  { name: "unknown", label: "{detail} names nobody" },
+  { name: "grouping", label: "the cause of the alarm is being looked for" },
+  { name: "folded", label: "the alarm is part of the message about {detail}" },
+  { name: "twice", label: "another rule has just told {detail}" },
+  { name: "told", label: "told: {detail}" },
+  { name: "idle", label: "nothing that the rule tells of has happened while it was in force" },
+  { name: "unseen", label: "the notification sender has not taken the alarm up yet" },
+];
+
+const STAGES = [
+  { name: "maintenance", label: "No maintenance" },
+  { name: "handled", label: "Not handled" },
+  { name: "lasts", label: "It lasts" },
+  { name: "schedule", label: "In force" },
+  { name: "who", label: "Somebody to tell" },
+  { name: "folding", label: "Its own message" },
+  { name: "outbox", label: "Goes out" },
+];
+
+/**
+ * Returns a reason in words; one that this release does not know stays in English.
+ * @param {{reason: string, text: string, detail?: string}} found
+ */
+export function reasonOf({ reason, text, detail = "" }) {
+  const known = REASONS.find((each) => each.name === reason);
+  return known ? t(known.label, { detail }) : text;
+}
+
+/** @param {string[]} words what happened */
+export const wordsOf = (words) => words.map((each) => worded("step", each)).join(", ");
+
+/** @param {number | undefined} until */
+export const untilOf = (until) => (until ? `, ${t("until {time}", { time: brief(until) })}` : "");
+
+/** @param {string | undefined} name of the cause */
+export const throughOf = (name) => (name ? `${t("About its cause {name}:", { name })} ` : "");
+
+/** @param {string} rule */
+export const ruleOf = (rule) => (rule === BY_HAND ? t("by hand") : t("rule {rule}", { rule }));
+
+/** @param {{at: number}} props */
+export const Time = ({ at }) => html`<time title=${exact(at)}>${brief(at)}</time>`;
+
+/** @param {{found: Finding}} props */
+function Said({ found }) {
+  const { happened, people, detail, through, until } = found;
+  const told = happened && html`${wordsOf(happened)} → <b>${detail}</b>${people && ` (${people.join(", ")})`}`;
+  return html`${throughOf(through)}${told || reasonOf(found)}${untilOf(until)}`;
+}
+
+/** @param {{all: Finding[], timed?: boolean, ruled?: boolean}} props whether each line has its time, and its rule */
+export const Findings = ({ all, timed = true, ruled = true }) =>
+  html`<ol class="findings">${all.map((each) => html`<li class=${["gap", "unknown"].includes(each.reason) ? "bad" : ""}>
+    ${timed && html`<${Time} at=${each.t} />`} <span><${Said} found=${each} /> ${ruled && html`<small>${ruleOf(each.rule)}</small>`}</span></li>`)}</ol>`;
+
+/**
+ * The trial of a rule on an alarm.
+ * @param {{stages: StageResult[], plan: Finding[]}} props
+ */
+export function Stages({ stages, plan }) {
+  // The plan says who is told, and who is missing.
+  const verdicts = stages.flatMap((each) => each.verdicts).filter((each) => !plan.some((step) => step.reason === each.reason && step.detail === each.detail));
+  return html`<ol class="stages" aria-label=${t("Stages")}>${stages.map(({ stage, passed }) => html`<li class=${passed ? "" : "held"}>
+      <span role="img" aria-label=${t(passed ? "yes" : "no")}>${passed ? "✓" : "✕"}</span> ${t(STAGES.find((each) => each.name === stage)?.label ?? stage)}</li>`)}</ol>
+    ${verdicts.length > 0 && html`<${Findings} all=${verdicts} timed=${false} ruled=${false} />`}
+    ${plan.length > 0 && html`<p><small>${t("If nobody acknowledges")}</small></p><${Findings} all=${plan} ruled=${false} />`}`;
+}

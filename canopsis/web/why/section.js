@@ -1,0 +1,118 @@
+/** The part of an alarm's page that says who was told, who was not and why, and who is next. */
+import { getOne } from "../base/api.js";
+import { operation, placeOf } from "../base/document.js";
+import { html, useEffect, useState } from "../base/html.js";
+import { may } from "../base/me.js";
+import { brief, number, t } from "../base/text.js";
+import { Findings, reasonOf, ruleOf, throughOf, Time, untilOf, wordsOf } from "./findings.js";
+
+/** @typedef {Record<string, any>} Item */
+
+const WHY = "/api/v1/alarms/{alarm_id}/why";
+/** Milliseconds between two looks, as a delivery does not change its alarm: while one is near, and otherwise. */
+const [SOON, LATER] = [2000, 30_000];
+
+const KINDS = [
+  { name: "maintenance-window", label: "Maintenance window {rule}" },
+  { name: "delay-rule", label: "Delay rule {rule}" },
+  { name: "flapping-rule", label: "Flapping rule {rule}" },
+  { name: "silence-rule", label: "Silence rule {rule}" },
+];
+const EFFECTS = [{ name: "marks", label: "applies" }, { name: "ended", label: "has ended" }, { name: "matches", label: "matches the alarm" }];
+const WITHHELD = [
+  { name: "cause", label: "You may not see the messages about its cause." },
+  { name: "events", label: "You may not see its events." },
+  { name: "rules", label: "You may not see the rules that do not match." },
+];
+
+/** @param {{name: string, label: string}[]} labels @param {string} name @param {Item} [values] */
+const labelled = (labels, name, values) => t(labels.find((each) => each.name === name)?.label ?? name, values);
+
+/** @param {string[]} names */
+const listed = (names) => names.join(", ");
+
+/** @param {{alarm: Item}} props */
+export function Why({ alarm }) {
+  const [found, setFound] = useState(/** @type {Item | null} */ (null));
+  const [looks, setLooks] = useState(0);
+  useEffect(() => {
+    if (!may(operation("GET", WHY))) return undefined;
+    const ending = new AbortController();
+    let timer = 0;
+    const next = (/** @type {Item | null} */ answer) => {
+      if (ending.signal.aborted) return;
+      if (answer) setFound(answer);
+      timer = setTimeout(() => setLooks(looks + 1), answer && isBusy(answer) ? SOON : LATER);
+    };
+    getOne(placeOf(WHY, alarm._id), ending.signal).then(next, () => next(null));
+    return () => (ending.abort(), clearTimeout(timer));
+  }, [alarm._id, alarm.rev, looks]);
+  return found && html`<section class="told" aria-label=${t("Who was told, and why")}><h3>${t("Who was told, and why")}</h3>
+    <${Summary} found=${found} />
+    <details class="folded"><summary>${t("Rules and decisions")}</summary><${Evidence} found=${found} /></details>
+  </section>`;
+}
+
+/** @param {Item} found */
+function isBusy({ messages, next, held }) {
+  const near = (Date.now() + LATER) / 1000;
+  return messages.some((/** @type {Item} */ each) => each.next_attempt < near) || next[0]?.t < near || held.some((/** @type {Item} */ each) => each.reason === "unseen");
+}
+
+/** @param {{title: string, count: number, children: any}} props */
+const Part = ({ title, count, children }) => count > 0 && html`<h4>${title}</h4>${children}`;
+
+/** @param {{found: Item}} props */
+function Summary({ found }) {
+  const { told, held, next, matching, messages } = found;
+  const named = (/** @type {string} */ state) =>
+    [...new Set(messages.filter((/** @type {Item} */ each) => each.state === state).map((/** @type {Item} */ each) => each.receiver ?? ruleOf(each.rule)))].join(", ");
+  const [sent, failed] = [named("sent"), named("failed")];
+  const isPartial = found.incomplete || found.withheld.includes("cause");
+  const none = messages.length ? t("No message has been delivered.") : t(isPartial ? "No message can be shown." : "Nobody was told.");
+  return html`<p class="verdict">${!matching.length && `${t("No notification rule matches this alarm.")} `}
+      ${sent ? t("Delivered to: {names}.", { names: sent }) : none}
+      ${failed && html` <span class="bad">${t("Delivery failed to: {names}.", { names: failed })}</span>`}</p>
+    ${told.length > 0 && html`<${Messages} all=${told} />`}
+    <${Part} title=${t("Held back")} count=${held.length}><${Findings} all=${held} timed=${false} /><//>
+    <${Part} title=${t("Next, unless somebody acknowledges")} count=${next.length}><${Findings} all=${next} /><//>`;
+}
+
+/** @param {{all: Item[]}} props */
+const Messages = ({ all }) =>
+  html`<ol class="findings">${all.map((each) => html`<li><${Time} at=${each.t} />
+    <span>${throughOf(each.through)}${wordsOf(each.happened)}${each.receiver && html` → <b>${each.receiver}</b>`} <small>${ruleOf(each.rule)}</small>
+      <span class="outcome ${each.state !== "sent" && each.answer ? "bad" : ""}">${outcomeOf(each)}${each.digest && `, ${t("in a digest")}`}${each.answer && ` (${each.answer})`}</span></span></li>`)}</ol>`;
+
+/** @param {Item} message */
+function outcomeOf({ state, answer, next_attempt: at }) {
+  if (state === "waiting") return answer && at ? t("not delivered yet; next attempt: {time}", { time: brief(at) }) : t("waiting to be sent");
+  return state === "failed" ? t("not delivered, and given up") : t("delivered");
+}
+
+/** @param {{found: Item}} props */
+function Evidence({ found }) {
+  const { timing, events, log, messages, told, unmatched, unmatched_total: total, withheld } = found;
+  return html`
+    <${Part} title=${t("Windows and timing rules")} count=${timing.length}><ul>
+      ${timing.map((/** @type {Item} */ each) => html`<li>${labelled(KINDS, each.kind, each)} ${labelled(EFFECTS, each.effect)}${untilOf(each.until)}</li>`)}</ul><//>
+    <${Part} title=${t("Events")} count=${events.length}><ol class="findings">
+      ${events.map((/** @type {Item} */ each) => html`<li><${Time} at=${each.t} /><span>${wordsOf(each.steps)} ${!each.trail && html`<small>${t("not in the event log")}</small>`}
+        ${each.trail?.map((/** @type {Item} */ decision) => html`<span class="outcome">${decided(decision)}</span>`)}</span></li>`)}</ol><//>
+    <${Part} title=${t("Decisions")} count=${log.length}><${Findings} all=${log} /><//>
+    <${Part} title=${t("All messages")} count=${messages.length - told.length}><${Messages} all=${messages} /><//>
+    <${Part} title=${t("Notification rules that do not match")} count=${total}><ul>
+      ${unmatched.map((/** @type {Item} */ each) => html`<li>${t("{rule}: fails on {fields}", { rule: each.rule, fields: listed(each.fields) })}</li>`)}
+      ${total > unmatched.length && html`<li>${t("and {number} more", { number: number(total - unmatched.length) })}</li>`}</ul><//>
+    ${withheld.map((/** @type {string} */ each) => html`<p><small>${labelled(WITHHELD, each)}</small></p>`)}
+    ${found.incomplete && html`<p><small>${t("Messages older than 30 days, and the middle of a long series, are not shown.")}</small></p>`}`;
+}
+
+/** @param {Item} decision of an engine about an event */
+function decided({ engine, what, rule = "", reason = "", code = "", detail = "" }) {
+  if (engine === "event-filter") return `${t("Event filter, rule {rule}: {type}", { rule, type: wordsOf([what]) })}${reason && ` (${reason})`}`;
+  if (engine !== "notification") return [engine, what, rule, reason].filter(Boolean).join(": ");
+  if (what === "held") return t("The rule {rule} held back: {reason}", { rule, reason: reasonOf({ reason: code, text: reason, detail }) });
+  const [isMet, words] = [what === "met", wordsOf(reason.split(", "))];
+  return t(isMet ? "The rule {rule} matched on: {words}" : "The rule {rule} told of: {words}", { rule, words });
+}

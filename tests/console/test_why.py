@@ -1,0 +1,146 @@
+"""Who is told, in the console: the form of a notification rule, its trial, and the alarm's page."""
+
+import itertools
+import time
+
+import pytest
+from browser import PHONE, visiting
+from console_site import check
+from playwright.sync_api import expect
+from servers import eventually
+
+from canopsis.core.notifying.notice import Entry, Notice, notice_id
+from canopsis.core.notifying.stages import Verdict
+from canopsis.store import notices, notifications
+from canopsis.store.mongo import write
+
+RULE = "/api/v1/notification-rules/why-ops"
+STEPS = [{"after": "15m", "to": ["rota:why-ops/2", "why-chat"]}]
+HOOK = {"notifier": "webhook", "settings": {"url": "http://127.0.0.1/"}}
+NUMBERS = itertools.count()
+NAMED = {
+    "receivers/why-chat": HOOK,
+    "receivers/why-phone": HOOK,
+    "contacts/why-ann": {"name": "Ann", "to": ["why-phone"]},
+    "rotas/why-ops": {"members": ["why-ann"], "start": "2020-01-06T09:00:00Z"},
+}
+
+
+@pytest.fixture
+def alarm(site):
+    """An alarm of its own, in a site where Ann is on call alone."""
+    host = f"why{next(NUMBERS)}"
+    for path, body in NAMED.items():
+        assert site.web.call("PUT", f"/api/v1/{path}", body=body).status == 201
+    site.send(check(host, 2, timestamp=time.time() - 60))
+    eventually(
+        lambda: site.alarms(f"&component={host}") and site.web.get(f"/api/v1/events?component={host}").json["total"]
+    )
+    found = site.web.get(f"/api/v1/alarms?component={host}").json["data"][0]
+    yield found
+    for path in (RULE, *(f"/api/v1/{each}" for each in reversed(NAMED))):
+        site.web.call("DELETE", path)
+    for each in (notices, notifications):
+        site.db[each.COLLECTION].delete_many({"alarm_id": found["_id"]})
+    site.send(check(host, 0))
+    eventually(lambda: not site.alarms(f"&component={host}"))
+
+
+def test_a_new_user_makes_and_tries_a_rule_that_escalates(admin, site, alarm):
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=notification-rules")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_label("Id *").fill("why-ops")
+    dialog.get_by_label("Field").fill("component")
+    dialog.get_by_label("Value").fill(alarm["component"])
+    expect(dialog.get_by_text("Or send each change at once")).to_be_visible()
+    dialog.get_by_label("To", exact=True).fill("why-o")
+    dialog.get_by_role("button", name="rota:why-ops", exact=True).click()
+    expect(dialog.get_by_text("Or send each change at once")).to_have_count(0)
+    dialog.get_by_label("Remind every").fill("1h")
+    dialog.get_by_role("button", name="Add a step").click()
+    step = dialog.get_by_role("group", name="Escalation")
+    step.get_by_label("After *").fill("soon")
+    page.keyboard.press("Tab")
+    for address in STEPS[0]["to"]:
+        page.keyboard.type("why")
+        step.get_by_role("button", name=address).click()
+    expect(step.get_by_role("alert")).to_contain_text("soon")
+    step.get_by_label("After *").fill("15m")
+    admin.take_picture("escalation")
+    dialog.get_by_role("button", name="Try").click()
+    expect(dialog.get_by_role("list", name="Stages").get_by_role("img", name="yes")).to_have_count(7)
+    plan = ["opened → why-phone (Ann)", "nobody is on call for rota:why-ops/2", "escalation → why-chat", "reminder"]
+    expect(dialog.locator(".findings li")).to_contain_text(plan)
+    admin.take_picture("stages")
+    assert admin.barriers() == []
+    dialog.get_by_role("button", name="Save").click()
+    page.get_by_role("button", name="why-ops").click()
+    page.get_by_role("button", name="Edit").click()
+    expect(step.get_by_label("To *")).to_have_value("rota:why-ops/2\nwhy-chat")
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog).to_have_count(0)
+    rule = site.web.get(RULE).json["data"][0]
+    assert (rule["to"], rule["repeat"], rule["escalate"], "notifier" in rule) == (["rota:why-ops"], "1h", STEPS, False)
+
+
+def test_the_stored_rules_are_tried_at_another_time(admin, site, alarm):
+    tomorrow = time.time() + 86_400
+    start = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(tomorrow))
+    rule = {"pattern": {"component": alarm["component"]}, "to": ["why-chat"], "start": start}
+    assert site.web.call("PUT", RULE, body=rule).status == 201
+    admin.open("screen=notification-rules")
+    admin.page.get_by_role("button", name="Try").click()
+    outcome = admin.page.get_by_role("dialog").get_by_role("listitem").filter(has_text="why-ops")
+    expect(outcome).to_contain_text("the rule is not in force at this time, until")
+    expect(outcome.get_by_role("heading")).to_contain_text("held back")
+    admin.page.get_by_label("Try at another time").fill(
+        time.strftime("%Y-%m-%dT12:00", time.gmtime(tomorrow + 172_800))
+    )
+    expect(outcome.get_by_role("heading")).to_contain_text("notified")
+
+
+def told(site, alarm):
+    """Store what the sender would have: one message is delivered, one has failed."""
+    rule = {"pattern": {"component": alarm["component"]}, "to": ["rota:why-ops", "why-chat"], "escalate": STEPS}
+    assert site.web.call("PUT", RULE, body=rule).status == 201
+    now, name, to = time.time(), alarm["_id"], ["why-phone", "why-chat"]
+    log = [Entry(now, Verdict("told", ", ".join(to)), ("opened",))]
+    facts = {"armed": True, "since": 0.0, "told": to, "level_at": now, "wake_at": now + 900, "log": log}
+    notice = Notice(id=notice_id("why-ops", name), rule="why-ops", alarm_id=name, **facts)
+    write.apply(site.db, {notices.COLLECTION: [notices.saved(notice, now, is_new=True)]})
+    alert = {"alarm_id": name, "entity_id": alarm["entity_id"], "event_id": ""}
+    outcomes = [{"state": "sent", "receipt": "HTTP 200"}, {"state": "failed", "reason": "HTTP 404: <b>no</b> room"}]
+    for receiver, outcome in zip(to, outcomes, strict=True):
+        row = notifications.waiting("why-ops", alert, ["opened"], now, receiver).document | outcome
+        del row["wake_at"]
+        site.db[notifications.COLLECTION].insert_one(row)
+    eventually(lambda: site.web.get(f"/api/v1/alarms/{name}/why").json["data"][0]["next"])
+
+
+def test_the_page_of_an_alarm_tells_who_was_told_and_who_is_next(admin, site, alarm):
+    admin.open(f"item={alarm['_id']}")
+    part = admin.page.get_by_role("region", name="Who was told, and why")
+    expect(part).to_contain_text("No notification rule matches this alarm. Nobody was told.")
+    told(site, alarm)
+    admin.page.reload()
+    expect(part).to_contain_text("Delivered to: why-phone. Delivery failed to: why-chat.")
+    expect(part).to_contain_text("not delivered, and given up (HTTP 404: <b>no</b> room)")
+    expect(part).to_contain_text("escalation → why-chat")
+    part.get_by_text("Rules and decisions").click()
+    expect(part.get_by_text("opened → why-phone, why-chat")).to_be_visible()
+    admin.take_picture("why")
+    assert admin.barriers() == []
+    assert site.web.post(f"/api/v1/alarms/{alarm['_id']}/ack", {}).status < 300
+    expect(part).to_contain_text("has acknowledged the alarm")
+    expect(part).not_to_contain_text("escalation")
+
+
+def test_the_page_of_an_alarm_tells_it_in_french(browser, site, session, alarm):
+    told(site, alarm)
+    with visiting(browser, site, storage_state=session, locale="fr", **PHONE) as visitor:
+        visitor.open(f"item={alarm['_id']}")
+        part = visitor.page.get_by_role("region", name="Qui a été prévenu, et pourquoi")
+        expect(part).to_contain_text("Remis à : why-phone.")
+        expect(part).to_contain_text("astreinte pour rota:why-ops/2")
+        visitor.take_picture("why-fr")
