@@ -41,6 +41,8 @@ COMMANDS = {
     "key": SubCommand("access.key", "list, create or revoke API keys"),
     "audit": SubCommand("access.audit", "list or export the audit trail"),
     "prove": SubCommand("admin.prove", "stop services under load, and check that no event is lost or counted twice"),
+    "backup": SubCommand("admin.backup", "back up the running site; verify or unpack a backup"),
+    "restore": SubCommand("admin.restore", "replace the site's data with a backup"),
     "migrate": SubCommand("admin.migrate", "update the database for this release"),
     "engine": SubCommand("admin.engine", "run an engine process (supervisord does this)"),
     "version": SubCommand("admin.version", "show the versions of Canopsis and its components"),

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from canopsis.core.health import Problem, Severity, worst
+from canopsis.ops.backup.record import Record
 from canopsis.ops.host.programs import ENGINES, services
 from canopsis.ops.host.services import State
 
@@ -25,6 +26,7 @@ class Report:
     programs: Sequence[State]
     api: Facts | None = None
     problems: Sequence[Problem] = ()
+    backup: Record = field(default_factory=Record)
 
     @property
     def healthy(self) -> bool:
@@ -50,6 +52,7 @@ class Report:
             "details": [asdict(problem) for problem in self.problems],
             "programs": [asdict(program) for program in self.programs],
             "api": self.api,
+            "backup": asdict(self.backup),
         }
 
 

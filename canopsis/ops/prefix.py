@@ -108,6 +108,11 @@ def account(uid: int, prefix: Prefix) -> dict[str, str]:
     return {"HOME": found.pw_dir, "USER": found.pw_name, "LOGNAME": found.pw_name}
 
 
+def current_user() -> str:
+    """Return the name of the user that this process runs as."""
+    return user_name(os.geteuid())
+
+
 def user_name(uid: int) -> str:
     """Return the name of user ``uid``, or ``user id N`` when it has none."""
     try:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import subprocess
+from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from canopsis.errors import SiteError
@@ -12,24 +14,59 @@ from canopsis.ops.configuration.model import AMQP
 from canopsis.ops.prefix import Prefix
 
 _TIMEOUT = 20.0
+_PATIENT = 120.0
 _COLUMNS = ("name", "messages", "messages_ready", "messages_unacknowledged")
 
 
-def list_queues(prefix: Prefix) -> list[dict[str, Any]]:
+def is_here(prefix: Prefix) -> bool:
+    """Tell whether this host has a broker of our packages."""
+    return _command(prefix).exists()
+
+
+def virtual_host(prefix: Prefix) -> str:
+    """Return the virtual host of the site."""
+    return str(files.look(prefix, AMQP).sections.get("master", {}).get("virtual_host", "canopsis"))
+
+
+def list_queues(prefix: Prefix, *, patient: bool = False) -> list[dict[str, Any]]:
     """Return the queues of the site with their counts; none where the broker is not of our packages.
 
     Raises SiteError when the broker does not answer its command.
     """
-    command = prefix.path / "bin" / "rabbitmqctl"
-    if not command.exists():
+    if not is_here(prefix):
         return []
-    vhost = files.look(prefix, AMQP).sections.get("master", {}).get("virtual_host", "canopsis")
-    arguments = [str(command), "--quiet", "list_queues", "-p", str(vhost), *_COLUMNS, "--formatter", "json"]
-    try:
-        done = subprocess.run(arguments, capture_output=True, timeout=_TIMEOUT, check=False)
-        found = json.loads(done.stdout)
-    except subprocess.TimeoutExpired:
-        raise SiteError(f"rabbitmqctl does not answer within {_TIMEOUT:g} s; see var/log/rabbitmq/") from None
-    except (OSError, ValueError):
-        raise SiteError("rabbitmqctl cannot list the queues; see var/log/rabbitmq/") from None
+    arguments = ("list_queues", "-p", virtual_host(prefix), *_COLUMNS, "--formatter", "json")
+    found = _ask(prefix, "list the queues", arguments, _PATIENT if patient else _TIMEOUT)
     return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
+
+
+def export_definitions(prefix: Prefix) -> dict[str, Any]:
+    """Return the broker's users, permissions, exchanges, queues, bindings and policies. Raises SiteError."""
+    return dict(_ask(prefix, "export the definitions", ("export_definitions", "-"), _PATIENT))
+
+
+def import_definitions(prefix: Prefix, definitions: Mapping[str, Any]) -> None:
+    """Hand definitions to the broker, which may go on with them afterwards. Raises SiteError."""
+    arguments = ("import_definitions", "--format", "json")
+    _run(prefix, "import the definitions", arguments, _PATIENT, json.dumps(definitions).encode())
+
+
+def _command(prefix: Prefix) -> Path:
+    return prefix.path / "bin" / "rabbitmqctl"
+
+
+def _ask(prefix: Prefix, what: str, arguments: Sequence[str], timeout: float) -> Any:  # noqa: ANN401 - JSON
+    try:
+        return json.loads(_run(prefix, what, arguments, timeout))
+    except ValueError:
+        raise SiteError(f"rabbitmqctl cannot {what}; see var/log/rabbitmq/") from None
+
+
+def _run(prefix: Prefix, what: str, arguments: Sequence[str], timeout: float, given: bytes = b"") -> bytes:
+    command = [str(_command(prefix)), "--quiet", *arguments]
+    try:
+        return subprocess.run(command, input=given, capture_output=True, timeout=timeout, check=True).stdout
+    except subprocess.TimeoutExpired:
+        raise SiteError(f"rabbitmqctl does not answer within {timeout:g} s; see var/log/rabbitmq/") from None
+    except (OSError, subprocess.CalledProcessError):
+        raise SiteError(f"rabbitmqctl cannot {what}; see var/log/rabbitmq/") from None

@@ -35,7 +35,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     author = operator()
     prefix = own_prefix()
     with client.opened(settings.storage(prefix, "engines")) as db:
-        changes = _migrate(db, prefix, author)
+        changes = migrate(db, prefix, author)
     if args.json:
         show_json({"changed": bool(changes), "version": migrations.VERSION, "changes": changes})
     else:
@@ -43,7 +43,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     return DONE
 
 
-def _migrate(db: client.Store, prefix: Prefix, author: str) -> list[str]:
+def migrate(db: client.Store, prefix: Prefix, author: str) -> list[str]:
+    """Update the database, and note that in the audit trail; return the changes."""
     changes = migrations.ensure(db, settings.retention(prefix))
     if changes:
         done = entry(author, "database:update")
@@ -75,7 +76,7 @@ def _catch_up(prefix: Prefix, stop: threading.Event) -> None:
         try:
             with client.opened(settings.storage(prefix, "engines")) as db:
                 if behind := 0 < migrations.version(db) < migrations.VERSION:
-                    _migrate(db, prefix, operator())
+                    migrate(db, prefix, operator())
         except StoreError as error:
             # The engines say it themselves when the database is away.
             if behind:

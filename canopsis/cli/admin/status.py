@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,8 +12,9 @@ from canopsis.cli.common import command, own_prefix, parser, say, show_json, tab
 from canopsis.core.health import Problem
 from canopsis.errors import CanopsisError, SiteError
 from canopsis.ops import free_disk, health
+from canopsis.ops.backup import record
 from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.configuration.files import client, sections_of_host
+from canopsis.ops.configuration.files import backup, client, sections_of_host
 from canopsis.ops.health import Facts, Report
 from canopsis.ops.host import daemon, programs, services
 from canopsis.ops.prefix import Prefix
@@ -52,7 +54,8 @@ def look(prefix: Prefix) -> Report:
         problems += _stuck(prefix)
     if any(each.is_fault for each in problems):
         problems += _logs(prefix, found, status)
-    return Report(found, status, problems)
+    last = record.read(prefix)
+    return Report(found, status, [*problems, *last.problems(backup(prefix).every, time.time())], last)
 
 
 def _ask(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
@@ -105,6 +108,8 @@ def render(report: Report) -> str:
     parts = [table(("PROGRAM", "STATE", ""), ((p.program, p.state, p.description) for p in report.programs))]
     if report.api is not None:
         parts.append(_site(report.api))
+    if report.backup.archive:
+        parts.append(f"last backup: {report.backup.age(time.time())} ago, {report.backup.archive}")
     parts.append(
         "\n".join((HEADS[report.state], *(f"  {problem.text()}" for problem in report.problems)))
         if report.problems

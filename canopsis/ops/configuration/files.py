@@ -8,9 +8,10 @@ from __future__ import annotations
 import os
 
 from canopsis.errors import ConfigError, SiteError
+from canopsis.ops.backup.settings import BackupSettings
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.configuration.ini import Values, demand, nearest, read
-from canopsis.ops.configuration.model import AMQP, CLIENT, FILES, HYPCONTROL, File, fields_of
+from canopsis.ops.configuration.model import AMQP, BACKUP, CLIENT, FILES, HYPCONTROL, File, fields_of
 from canopsis.ops.prefix import Prefix, user_name
 
 
@@ -45,6 +46,13 @@ def client(prefix: Prefix) -> ClientSettings:
         owner = user_name(prefix.owner)
         raise SiteError(f"{path} is readable only by {owner} (it holds a key): run this as {owner} or as root")
     return ClientSettings(**fields_of(ClientSettings, load(prefix, CLIENT).sections["api"]), source=str(path))
+
+
+def backup(prefix: Prefix) -> BackupSettings:
+    """Return how this host backs up. Raises ConfigError."""
+    if not prefix.etc(BACKUP.name).exists():
+        return BackupSettings()
+    return BackupSettings(**fields_of(BackupSettings, load(prefix, BACKUP).sections["backup"]))
 
 
 def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:

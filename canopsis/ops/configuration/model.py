@@ -13,6 +13,7 @@ from canopsis.api.login_settings import LOGIN_SETTINGS
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.engines.registry import registry
+from canopsis.ops.backup.settings import BackupSettings
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.configuration import value_types
 from canopsis.ops.configuration.value_types import ValueType
@@ -184,6 +185,12 @@ WEBSERVER = File(
     readers=("webserver",),
 )
 
+BACKUP = File(
+    "backup.conf",
+    "Where `canopsis backup` writes, and how often the service `backup` runs it. Without the file, the defaults apply.",
+    (Section("backup", "The backups of this host.", keys_of_options(BackupSettings)),),
+)
+
 _SERVICES = (Key("services", value_types.names(), "", "Services, started in parallel."),)
 
 HYPCONTROL = File(
@@ -214,7 +221,7 @@ CHAIN = File(
     readers=("amqp2engines",),
 )
 
-FILES: dict[str, File] = {file.name: file for file in (AMQP, STORAGE, CLIENT, WEBSERVER, HYPCONTROL, CHAIN)}
+FILES: dict[str, File] = {file.name: file for file in (AMQP, STORAGE, CLIENT, WEBSERVER, HYPCONTROL, CHAIN, BACKUP)}
 
 
 def keys_of(section: Section, name: str) -> dict[str, Key]:

@@ -35,6 +35,9 @@ from canopsis.store.mongo.settings import Retention
 from canopsis.store.outbox import lanes, tickets
 
 META = "meta"
+RESTORE = "restore"
+"""The id of the document of ``meta`` that is there while a restore is not finished."""
+
 _LOCK = "migration"
 _LEASE_SECONDS = 30.0
 _TTL = "time_to_live"
@@ -111,6 +114,8 @@ def version(db: Store) -> int:
 
 
 def _check_version(db: Store) -> None:
+    if db[META].find_one({"_id": RESTORE}):
+        raise SiteError(f"a restore of the database {db.name} has not finished: wait for it, or run it again")
     found = version(db)
     if found > VERSION:
         raise SiteError(

@@ -18,3 +18,7 @@ engines_settings: {}
 engines_running: "{{ engines_chain | canopsis_chain(engines_instances, engines_settings) }}"
 engines_types_db: "{{ collectd_types_db | default([]) }}"
 engines_stop_seconds: 40
+engines_backup_every: ""
+engines_backup_folder: var/backups
+engines_backup_keep: 7
+engines_backup_passphrase_file: ""

@@ -30,3 +30,8 @@ argument_specs:
       engines_types_db:
         {type: list, elements: dict, description: "Custom types for the collectd gateway, in the format of collectd_types_db."}
       engines_stop_seconds: {type: int, description: "Seconds that draining may take before an engine is killed."}
+      engines_backup_every: {type: str, description: "Time between backups on this host, such as `1d`; empty: no schedule."}
+      engines_backup_folder: {type: str, description: "Folder of the backups; a relative path starts at the site's folder."}
+      engines_backup_keep: {type: int, description: "How many backups stay in that folder; 0 keeps all."}
+      engines_backup_passphrase_file:
+        {type: str, description: "File on the host whose first line encrypts the backups; empty: no encryption."}

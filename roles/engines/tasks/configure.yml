@@ -20,3 +20,19 @@
           }) -}}
       {%- endfor -%}
       {{ files }}
+
+- name: Write the settings and the program of the backups
+  canopsis_files:
+    root: "{{ engines_prefix }}"
+    files: "{{ engines_backup_settings + (engines_backup_program if engines_backup_every else []) }}"
+    prune: [etc/supervisord.d/backup.conf]
+  register: engines_backup_files
+  vars:
+    engines_backup_settings:
+      - path: etc/backup.conf
+        mode: "0644"
+        content: "{{ lookup('ansible.builtin.template', 'backup.conf.j2') }}"
+    engines_backup_program:
+      - path: etc/supervisord.d/backup.conf
+        mode: "0644"
+        content: "{{ lookup('ansible.builtin.template', 'backup-program.conf.j2') }}"

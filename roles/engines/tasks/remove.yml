@@ -2,7 +2,7 @@
 - name: Stop the engines and take them out of supervisord
   canopsis_supervisor:
     prefix: "{{ engines_prefix }}"
-    programs: "{{ engines_running | canopsis_engine_programs | map(attribute='program') }}"
+    programs: "{{ engines_running | canopsis_engine_programs | map(attribute='program') | list + ['backup'] }}"
     state: absent
   vars:
     ansible_python_interpreter: "{{ engines_prefix }}/opt/canopsis/current/bin/python"
@@ -10,4 +10,4 @@
 - name: Remove their configuration
   canopsis_files:
     root: "{{ engines_prefix }}"
-    prune: [etc/amqp2engines.conf, etc/engines/*.conf]
+    prune: [etc/amqp2engines.conf, etc/engines/*.conf, etc/backup.conf, etc/supervisord.d/backup.conf]

@@ -23,3 +23,13 @@
     ansible_python_interpreter: "{{ engines_prefix }}/opt/canopsis/current/bin/python"
   throttle: 1
   when: engines_begun.held | default([]) | length > 0
+
+- name: Start or end the scheduled backups
+  canopsis_supervisor:
+    prefix: "{{ engines_prefix }}"
+    programs: "{{ ['backup'] if engines_backup_every else [] }}"
+    family: backup
+    written: "{{ engines_backup_files.paths }}"
+  vars:
+    ansible_python_interpreter: "{{ engines_prefix }}/opt/canopsis/current/bin/python"
+  when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])

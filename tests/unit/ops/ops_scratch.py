@@ -56,6 +56,10 @@ services = amqp2engines,collectd
 [frontend]
 services = webserver
 """,
+    "backup.conf": """
+[backup]
+keep = 3
+""",
     "amqp2engines.conf": """
 [chain]
 partitions = 4

@@ -1,0 +1,67 @@
+"""``canopsis restore``: replace the site's data with a backup."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Sequence
+from http import HTTPStatus
+from pathlib import Path
+
+import msgspec
+
+from canopsis.cli.access.audit_trail import entry, operator
+from canopsis.cli.admin.backup import add_passphrase, described, passphrase
+from canopsis.cli.admin.migrate import migrate
+from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say
+from canopsis.ops.backup import archive, restore, site_files, take
+from canopsis.ops.backup.manifest import Origin
+from canopsis.store.access import audit
+from canopsis.store.mongo.client import Store
+
+EXAMPLES = """
+canopsis restore ARCHIVE --replace                 take this site back to the time of the backup
+canopsis restore ARCHIVE --replace --other-site    put the backup on a newly built site
+canopsis restore ARCHIVE --replace --check         change nothing; tell whether it would be refused
+"""
+
+
+@command_that_goes_on
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis restore``; return its exit code."""
+    args = _parse(argv)
+    author, given = operator(), passphrase(args)
+    prefix = own_prefix()
+    with archive.opened(args.archive, given or take.own_passphrase(prefix)) as found, take.database(prefix) as db:
+        say(described(found.manifest))
+        restore.check(db, found.manifest.origin, args.consent)
+        if args.check:
+            say("it can be restored; nothing was changed")
+            return DONE
+        changed = restore.restore(prefix, db, found, say)
+        say(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
+        _audit(db, author, found.manifest.origin)
+        restore.start(prefix, say)
+    say("\n".join([*(f"put back: {name}" for name in changed), "restored"]))
+    if site_files.is_local(prefix) and (changed or restore.OTHER_SITE in args.consent):
+        say("Next: run ./build-install.sh, which applies the variables, packages and secrets")
+    return DONE
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    about = "Replace the site's data with a backup. The engines and the web server stop meanwhile."
+    parse = parser("canopsis restore", about, EXAMPLES)
+    parse.add_argument("archive", type=Path, metavar="ARCHIVE", help="a file that canopsis backup wrote")
+    for option, meaning in (
+        (restore.REPLACE, "delete the data that this site has"),
+        (restore.OTHER_SITE, "accept a backup of another site"),
+    ):
+        parse.add_argument(option, dest="consent", action="append_const", const=option, default=[], help=meaning)
+    add_passphrase(parse)
+    parse.add_argument("--check", action="store_true", help="only check the archive and the site")
+    return parse.parse_args(argv)
+
+
+def _audit(db: Store, author: str, origin: Origin) -> None:
+    done = entry(author, "database:restore")
+    done.status, done.after = int(HTTPStatus.OK), msgspec.to_builtins(origin)
+    audit.add(db, done)

@@ -1,0 +1,134 @@
+"""A folder of archives. An archive gets its name only after it is on the disk and was read back whole."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import shutil
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import IO
+
+from canopsis.errors import SiteError
+from canopsis.ops import free_disk
+from canopsis.ops.backup import archive
+from canopsis.ops.backup.archive import Writer
+from canopsis.ops.backup.manifest import Manifest, Origin
+from canopsis.ops.prefix import current_user
+
+RESERVE = 2 * free_disk.FULL
+"""Bytes that a backup leaves free: the servers may write to the same disk."""
+
+
+@dataclass(frozen=True, slots=True)
+class Destination:
+    """Where an archive goes. ``keep`` is how many of the site stay there, 0 for all."""
+
+    folder: Path
+    keep: int = 0
+    passphrase: bytes = b""
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """A new archive, and the old ones that were deleted for it."""
+
+    path: Path
+    manifest: Manifest
+    deleted: list[Path]
+
+
+def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
+    """Write the archive that ``fill`` fills, check it, name it, then delete old ones. Raises SiteError."""
+    try:
+        to.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with _unfinished(to.folder) as (unfinished, file):
+            writer = Writer(partial(_append, file, to.folder), to.passphrase)
+            writer.finish(fill(writer))
+            _settle(file)
+            with archive.opened(unfinished, to.passphrase) as checked:
+                origin = checked.manifest.origin
+            stamp = f"{origin.moment:%Y%m%dT%H%M%S.%f}"[:-3]
+            path = unfinished.rename(to.folder / f"{_stem(origin)}{stamp}Z.tar{'.enc' if to.passphrase else ''}")
+        _sync(to.folder)
+        return Written(path, checked.manifest, _prune(to, origin, path))
+    except OSError as error:
+        raise SiteError(f"{current_user()} cannot write a backup to {to.folder}: {error}") from error
+
+
+@contextmanager
+def alone(path: Path) -> Iterator[IO[bytes]]:
+    """Give the file ``path``, locked. Raises SiteError when another process has it."""
+    with open(path, "ab", opener=_private) as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise SiteError("another backup or restore is running on this host: wait until it ends") from None
+        yield file
+
+
+def write_private(path: Path, data: bytes) -> None:
+    """Replace a file whole, with one that only its owner reads. Raises OSError."""
+    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    new = path.with_name(f".{path.name}.new")
+    with open(new, "wb", opener=_private) as file:
+        file.write(data)
+        _settle(file)
+    new.rename(path)
+
+
+def _private(path: str, flags: int) -> int:
+    return os.open(path, flags | os.O_NOFOLLOW, 0o600)
+
+
+@contextmanager
+def _unfinished(folder: Path) -> Iterator[tuple[Path, IO[bytes]]]:
+    """One name a host, so the next run takes the place of one that was killed."""
+    path = folder / f".unfinished-{socket.gethostname()}"
+    with alone(path) as file:
+        try:
+            file.truncate(0)
+            yield path, file
+        finally:
+            # Once it is renamed, the name may be another run's.
+            if path.exists() and os.path.samestat(path.stat(), os.fstat(file.fileno())):
+                path.unlink()
+
+
+def _append(file: IO[bytes], folder: Path, data: bytes) -> None:
+    if shutil.disk_usage(folder).free - len(data) < RESERVE:
+        what = f"the backup would leave less than {RESERVE >> 20} MB free in {folder}"
+        raise SiteError(f"{what}: free some space, or choose another folder")
+    file.write(data)
+
+
+def _settle(file: IO[bytes]) -> None:
+    """Have the file on the disk, and read from there."""
+    file.flush()
+    os.fsync(file.fileno())
+    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def _sync(folder: Path) -> None:
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def _stem(origin: Origin) -> str:
+    return f"canopsis-{origin.site[:8]}-"
+
+
+def _prune(to: Destination, origin: Origin, new: Path) -> list[Path]:
+    """Delete the oldest archives of this site; never the new one, whatever the clock said."""
+    found = (path for end in ("tar", "tar.enc") for path in to.folder.glob(f"{_stem(origin)}[0-9]*Z.{end}"))
+    old = sorted(set(found) - {new}, reverse=True)[to.keep - 1 :] if to.keep else []
+    for path in old:
+        path.unlink(missing_ok=True)
+    return old

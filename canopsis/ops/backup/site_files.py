@@ -1,0 +1,111 @@
+"""The files of a backup: reads a folder, unpacks them, and puts back those that a local site is built from."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from canopsis.errors import SiteError
+from canopsis.ops.backup.folder import write_private
+from canopsis.ops.prefix import Prefix
+
+_SECRETS = "etc/secrets.yml"
+_CLIENT = "etc/client.conf"
+_VARIABLES = "etc/variables.json"
+_PACKAGES = "etc/packages/"
+
+_WITH_THE_DATA = {_SECRETS: rb"(?m)^(webserver_\w+):.*$", _CLIENT: rb"(?m)^(authkey) *=.*$"}
+"""Secrets that must match the users and sessions in the database. The servers' own passwords stay this site's."""
+
+_OF_THE_SERVERS = ("canopsis_", "mongodb_", "rabbitmq_", "tls_", "preflight_", "engines_partitions")
+"""Variables that stay this site's: another data folder or address would cut it off from what was just restored."""
+
+
+def read(folder: Path, name: str, but: Path) -> Iterator[tuple[str, bytes]]:
+    """Yield the files of ``folder`` as ``name/…``, but hidden ones, Python environments and the folder ``but``."""
+    for parent, folders, files in os.walk(folder, onerror=_refuse, followlinks=True):
+        here = Path(parent)
+        folders[:] = sorted(each for each in folders if _is_wanted(here / each, but))
+        for path in (here / each for each in sorted(files) if not each.startswith(".")):
+            try:
+                if path.is_file():
+                    yield f"{name}/{path.relative_to(folder)}", path.read_bytes()
+            except OSError as error:
+                _refuse(error)
+
+
+def _is_wanted(folder: Path, but: Path) -> bool:
+    hidden = folder.name.startswith(".") or os.access(folder / "pyvenv.cfg", os.F_OK)
+    return not hidden and folder.resolve() != but.resolve()
+
+
+def _refuse(error: OSError) -> None:
+    raise SiteError(f"{error.filename} cannot be read: {error.strerror}; make it readable, or move it away") from error
+
+
+def unpack(files: Mapping[str, bytes], folder: Path) -> None:
+    """Write ``files`` into a new or empty folder. Raises SiteError."""
+    try:
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if any(folder.iterdir()):
+            raise SiteError(f"{folder} is not empty: choose a new folder")
+        for name, data in files.items():
+            write_private(folder / name, data)
+    except OSError as error:
+        raise SiteError(f"cannot unpack into {folder}: {error}") from error
+
+
+def is_local(prefix: Prefix) -> bool:
+    """Tell whether the site is built from its own files. Those of other sites come from the controller."""
+    return (prefix.path / _SECRETS).exists()
+
+
+def put_back(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> list[str]:
+    """Give a local site the variables, own packages and logins of a local site's backup; return what changed.
+
+    What is replaced goes to ``aside``. Raises SiteError.
+    """
+    if not is_local(prefix) or _SECRETS not in files:
+        return []
+    try:
+        present = {name: data for name, data in read(prefix.path / "etc", "etc", aside) if _is_put_back(name)}
+        wanted = _wanted(present, files)
+        changed = sorted(name for name in present.keys() | wanted.keys() if present.get(name) != wanted.get(name))
+        for name in changed:
+            if name in present and not (aside / name).exists():
+                write_private(aside / name, present[name])
+            if name in wanted:
+                write_private(prefix.path / name, wanted[name])
+            else:
+                (prefix.path / name).unlink()
+    except (OSError, ValueError) as error:
+        raise SiteError(f"cannot put the files of the backup back: {error}") from error
+    return changed
+
+
+def _is_put_back(name: str) -> bool:
+    return name in (*_WITH_THE_DATA, _VARIABLES) or name.startswith(_PACKAGES)
+
+
+def _wanted(present: Mapping[str, bytes], files: Mapping[str, bytes]) -> dict[str, bytes]:
+    wanted = {name: data for name, data in files.items() if name.startswith(_PACKAGES)}
+    if _VARIABLES in present or _VARIABLES in files:
+        wanted[_VARIABLES] = _variables(present.get(_VARIABLES, b"{}"), files.get(_VARIABLES, b"{}"))
+    for name in _WITH_THE_DATA.keys() & present.keys():
+        wanted[name] = _with_lines(present[name], files.get(name, b""), _WITH_THE_DATA[name])
+    return wanted
+
+
+def _variables(present: bytes, archived: bytes) -> bytes:
+    here = json.loads(present)
+    merged = {name: value for name, value in json.loads(archived).items() if not name.startswith(_OF_THE_SERVERS)}
+    merged |= {name: value for name, value in here.items() if name.startswith(_OF_THE_SERVERS)}
+    return present if merged == here else json.dumps(merged, indent=2, ensure_ascii=False).encode() + b"\n"
+
+
+def _with_lines(text: bytes, other: bytes, pattern: bytes) -> bytes:
+    lines = {match[1]: match[0] for match in re.finditer(pattern, other)}
+    return re.sub(pattern, lambda match: lines.get(match[1], match[0]), text)

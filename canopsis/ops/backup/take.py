@@ -1,0 +1,117 @@
+"""Takes a backup of the running site."""
+
+from __future__ import annotations
+
+import json
+import socket
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import msgspec
+
+from canopsis import __version__
+from canopsis.errors import CanopsisError, SiteError
+from canopsis.ids import new_id
+from canopsis.ops import rabbitmqctl, settings
+from canopsis.ops.backup import broker, cipher, folder, record, site_files
+from canopsis.ops.backup.archive import Archive, Writer
+from canopsis.ops.backup.folder import Destination, Written
+from canopsis.ops.backup.manifest import Origin
+from canopsis.ops.backup.record import Record
+from canopsis.ops.configuration import files
+from canopsis.ops.prefix import Prefix
+from canopsis.store.backup import dump
+from canopsis.store.mongo import client, migrations
+
+CONTROLLER = "controller"
+"""The folder of an archive that holds the site's folder on the controller."""
+
+_PATIENT = 120.0
+
+
+@contextmanager
+def database(prefix: Prefix) -> Iterator[client.Store]:
+    """Give the database, with time for large steps, to this host's only backup or restore. Raises CanopsisError."""
+    told = settings.storage(prefix, "engines")
+    with client.opened(told) as db:
+        client.ping(db)
+    with folder.alone(prefix.run / "backup.lock"), client.opened(replace(told, timeout=_PATIENT)) as db:
+        yield db
+
+
+def own_passphrase(prefix: Prefix) -> bytes:
+    """Return the passphrase that ``etc/backup.conf`` names, empty without one. Raises ConfigError and InputError."""
+    name = files.backup(prefix).passphrase_file
+    return cipher.read_passphrase(prefix.path / name) if name else b""
+
+
+def take(prefix: Prefix, to: Destination) -> Written:
+    """Write an archive of the site. Raises CanopsisError."""
+    with database(prefix) as db:
+        return folder.write(to, partial(_fill, prefix, db, to.folder))
+
+
+def take_as_configured(prefix: Prefix, keep: int | None = None, passphrase: bytes = b"") -> Written:
+    """Write an archive to the host's own folder, and record how that went. Raises CanopsisError."""
+    try:
+        told = files.backup(prefix)
+        kept = told.keep if keep is None else keep
+        written = take(prefix, Destination(prefix.path / told.folder, kept, passphrase or own_passphrase(prefix)))
+    except CanopsisError as error:
+        _note(prefix, replace(record.read(prefix), failure=str(error), failed_at=time.time()))
+        raise
+    _note(prefix, Record(str(written.path), written.manifest.origin.moment.timestamp()))
+    return written
+
+
+def copy(source: Archive, to: Destination, controller: Path | None) -> Written:
+    """Write ``source`` again, with the files of the folder ``controller`` or without any. Raises SiteError."""
+
+    def fill(writer: Writer) -> Origin:
+        for name, data in site_files.read(controller, CONTROLLER, to.folder) if controller else ():
+            writer.add_file(name, data)
+        for member, data in source.members():
+            if not member.name.startswith(f"{CONTROLLER}/"):
+                writer.add(member, data)
+        return source.manifest.origin
+
+    return folder.write(to, fill)
+
+
+def _note(prefix: Prefix, last: Record) -> None:
+    # On a full disk the backup's own error says more.
+    with suppress(OSError):
+        folder.write_private(record.path(prefix), msgspec.json.encode(last))
+
+
+def _fill(prefix: Prefix, db: client.Store, target: Path, writer: Writer) -> Origin:
+    schema = migrations.version(db)
+    if not schema:
+        raise SiteError("the database is not set up, or a restore has not finished: there is nothing to back up")
+    site = dump.site_id(db)
+    for name, data in site_files.read(prefix.path / "etc", "etc", target):
+        writer.add_file(name, data)
+    moment = dump.dump(db, writer.add_part)
+    if migrations.version(db) != schema:
+        raise SiteError("the database was migrated during the backup: run the backup again")
+    waiting = _add_broker(prefix, writer)
+    host = socket.gethostname()
+    return Origin(id=new_id(), site=site, host=host, release=__version__, schema=schema, moment=moment, waiting=waiting)
+
+
+def _add_broker(prefix: Prefix, writer: Writer) -> int | None:
+    """Add the definitions; return how many messages wait. A broker that is down must not cost the data its backup."""
+    if not rabbitmqctl.is_here(prefix):
+        return None
+    try:
+        queues = rabbitmqctl.list_queues(prefix, patient=True)
+        definitions = rabbitmqctl.export_definitions(prefix)
+    except SiteError:
+        return None
+    writer.add_file(broker.FILE, json.dumps(definitions).encode())
+    counts = (queue.get("messages") for queue in queues if str(queue.get("name")).startswith("Engine_"))
+    return sum(count for count in counts if isinstance(count, int))

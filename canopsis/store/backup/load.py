@@ -1,0 +1,99 @@
+"""Replaces the database with a copy.
+
+Until the copy is whole, ``meta`` has no version and says which restore is under way: engines wait, and nobody migrates.
+One rename then puts the copy's ``meta`` in its place.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from bson import decode
+from pymongo import timeout
+from pymongo.errors import BulkWriteError, OperationFailure
+
+from canopsis.errors import SiteError
+from canopsis.store.backup.parts import Part
+from canopsis.store.coordination import fences, leases
+from canopsis.store.mongo.client import Store, refusal_of, store_errors
+from canopsis.store.mongo.migrations import META, RESTORE
+from canopsis.store.mongo.operations import Document
+
+_NEXT_META = "meta_restored"
+_DUPLICATE = 11000
+_INDEX_SECONDS = 86400
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """What a restore would replace. ``site`` is empty before a first backup; ``restoring`` is a backup's id."""
+
+    site: str
+    has_data: bool
+    restoring: str
+
+
+def look(db: Store) -> Target:
+    """Return what the database holds. Raises StoreError."""
+    with store_errors("looking at the database"):
+        meta = {found["_id"]: found for found in db[META].find()}
+        names = set(_names(db)) - {META, leases.COLLECTION, fences.COLLECTION}
+        has_data = any(db[name].find_one({}, {"_id": 1}) for name in names)
+    return Target(meta.get("site", {}).get("id", ""), has_data, meta.get(RESTORE, {}).get("backup", ""))
+
+
+def load(db: Store, backup: str, parts: Iterable[Part]) -> None:
+    """Make the database what ``parts`` say. It may be interrupted and run again. Raises StoreError and SiteError."""
+    try:
+        with store_errors("restoring the database"):
+            _empty(db, backup)
+            indexes: dict[str, list[Document]] = {}
+            for part in parts:
+                _apply(db, part, indexes)
+            _index(db, indexes)
+            db[_NEXT_META].rename(META, dropTarget=True)
+    except OperationFailure as error:
+        raise SiteError(f"the database refuses the restore: {refusal_of(error)}") from error
+
+
+def _names(db: Store) -> list[str]:
+    return [name for name in db.list_collection_names() if not name.startswith("system.")]
+
+
+def _empty(db: Store, backup: str) -> None:
+    db[META].replace_one({"_id": RESTORE}, {"backup": backup}, upsert=True)
+    db[META].delete_one({"_id": "schema"})
+    for name in _names(db):
+        if name != META:
+            db.drop_collection(name)
+
+
+def _apply(db: Store, part: Part, indexes: dict[str, list[Document]]) -> None:
+    name = _NEXT_META if part.collection == META else part.collection
+    if part.kind == "shape":
+        shape: Document = decode(part.data)
+        if not db.list_collection_names(filter={"name": name}):
+            db.command("create", name, **shape["options"])
+        indexes[name] = shape["indexes"]
+    elif part.kind == "delete":
+        db[name].delete_many({"_id": {"$in": [key["_id"] for key in part.documents()]}})
+    else:
+        _insert(db, name, part)
+
+
+def _insert(db: Store, name: str, part: Part) -> None:
+    try:
+        db[name].insert_many(part.documents(), ordered=False, bypass_document_validation=True)
+    except BulkWriteError as error:
+        # A document that changed before its page was read comes twice.
+        if error.details["writeConcernErrors"] or any(e["code"] != _DUPLICATE for e in error.details["writeErrors"]):
+            raise
+
+
+def _index(db: Store, indexes: dict[str, list[Document]]) -> None:
+    """Last, because only the whole copy is sure to satisfy a unique index."""
+    for name, wanted in indexes.items():
+        if wanted:
+            with timeout(_INDEX_SECONDS):
+                db.command("createIndexes", name, indexes=wanted, writeConcern={"w": "majority"})

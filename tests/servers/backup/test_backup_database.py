@@ -1,0 +1,131 @@
+"""A copy of a database that is being written to shows one moment, and comes back byte for byte."""
+
+import random
+from datetime import UTC, datetime
+
+import pytest
+from bson import Binary, Decimal128, Int64, ObjectId
+
+from canopsis.errors import SiteError
+from canopsis.store.backup import dump, load
+from canopsis.store.backup.parts import RAW
+from canopsis.store.mongo import migrations
+
+
+@pytest.fixture(autouse=True)
+def small_pages(monkeypatch):
+    monkeypatch.setattr(dump, "PAGE", 7)
+    monkeypatch.setattr(dump, "MOST_CHANGED", 10)
+
+
+@pytest.fixture
+def other(mongodb):
+    with mongodb.database("restored") as found:
+        yield found
+
+
+def content(db):
+    """Return the bytes of every document, the options and the indexes, by collection."""
+    raw = db.with_options(codec_options=RAW)
+    return {
+        name: (sorted(bytes(each.raw) for each in raw[name].find()), db[name].options(), db[name].index_information())
+        for name in db.list_collection_names()
+        if name != "leases"
+    }
+
+
+def copied(db, after_each=lambda _part: None):
+    parts = []
+    dump.site_id(db)
+    dump.dump(db, lambda part: (parts.append(part), after_each(part)))
+    return parts
+
+
+def test_ids_of_every_type_values_options_and_indexes_come_back(db, other):
+    ids = [*range(9), *"abcdefghi", None, 1.5, ObjectId(), Binary(b"\0x"), {"a": 1, "b": [2]}, datetime.now(UTC)]
+    db.things.insert_many(
+        {"_id": id_, "n": Int64(n), "d": Decimal128("1.10"), "a.b": {"$c": 1}} for n, id_ in enumerate(ids)
+    )
+    db.things.create_index([("n", -1), ("d", 1)], unique=True, partialFilterExpression={"n": {"$gt": 0}})
+    db.create_collection("empty", validator={"n": {"$type": "int"}}).create_index("at", expireAfterSeconds=60)
+    db.leases.insert_one({"_id": "instance:worker:old-host:1"})
+    other.stale.insert_one({})
+    load.load(other, "b", copied(db))
+    assert content(other) == content(db)
+    assert other.leases.count_documents({}) == 0
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_what_changes_between_two_pages_is_in_the_copy(db, other, seed):
+    dice, turns = random.Random(seed), iter(range(20))
+    for name in "ab":
+        db[name].insert_many({"_id": n, "steps": []} for n in range(0, 160, 2))
+
+    def write(_part):
+        if (turn := next(turns, None)) is not None:
+            name = dice.choice(("a", "b", "new"))
+            db[name].update_many({"_id": {"$mod": [9, turn % 9]}}, {"$push": {"steps": turn}})
+            db[name].update_one({"_id": dice.randrange(200)}, {"$push": {"steps": turn}}, upsert=True)
+            db[name].delete_many({"_id": {"$in": dice.sample(range(160), 5)}})
+
+    parts = copied(db, write)
+    assert next(turns, None) is None and any(part.kind == "delete" for part in parts)
+    load.load(other, "b", parts)
+    assert content(other) == content(db)
+
+
+def test_under_transactions_that_never_end_the_copy_shows_one_moment(db, other):
+    for name in "az":
+        db[name].insert_one({"_id": 1, "turns": 0})
+
+    def turn(_part):
+        with db.client.start_session() as session, session.start_transaction():
+            for name in "az":
+                db[name].update_one({"_id": 1}, {"$inc": {"turns": 1}}, session=session)
+
+    load.load(other, "b", copied(db, turn))
+    assert 0 < other.a.find_one()["turns"] == other.z.find_one()["turns"] < db.a.find_one()["turns"]
+
+
+@pytest.mark.long
+def test_a_copy_goes_on_after_the_database_was_killed(db, other, mongodb):
+    db.things.insert_many({"_id": n} for n in range(50))
+    turns = iter(range(1000))
+
+    def kill(_part):
+        if next(turns) == 4:
+            db.things.delete_one({"_id": 0})
+            mongodb.kill()
+            mongodb.start()
+
+    load.load(other, "b", copied(db, kill))
+    assert content(other) == content(db)
+
+
+def test_what_cannot_be_copied_is_refused(db):
+    db.things.insert_one({})
+    with pytest.raises(SiteError, match="dropped or renamed"):
+        copied(db, lambda part: part.kind == "insert" and db.things.drop())
+    db.command("create", "seen", viewOn="things")
+    with pytest.raises(SiteError, match="seen is a view"):
+        copied(db)
+
+
+def test_a_restore_that_stopped_holds_engines_and_migration_back_until_it_is_run_again(db, other):
+    db.things.insert_many({"_id": n} for n in range(20))
+    for each in (db, other):
+        each.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
+    parts = copied(db)
+
+    def cut(count):
+        yield from parts[:count]
+        raise KeyboardInterrupt
+
+    for count in (0, len(parts) // 2, len(parts)):
+        with pytest.raises(KeyboardInterrupt):
+            load.load(other, "b", cut(count))
+        assert (migrations.version(other), load.look(other).restoring) == (0, "b")
+    with pytest.raises(SiteError, match="has not finished"):
+        migrations.ensure(other)
+    load.load(other, "b", parts)
+    assert content(other) == content(db)

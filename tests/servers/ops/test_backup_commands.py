@@ -1,0 +1,172 @@
+"""``canopsis backup`` and ``restore`` as an operator runs them, over real servers."""
+
+import json
+import os
+import random
+import signal
+import stat
+from pathlib import Path
+
+import pytest
+from full_site import DATABASE, PASSWORD, USER, add_user
+from servers import HOST, drop, eventually, patient
+
+from canopsis.cli.main import main
+from canopsis.ops.backup import record
+from canopsis.ops.wait import until
+from canopsis.store.backup.parts import RAW
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import migrations
+from canopsis.store.mongo.client import opened
+
+SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
+OWN = ("leases", "audit")
+"""Collections that a restore itself writes to."""
+
+
+@pytest.fixture
+def data(host, mongodb, monkeypatch):
+    """The database of a host that has no programs, with some documents."""
+    add_user(mongodb)
+    account = f"[engines]\nusername={USER}\npassword={PASSWORD}\n"
+    host.write("etc/storage.conf", f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={DATABASE}\ntimeout=60\n{account}")
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(host.prefix.path))
+    with opened(patient(mongodb.settings())) as found:
+        db = found.client[DATABASE]
+        db.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
+        db.things.insert_many({"_id": n, "text": f"thing {n}"} for n in range(3000))
+        yield db
+        drop(db)
+
+
+@pytest.fixture
+def run(capsys):
+    def running(*argv, code=0):
+        found = main([str(each) for each in argv])
+        said = "".join(capsys.readouterr())
+        assert found == code, said
+        return said
+
+    return running
+
+
+def backup(run, *options):
+    return Path(json.loads(run("backup", "--json", *options))["archive"])
+
+
+def content(db):
+    raw = db.with_options(codec_options=RAW)
+    found = {name: sorted(bytes(each.raw) for each in raw[name].find()) for name in db.list_collection_names()}
+    return {name: documents for name, documents in found.items() if documents and name not in OWN}
+
+
+def archives(host):
+    return sorted((host.prefix.path / "var/backups").glob("canopsis-*"))
+
+
+@pytest.mark.long
+def test_an_encrypted_backup_of_an_older_version_comes_back_migrated_with_its_logins(host, data, run):
+    data.meta.update_one({"_id": "schema"}, {"$set": {"version": 5}})
+    data.users.insert_one({"_id": "ann", "role": "reader"})
+    host.write("etc/secrets.yml", 'mongodb_admin_password: "old"\nwebserver_admin_authkey: "old"\n')
+    key = host.write("key", "a passphrase of the test\n")
+    host.write("etc/backup.conf", "[backup]\npassphrase_file=key\n")
+    archive, things = backup(run), content(data)["things"]
+    assert stat.S_IMODE(archive.stat().st_mode) == 0o600 and b"authkey" not in archive.read_bytes()
+    assert (
+        json.loads(run("backup", "verify", archive, "--passphrase-file", key, "--json"))["documents"]["things"] == 3000
+    )
+
+    drop(data)
+    secrets = host.write("etc/secrets.yml", 'mongodb_admin_password: "new"\nwebserver_admin_authkey: "new"\n')
+    host.program("webserver")
+    said = run("restore", archive)
+    assert content(data)["things"] == things
+    assert migrations.version(data) == migrations.VERSION and data.users.find_one()["roles"] == ["reader"]
+    assert secrets.read_text() == 'mongodb_admin_password: "new"\nwebserver_admin_authkey: "old"\n'
+    assert "webserver: running" in said and "build-install.sh" in said
+    assert data.audit.count_documents({"right": "database:restore"}) == 1
+
+
+def test_a_refused_restore_changes_nothing(host, data, run):
+    archive = backup(run)
+    data.meta.update_one({"_id": "schema"}, {"$inc": {"version": 1}})
+    newer = backup(run)
+    damaged = host.prefix.path / "damaged.tar"
+    damaged.write_bytes(archive.read_bytes()[:-3000])
+    before = content(data)
+    assert "to go on, add --replace\n" in run("restore", archive, code=1)
+    assert "install that release" in run("restore", newer, "--replace", code=1)
+    assert "is damaged" in run("restore", damaged, "--replace", code=1)
+    assert "nothing was changed" in run("restore", archive, "--replace", "--check")
+    leases.announce(data, "worker", "elsewhere", 1, {})
+    data.leases.update_many({}, [{"$set": {"seen": {"$add": ["$$NOW", 3_600_000]}}}])
+    assert "engines run on elsewhere" in run("restore", archive, "--replace", code=1)
+    assert content(data) == before
+    data.meta.delete_one({"_id": "site"})
+    assert "to go on, add --other-site\n" in run("restore", archive, "--replace", code=1)
+
+
+def test_the_newest_backups_stay_and_a_failure_is_recorded_until_one_succeeds(host, data, run):
+    host.write("etc/backup.conf", "[backup]\nkeep=2\n")
+    made = [backup(run) for _ in range(3)]
+    assert archives(host) == made[1:]
+    schema = data.meta.find_one_and_delete({"_id": "schema"})
+    run("backup", code=1)
+    last = record.read(host.prefix)
+    assert (last.archive, "nothing to back up" in last.failure) == (str(made[2]), True)
+    assert sorted(made[0].parent.iterdir()) == made[1:]
+    status = run("status", code=1)
+    assert "backup: the last one failed" in status and f"ago, {made[2]}" in status
+    data.meta.insert_one(schema)
+    backup(run)
+    assert not record.read(host.prefix).failure
+
+
+@pytest.mark.usefixtures("data")
+def test_the_schedule_backs_up_again_and_again(host):
+    host.write("etc/backup.conf", "[backup]\nevery=0.1s\nkeep=0\n")
+    with host.begin("main", "backup", "schedule") as process:
+        try:
+            eventually(lambda: len(archives(host)) >= 2, 180)
+        finally:
+            process.kill()
+
+
+def killed_when(host, condition, *argv):
+    """Run a command, and kill it once ``condition`` holds; return whether it was still running."""
+    with host.begin("main", *map(str, argv)) as process:
+        try:
+            assert until(lambda: process.poll() is not None or condition(), 300)
+        finally:
+            process.kill()
+        return process.wait() == -signal.SIGKILL
+
+
+@pytest.mark.long
+def test_killed_at_random_points_and_run_again_both_end_the_same(host, data, run):
+    dice, folder, count = random.Random(SEED), host.prefix.path / "var/backups", 30_000
+    data.large.insert_many({"_id": n, "noise": dice.randbytes(1000)} for n in range(count))
+    data.large.create_index("noise")
+    kills = 0
+    for size in dice.sample(range(count * 1000), 5):
+        for left in folder.glob(".unfinished-*"):
+            left.write_bytes(b"")
+
+        def has_grown(size=size):
+            try:
+                return any(path.stat().st_size > size for path in folder.glob(".unfinished-*"))
+            except FileNotFoundError:
+                return False
+
+        kills += killed_when(host, has_grown, "backup")
+        for archive in archives(host):
+            run("backup", "verify", archive)
+    archive, before = backup(run), content(data)
+    assert kills and not list(folder.glob(".*"))
+
+    for number in dice.sample(range(count), 5):
+        data.large.drop()
+        killed_when(host, lambda number=number: data.large.find_one({"_id": number}), "restore", archive, "--replace")
+    run("restore", archive, "--replace")
+    assert content(data) == before and "noise_1" in data.large.index_information()

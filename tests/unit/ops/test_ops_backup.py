@@ -1,0 +1,191 @@
+"""Archives, their folder, the files and definitions that a restore puts back, and the record of the last backup."""
+
+import json
+import random
+import tarfile
+from datetime import UTC, datetime
+
+import msgspec
+import pytest
+
+from canopsis.cli.main import main
+from canopsis.errors import InputError, SiteError
+from canopsis.ops.backup import archive, broker, cipher, folder, site_files, take
+from canopsis.ops.backup.folder import Destination
+from canopsis.ops.backup.manifest import Origin
+from canopsis.ops.backup.record import Record
+from canopsis.ops.prefix import Prefix
+from canopsis.store.backup.parts import Part
+
+KEY = b"a passphrase of the test"
+PART = Part("things", "insert", 3, random.Random(1).randbytes(1_200_000))
+ORIGIN = Origin(
+    id="b", site="5" * 32, host="h", release="1.0", schema=1, moment=datetime(2026, 1, 1, tzinfo=UTC), waiting=0
+)
+
+
+@pytest.fixture(autouse=True)
+def cheap_keys(monkeypatch):
+    monkeypatch.setattr(cipher, "KIBIBYTES", 64)
+
+
+def write(to, name="etc/secrets.yml", **origin):
+    def fill(writer):
+        writer.add_file(name, b"a secret")
+        writer.add_part(PART)
+        return msgspec.structs.replace(ORIGIN, **origin)
+
+    return folder.write(to, fill).path
+
+
+def read(path, passphrase=b""):
+    with archive.opened(path, passphrase) as found:
+        return found.files(), list(found.parts())
+
+
+def lay(root, files):
+    for name, data in files.items():
+        folder.write_private(root / name, data)
+
+
+@pytest.mark.parametrize("passphrase", [b"", KEY])
+def test_an_archive_gives_back_what_was_put_in(tmp_path, passphrase):
+    path = write(Destination(tmp_path, 0, passphrase))
+    assert read(path, passphrase) == ({"etc/secrets.yml": b"a secret"}, [PART])
+    assert (b"a secret" in path.read_bytes()) == (not passphrase)
+
+
+def test_a_change_or_a_cut_in_any_member_is_found(tmp_path):
+    path = write(Destination(tmp_path))
+    whole = path.read_bytes()
+    with tarfile.open(path) as tar:
+        places = [place for each in tar for place in (each.offset, each.offset_data, each.offset_data + each.size - 1)]
+    assert len(places) == 12
+    for place in places:
+        for damaged in (whole[:place], whole[:place] + bytes([whole[place] ^ 1]) + whole[place + 1 :]):
+            path.write_bytes(damaged)
+            with pytest.raises(SiteError, match="is damaged"):
+                read(path)
+
+
+def test_an_encrypted_archive_needs_its_passphrase_and_every_byte(tmp_path):
+    path = write(Destination(tmp_path, 0, KEY))
+    whole = path.read_bytes()
+    with pytest.raises(SiteError, match="add --passphrase-file"):
+        read(path)
+    for data, passphrase in ((whole, KEY + b"!"), (whole[:-1], KEY), (whole + b"x", KEY), (cipher.MAGIC, KEY)):
+        path.write_bytes(data)
+        with pytest.raises(SiteError, match="passphrase is wrong, or the archive is damaged"):
+            read(path, passphrase)
+
+
+def test_a_short_passphrase_is_refused_without_being_shown(tmp_path):
+    lay(tmp_path, {"key": b"hunter2\nand a second line"})
+    with pytest.raises(InputError, match="at least 12") as refused:
+        cipher.read_passphrase(tmp_path / "key")
+    assert "hunter2" not in str(refused.value)
+
+
+def test_an_archive_of_a_later_format_is_refused(tmp_path, monkeypatch):
+    path = write(Destination(tmp_path))
+    monkeypatch.setattr(archive, "FORMAT", 0)
+    with pytest.raises(SiteError, match="has format 1, this release reads 0"):
+        read(path)
+
+
+def test_an_archive_that_fails_its_check_gets_no_name_and_costs_no_older_one(tmp_path):
+    old = write(Destination(tmp_path))
+    with pytest.raises(SiteError, match="does not belong in it"):
+        write(Destination(tmp_path, 1), "../outside", moment=datetime.now(UTC))
+    assert list(tmp_path.iterdir()) == [old]
+
+
+def test_a_backup_does_not_fill_the_disk(tmp_path, monkeypatch):
+    monkeypatch.setattr(folder, "RESERVE", 1 << 60)
+    with pytest.raises(SiteError, match="free some space"):
+        write(Destination(tmp_path))
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_retention_spares_other_sites_other_files_and_the_new_archive(tmp_path):
+    lay(tmp_path, {"canopsis-backup.tar": b""})
+    others = [tmp_path / "canopsis-backup.tar", write(Destination(tmp_path), site="6" * 32)]
+    made = [write(Destination(tmp_path, 2), moment=datetime(year, 1, 1, tzinfo=UTC)) for year in (2030, 2031, 2020)]
+    assert set(tmp_path.iterdir()) == {*others, *made[1:]}
+
+
+def test_only_one_runs_at_a_time(tmp_path):
+    with (
+        folder.alone(tmp_path / "lock"),
+        pytest.raises(SiteError, match="another backup"),
+        folder.alone(tmp_path / "lock"),
+    ):
+        pass
+
+
+def test_a_copy_gains_and_loses_the_files_of_the_controller(tmp_path):
+    site = tmp_path / "site"
+    lay(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
+    with archive.opened(write(Destination(tmp_path)), b"") as found:
+        kept = take.copy(found, Destination(site / "backups"), site).path
+    assert sorted(read(kept)[0]) == ["controller/hosts.yml", "etc/secrets.yml"]
+    assert main(["backup", "copy", str(kept), "--to", str(tmp_path / "sent")]) == 0
+    assert read(tmp_path / "sent" / kept.name) == ({"etc/secrets.yml": b"a secret"}, [PART])
+    unpack = ["backup", "unpack", str(kept), "--to", str(tmp_path / "files")]
+    assert (main(unpack), main(unpack)) == (0, 1)
+    assert (tmp_path / "files/controller/hosts.yml").read_bytes() == b"x"
+
+
+def test_a_local_site_gets_logins_variables_and_packages_back_but_keeps_its_servers(tmp_path):
+    def site(word):
+        return {
+            "etc/secrets.yml": f"mongodb_keyfile: {word}\nwebserver_session_secret: {word}\n".encode(),
+            "etc/client.conf": f"url={word}\nauthkey={word}\n".encode(),
+            "etc/variables.json": json.dumps({"mongodb_data_path": word, "engines_own": word}).encode(),
+            "etc/amqp.conf": word.encode(),
+            f"etc/packages/{word}.whl": b"",
+        }
+
+    prefix, aside = Prefix(tmp_path), tmp_path / "aside"
+    assert site_files.put_back(prefix, site("old"), aside) == []
+    lay(tmp_path, site("new"))
+    assert len(site_files.put_back(prefix, site("old"), aside)) == 5
+    assert site_files.put_back(prefix, site("old"), aside) == []
+    found = dict(site_files.read(tmp_path / "etc", "etc", aside))
+    assert json.loads(found.pop("etc/variables.json")) == {"mongodb_data_path": "new", "engines_own": "old"}
+    assert found == {
+        "etc/secrets.yml": b"mongodb_keyfile: new\nwebserver_session_secret: old\n",
+        "etc/client.conf": b"url=new\nauthkey=old\n",
+        "etc/amqp.conf": b"new",
+        "etc/packages/old.whl": b"",
+    }
+    assert (aside / "etc/secrets.yml").read_bytes() == site("new")["etc/secrets.yml"]
+
+
+def test_the_broker_gets_only_what_it_lacks_and_nothing_of_the_chain():
+    wanted = {
+        "users": [{"name": "engines", "password_hash": "old"}, {"name": "nagios"}],
+        "queues": [{"name": "Engine_alarm.01"}, {"name": "tickets"}],
+        "bindings": [{"destination": "Engine_alarm.01"}, {"destination": "tickets"}],
+        "policies": [{"name": "mirrors"}],
+    }
+    assert broker.missing(wanted, {"users": [{"name": "engines", "password_hash": "new"}]}) == {
+        "users": [{"name": "nagios"}],
+        "queues": [{"name": "tickets"}],
+        "bindings": [{"destination": "tickets"}],
+    }
+
+
+@pytest.mark.parametrize(
+    ("last", "due", "said"),
+    [
+        (Record(), 0, ""),
+        (Record("a", 99_000), 2600, ""),
+        (Record("a", 200_000), 0, ""),
+        (Record("a", 89_000), 0, "overdue, the last one is 3 h old"),
+        (Record("a", 99_000, "no disk", 99_900), 500, "the last one failed: no disk"),
+    ],
+)
+def test_when_the_next_backup_is_due_and_what_the_status_says(last, due, said):
+    assert last.due_in(3600, 100_000) == due
+    assert [(each.what, each.is_fault) for each in last.problems(3600, 100_000)] == ([(said, False)] if said else [])
