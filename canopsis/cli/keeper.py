@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import sys
+import threading
 from pathlib import Path
 
 from canopsis.ops.host import keeper
@@ -16,7 +17,9 @@ def main() -> None:
     """Keep the supervisord of the prefix that is named."""
     (path,) = sys.argv[1:]
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    keeper.keep(Prefix(Path(path)), _LOG.warning)
+    prefix = Prefix(Path(path))
+    threading.Thread(target=keeper.measure, args=(prefix, _LOG.warning, threading.Event()), daemon=True).start()
+    keeper.keep(prefix, _LOG.warning)
 
 
 if __name__ == "__main__":

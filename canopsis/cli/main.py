@@ -21,6 +21,7 @@ class SubCommand:
 
 COMMANDS = {
     "status": SubCommand("admin.status", "show running services and problems"),
+    "forecast": SubCommand("admin.forecast", "show when disks, memory, queues and certificates run out"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "ticket": SubCommand("daily.ticket", "make a ticket of an alarm, or send it to another receiver"),

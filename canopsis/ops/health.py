@@ -6,7 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+import msgspec
+
 from canopsis.core.health import Problem, Severity, worst
+from canopsis.core.limits.forecast import Forecast
 from canopsis.ops.backup.record import Record
 from canopsis.ops.host.programs import ENGINES, services
 from canopsis.ops.host.services import State
@@ -27,6 +30,12 @@ class Report:
     api: Facts | None = None
     problems: Sequence[Problem] = ()
     backup: Record = field(default_factory=Record)
+    forecasts: Sequence[Forecast] = ()
+
+    @property
+    def ahead(self) -> list[Problem]:
+        """The limits that are near, the soonest first. They are not among the problems, which stop deployments."""
+        return [each.problem() for each in self.forecasts if each.state != "ok"]
 
     @property
     def healthy(self) -> bool:
@@ -51,6 +60,7 @@ class Report:
             "problems": [problem.text() for problem in self.problems],
             "details": [asdict(problem) for problem in self.problems],
             "programs": [asdict(program) for program in self.programs],
+            "forecasts": msgspec.to_builtins(list(self.forecasts)),
             "api": self.api,
             "backup": asdict(self.backup),
         }

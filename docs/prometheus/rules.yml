@@ -39,6 +39,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} messages wait in {{ $labels.queue }}: alarms are late."
+      - alert: CanopsisLimitAhead
+        expr: min by (host, kind, name) (canopsis_forecast_seconds) < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.kind }} {{ $labels.name }} of {{ $labels.host }} runs out soon. See when: canopsis forecast"
       - alert: CanopsisSourceSilent
         expr: max by (connector, connector_name) (canopsis_source_silent_timestamp_seconds) > 0
         labels: {severity: warning}

@@ -10,10 +10,11 @@ from dataclasses import dataclass, field, replace
 from canopsis.api.backend.interfaces import Backend, Depth, Look
 from canopsis.core import health
 from canopsis.core.health import Facts, Instance, Letters, Process, Queue, Server
+from canopsis.core.limits.forecast import Forecast
 from canopsis.errors import StoreError, TransportError
 from canopsis.store import alarms, dead_letters, entities, notifications, rules
 from canopsis.store.alarms import Standing
-from canopsis.store.coordination import leases
+from canopsis.store.coordination import forecasts, leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
 
@@ -100,6 +101,13 @@ class Readiness:
                 self._counts = Counts(ask(alarms.standing_by_state), ask(notifications.count_waiting))
                 self._counted = self._clock()
             return self._counts
+
+    def forecasts(self) -> list[Forecast]:
+        """Return what the hosts foresee; nothing while the database is away."""
+        try:
+            return self._backend.database.ask(forecasts.current)
+        except StoreError:
+            return []
 
     def refusals(self) -> list[str]:
         """Return why this web server is not ready, as it was at most ``KEPT`` seconds ago; nothing when it is."""

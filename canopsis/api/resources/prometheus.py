@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -23,6 +24,7 @@ from canopsis.api.server.traffic import SHARED
 from canopsis.core import health
 from canopsis.core.alarms.status import STATES
 from canopsis.core.health import Facts
+from canopsis.core.limits.forecast import Forecast
 from canopsis.errors import StoreError
 from canopsis.store.alarms import Standing
 from canopsis.store.mongo.operations import Document
@@ -42,6 +44,7 @@ class Seen:
     facts: Facts
     instances: Sequence[Document] = ()
     counts: Counts | None = None
+    forecasts: Sequence[Forecast] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,6 +174,11 @@ def _waiting(seen: Seen) -> Iterator[Sample]:
         yield (), float(seen.counts.notifications)
 
 
+def _forecasts(seen: Seen) -> Iterator[Sample]:
+    for each in seen.forecasts:
+        yield (each.host, each.kind, each.name), math.inf if each.left is None else each.left
+
+
 FIGURES = (
     Figure("build_info", "gauge", "The version of Canopsis; always 1.", labels=("version",), read=_build),
     Figure("server_up", "gauge", "Whether database and broker accept requests.", labels=("server",), read=_servers),
@@ -234,6 +242,13 @@ FIGURES = (
     Figure("web_answers", "counter", "Responses of this web server.", labels=("status",), read=_answers),
     Figure("web_seconds", "counter", "Seconds that this web server spent on requests.", read=_answering),
     Figure("notifications_waiting", "gauge", "Notifications that are not sent yet.", read=_waiting),
+    Figure(
+        "forecast_seconds",
+        "gauge",
+        "Seconds until something runs out; +Inf if no end is in sight.",
+        labels=("host", "kind", "name"),
+        read=_forecasts,
+    ),
 )
 """Every metric there is."""
 
@@ -261,6 +276,6 @@ def metrics(call: Call) -> Response:
 def _look(call: Call) -> Seen:
     facts, instances, _ = call.site.readiness.gather()
     try:
-        return Seen(facts, instances, call.site.readiness.counts())
+        return Seen(facts, instances, call.site.readiness.counts(), call.site.readiness.forecasts())
     except StoreError:
         return Seen(facts, instances)

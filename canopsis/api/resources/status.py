@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from typing import Annotated
 
 import msgspec
 from flask import Response
@@ -11,14 +13,21 @@ from flask import Response
 from canopsis import __version__
 from canopsis.api.backend.interfaces import Look
 from canopsis.api.backend.readiness import instance_of
+from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core import health
+from canopsis.core.limits import forecast
+from canopsis.core.limits.forecast import Forecast, Limit
+from canopsis.errors import InputError
 from canopsis.store import entities
+from canopsis.store.coordination import forecasts
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("status", service="status")
+
+_HOST = re.compile(r"[\w.-]{1,253}", re.ASCII)
 
 
 class SiteProblem(msgspec.Struct):
@@ -62,7 +71,8 @@ class SiteQueue(msgspec.Struct):
 class Status(msgspec.Struct):
     """The site. ``engines`` are the instances of its processes, ``sources`` what was counted of each.
 
-    ``waited`` is for how many seconds the events that are handled now were on their way, at most.
+    ``waited`` is for how many seconds the events that are handled now were on their way, at most. ``forecasts`` say
+    what runs out when; they are no problems yet, and never change ``healthy`` or ``state``.
     """
 
     version: str
@@ -76,6 +86,13 @@ class Status(msgspec.Struct):
     silent_sources: Sequence[health.SilentSource]
     partitions: list[HeldPartition]
     queues: list[SiteQueue]
+    forecasts: list[Forecast]
+
+
+class HostLimits(msgspec.Struct, forbid_unknown_fields=True):
+    """What a host has measured of itself."""
+
+    limits: Annotated[list[Limit], msgspec.Meta(description="All that can run out on the host.", max_length=20)]
 
 
 @resource.get("/status", "Show problems, engines, queues, partitions and servers.", answer=Status)
@@ -97,6 +114,7 @@ def status(call: Call) -> Response:
             silent_sources=facts.silent,
             partitions=_partitions(instances),
             queues=_queues(look),
+            forecasts=call.site.readiness.forecasts() if facts.instances is not None else [],
         )
     )
 
@@ -105,6 +123,24 @@ def status(call: Call) -> Response:
 def silent_sources(call: Call) -> Response:
     """Return this part of the status alone: every open console asks for it, and the broker is spared."""
     return many(call.ask(entities.silent_sources))
+
+
+@resource.put(
+    "/forecasts/<host>",
+    "Report the limits of a host of the site; `canopsis forecast --record` does this.",
+    role="operator",
+    audited=False,
+    segments={"host": "Name of the host."},
+    body=body_of(HostLimits),
+    answer=Forecast,
+)
+def report_limits(call: Call) -> Response:
+    """Keep the limits for an hour, and return them as forecasts."""
+    host, limits = call.path["host"], call.body.limits
+    if not _HOST.fullmatch(host):
+        raise InputError("host", host, "a host name: at most 253 letters, digits, dots, dashes and underscores")
+    call.ask(forecasts.put, host, limits)
+    return many([forecast.of(host, each) for each in limits])
 
 
 def _sources(instances: Sequence[Document]) -> list[Document]:

@@ -17,6 +17,7 @@ from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.configuration.files import backup, client, sections_of_host
 from canopsis.ops.health import Facts, Report
 from canopsis.ops.host import daemon, programs, services
+from canopsis.ops.limits import watch
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.rabbitmqctl import list_queues
 
@@ -55,7 +56,8 @@ def look(prefix: Prefix) -> Report:
     if any(each.is_fault for each in problems):
         problems += _logs(prefix, found, status)
     last = record.read(prefix)
-    return Report(found, status, [*problems, *last.problems(backup(prefix).every, time.time())], last)
+    problems += last.problems(backup(prefix).every, time.time())
+    return Report(found, status, problems, last, watch.look(prefix, status, time.time()))
 
 
 def _ask(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
@@ -110,6 +112,8 @@ def render(report: Report) -> str:
         parts.append(_site(report.api))
     if report.backup.archive:
         parts.append(f"last backup: {report.backup.age(time.time())} ago, {report.backup.archive}")
+    if report.ahead:
+        parts.append("\n".join(("limits ahead:", *(f"  {each.text()}" for each in report.ahead))))
     parts.append(
         "\n".join((HEADS[report.state], *(f"  {problem.text()}" for problem in report.problems)))
         if report.problems

@@ -1,11 +1,14 @@
-"""Waits for supervisord to exit, and restarts it if it was killed."""
+"""Waits for supervisord to exit, and restarts it if it was killed. Meanwhile it has the host measured."""
 
 from __future__ import annotations
 
+import subprocess
+import threading
 import time
 from contextlib import suppress
 from xmlrpc.client import Fault
 
+from canopsis.core.limits.forecast import EVERY
 from canopsis.errors import SiteError
 from canopsis.ops.host import daemon, processes
 from canopsis.ops.host.daemon import Say
@@ -36,6 +39,29 @@ def keep(prefix: Prefix, say: Say, pause: float = PAUSE) -> None:
             until(lambda: daemon.answers(prefix), pause)
         while not _revive(prefix, say):
             until(lambda: daemon.answers(prefix), pause)
+
+
+def measure(prefix: Prefix, say: Say, stop: threading.Event, every: float = EVERY) -> None:
+    """Run ``canopsis forecast --record`` until ``stop`` is set; say why it fails, once for each new reason.
+
+    The keeper does it because every host has one. It starts a process because it outlives upgrades, and must not die.
+    """
+    said = ""
+    while not stop.wait(every):
+        why = _record(prefix)
+        if why and why != said:
+            say(f"canopsis forecast --record failed: {why}")
+        said = why
+
+
+def _record(prefix: Prefix) -> str:
+    # It ends with the keeper: nothing may write to a site that is stopped or removed.
+    command = ["setpriv", "--pdeathsig", "TERM", str(prefix.path / "bin" / "canopsis"), "forecast", "--record"]
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=EVERY / 2, check=False)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        return str(error)
+    return (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
 
 
 def _await_end(prefix: Prefix) -> float:

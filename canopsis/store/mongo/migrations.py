@@ -26,7 +26,7 @@ from canopsis.store import (
     views,
 )
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
-from canopsis.store.coordination import fences, idempotency_keys, leases, poison_messages, tasks
+from canopsis.store.coordination import fences, forecasts, idempotency_keys, leases, poison_messages, tasks
 from canopsis.store.history import event_log
 from canopsis.store.inventory import comments, staging
 from canopsis.store.mongo.client import Store, store_errors
@@ -61,6 +61,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     idempotency_keys.COLLECTION: idempotency_keys.INDEXES,
     leases.COLLECTION: leases.INDEXES,
     fences.COLLECTION: (),
+    forecasts.COLLECTION: forecasts.INDEXES,
     rules.COLLECTION: rules.INDEXES,
     rules.VERSIONS: (),
     rules.COUNTS: (),

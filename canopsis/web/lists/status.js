@@ -1,7 +1,8 @@
 /** The status screen. */
 import { getOne } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
-import { t } from "../base/text.js";
+import { span, t } from "../base/text.js";
+import { State, STATES } from "../ui/format.js";
 import { Metrics } from "../ui/metrics.js";
 import { complain } from "../ui/toast.js";
 import { Table } from "./table.js";
@@ -18,6 +19,18 @@ const PARTS = [
   ["sources", "Sources", "source accepted refused"],
 ];
 
+/** @typedef {{host: string, kind: string, name: string, left: number | null, state: string}} Forecast */
+/** @type {Record<string, (name: string) => string>} */
+const LIMITS = {
+  disk: (name) => t("Disk of {name}", { name }),
+  memory: () => t("Memory"),
+  queue: () => t("Room in the queues"),
+  certificate: (name) => t("Certificate {name}", { name }),
+};
+
+/** @param {Forecast} forecast */
+const isNear = (forecast) => forecast.state !== "ok";
+
 export function Status() {
   const [site, setSite] = useState(/** @type {any} */ (null));
   useEffect(() => {
@@ -28,10 +41,32 @@ export function Status() {
   }, []);
   return html`<main class="things status"><div class="tools"><h1>${t("Status")}</h1>${site && html`<span class="count">Canopsis ${site.version}</span>`}</div>
     ${site && html`<section class="list" tabindex="0" aria-label=${t("Status")}>
-      <${Problems} problems=${site.problems} />
+      ${(site.problems.length > 0 || !site.forecasts.some(isNear)) && html`<${Problems} problems=${site.problems} />`}
+      ${site.forecasts.length > 0 && html`<${Forecasts} forecasts=${site.forecasts} />`}
       ${PARTS.filter(([name]) => site[name].length).map(([name, title, columns]) => html`<h2>${t(title)}</h2><${Table} rows=${site[name]} columns=${columns} label=${t(title)} />`)}
       <${Metrics} query=${RATES} of=${true} />
     </section>`}</main>`;
+}
+
+/** @param {{forecasts: Forecast[]}} props */
+function Forecasts({ forecasts }) {
+  /** @type {{name: string, heading: string, cell: (row: any) => any}[]} */
+  const columns = [
+    { name: "state", heading: t("State"), cell: (row) => html`<${State} state=${STATES.indexOf(row.state)} />` },
+    { name: "host", heading: t("Host"), cell: (row) => row.host },
+    { name: "limit", heading: t("Limit"), cell: (row) => LIMITS[row.kind]?.(row.name) ?? row.kind },
+    { name: "left", heading: t("Runs out"), cell: (row) => when(row.left) },
+  ];
+  const rows = forecasts.map((each) => ({ ...each, id: `${each.host} ${each.kind} ${each.name}` }));
+  return html`<h2>${t("Forecasts")}</h2><${Table} rows=${rows} columns=${columns} label=${t("Forecasts")} />`;
+}
+
+/** @param {number | null} left seconds */
+function when(left) {
+  if (left === null) return t("no end in sight");
+  if (left === 0) return t("has run out");
+  const unit = left >= 86400 ? 86400 : 3600;
+  return t("in {span}", { span: span(Math.max(Math.floor(left / unit), 1) * unit) });
 }
 
 /** @param {{problems: {severity: string, where: string, what: string, todo: string}[]}} props */

@@ -31,7 +31,7 @@ from canopsis.store.access import accounts, audit, login_attempts, sessions, use
 from canopsis.store.access.login_attempts import Found, Rule
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import Standing
-from canopsis.store.coordination import leases
+from canopsis.store.coordination import forecasts, leases
 from canopsis.store.history import events
 from canopsis.store.inventory import exports
 from canopsis.store.metrics import Series
@@ -136,6 +136,8 @@ class FakeDatabase:
             dead_letters.mark_discarded: lambda *_letter: True,
             dead_letters.recent: lambda _seconds: self.letters,
             rules.unusable: list,
+            forecasts.current: list,
+            forecasts.put: lambda _host, _limits: None,
             leases.all_instances: lambda: self.living,
             leases.instances: lambda _age: self.living,
             leases.chain: lambda: self.noted,

@@ -122,6 +122,7 @@ def test_facts():
         "problems": ["it: is broken; mend it"],
         "details": [{"severity": "down", "where": "it", "what": "is broken", "todo": "mend it"}],
         "programs": [{"program": "mongodb", "state": "FATAL", "description": "why", "ok": False, "pid": 5}],
+        "forecasts": [],
         "api": None,
     }
 

@@ -50,7 +50,7 @@ class TestFigures:
         api.database.unsent, api.database.letters, api.broker.waiting["Engine_alarm.00"] = 7, (5, "bad"), 12
         traffic.SHARED.count(404, 0.5)
         found = scraped(api)
-        assert found.keys() == LABELS.keys() - {SILENT}
+        assert found.keys() == LABELS.keys() - {SILENT, "canopsis_forecast_seconds"}
         assert found["canopsis_build_info"] == {(__version__,): 1}
         assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 1}
         assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 0}

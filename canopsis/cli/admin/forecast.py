@@ -1,0 +1,35 @@
+"""``canopsis forecast``: show when disks, memory, queues and certificates run out."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+
+import msgspec
+
+from canopsis.cli.common import DONE, command, own_prefix, parser, say, show_json, table
+from canopsis.ops.limits import watch
+
+EXAMPLES = """
+canopsis forecast             this host as it is now, and the others as they last reported
+canopsis forecast --json
+canopsis forecast --record    measure now, tell the site, open and end alarms; the keeper does this every ten minutes
+"""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis forecast``; return its exit code."""
+    parse = parser("canopsis forecast", "Show when disks, memory, queues and certificates run out.", EXAMPLES)
+    parse.add_argument("--record", action="store_true", help="keep this measurement and report it to the site")
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    prefix = own_prefix()
+    if args.record:
+        watch.record(prefix, time.time())
+    found = watch.look(prefix, watch.ask(prefix), time.time())
+    if args.json:
+        show_json(msgspec.to_builtins(found))
+    else:
+        say(table(("HOST", "STATE", "FORECAST"), ((each.host or "(all)", each.state, each.what) for each in found)))
+    return DONE

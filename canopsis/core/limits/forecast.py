@@ -1,0 +1,114 @@
+"""A forecast: when something runs out, how urgent that is, and what to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Annotated, Literal
+
+import msgspec
+
+from canopsis.core.health import Problem
+from canopsis.core.limits.trend import DAY, HOUR
+
+Kind = Literal["disk", "memory", "queue", "certificate"]
+Urgency = Literal["ok", "warning", "critical"]
+
+WARNING, CRITICAL = 14 * DAY, 2 * DAY
+"""Seconds before the end from which a forecast has this state."""
+
+EVERY = 600.0
+"""Seconds between two measurements of a host."""
+
+VALID = 3600
+"""Seconds for which the site believes a host's forecasts, and keeps their alarms open."""
+
+MOST_MESSAGES = 100_000
+"""Queues have no end of their own. With so many messages in them, alarms come too late to be of use."""
+
+_LAST_DATE = 253_402_300_799
+"""The end of the year 9999: a certificate that never expires has this date."""
+
+_WORDS: dict[Kind, tuple[str, str, str]] = {
+    "disk": (
+        "the disk of {name} is full",
+        "the disk of {name} is full",
+        "free or add space, or keep less: canopsis config explain retention",
+    ),
+    "memory": (
+        "the memory runs out",
+        "the memory has run out",
+        "add memory, or restart the program that grows: ps -eo rss,args --sort=-rss | head",
+    ),
+    "queue": (
+        f"the queues hold {MOST_MESSAGES:,} messages",
+        f"the queues hold {MOST_MESSAGES:,} messages or more",
+        "add instances or hosts for the engines, or send fewer events; see: canopsis status",
+    ),
+    "certificate": (
+        "the certificate {name} expires",
+        "the certificate {name} has expired",
+        "renew it, or replace your own files or the authority; then, on the controller: canopsis-deploy site",
+    ),
+}
+"""By kind: what will be, what is, and what to do."""
+
+
+class Limit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Something that can run out."""
+
+    kind: Annotated[Kind, msgspec.Meta(description="What runs out.")]
+    name: Annotated[str, msgspec.Meta(description="A folder on the disk, or a certificate's file.", max_length=200)] = (
+        ""
+    )
+    left: Annotated[
+        Annotated[float, msgspec.Meta(ge=0, le=_LAST_DATE)] | None,
+        msgspec.Meta(description="Seconds until it runs out; null if no end is in sight."),
+    ] = None
+
+
+class Forecast(msgspec.Struct, frozen=True):
+    """When something runs out on a host: in ``left`` seconds, null if no end is in sight. Queues have no host."""
+
+    host: str
+    kind: Kind
+    name: str
+    left: float | None
+    state: Urgency
+
+    @property
+    def what(self) -> str:
+        """The forecast as a sentence."""
+        coming, come, _ = _WORDS[self.kind]
+        if self.left is None:
+            return f"{self.subject}: no end in sight"
+        return f"{coming} in {_span(self.left)}".format(name=self.name) if self.left else come.format(name=self.name)
+
+    @property
+    def subject(self) -> str:
+        """What runs out, in a word or two."""
+        return f"{self.kind} {self.name}".strip()
+
+    def problem(self) -> Problem:
+        """Return it as a warning: the site still works."""
+        return Problem("warning", f"host {self.host}" if self.host else "the broker", self.what, _WORDS[self.kind][2])
+
+
+def of(host: str, limit: Limit, age: float = 0.0) -> Forecast:
+    """Return the forecast of a limit that ``host`` measured ``age`` seconds ago."""
+    left = None if limit.left is None else max(limit.left - age, 0.0)
+    state: Urgency = "ok" if left is None or left > WARNING else "warning" if left > CRITICAL else "critical"
+    return Forecast("" if limit.kind == "queue" else host, limit.kind, limit.name, left, state)
+
+
+def soonest_first(forecasts: Iterable[Forecast]) -> list[Forecast]:
+    """Return the forecasts in order, each thing once: every host watches the same queues."""
+    found: dict[tuple[str, str], Forecast] = {}
+    for each in sorted(forecasts, key=lambda each: (each.left is None, each.left, each.host, each.subject)):
+        found.setdefault((each.host, each.subject), each)
+    return list(found.values())
+
+
+def _span(seconds: float) -> str:
+    if seconds >= 2 * DAY:
+        return f"{seconds // DAY:.0f} days"
+    return f"{seconds // HOUR:.0f} hours" if seconds >= 2 * HOUR else "less than 2 hours"

@@ -1,0 +1,1 @@
+"""Measures what can run out on this host, and tells the site."""

@@ -1,0 +1,51 @@
+"""Reads how much is left of this host's disks and memory, and of the site's queues."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from canopsis.core.limits.forecast import MOST_MESSAGES, Kind
+from canopsis.ops import free_disk
+from canopsis.ops.prefix import Prefix
+
+MEMINFO = Path("/proc/meminfo")
+
+_DISK_RESERVE = 500_000_000
+"""Free bytes at which the broker stops taking events, by default."""
+
+_MEMORY_RESERVE = 0.05
+"""Share of the memory without which a host only swaps, or kills programs."""
+
+_KILOBYTES = re.compile(r"^(MemTotal|MemAvailable):\s+(\d+)", re.MULTILINE)
+
+
+@dataclass(frozen=True, slots=True)
+class Gauge:
+    """How much ``room`` is left of something, in bytes or messages; 0 or less when it has run out."""
+
+    kind: Kind
+    name: str
+    room: float
+
+
+def read(prefix: Prefix, status: Mapping[str, Any] | None) -> list[Gauge]:
+    """Return all that can be measured now. ``status`` is what the API says, None if it does not answer."""
+    disks = [Gauge("disk", prefix.shown(path), free - _DISK_RESERVE) for path, free in free_disk.disks(prefix)]
+    return [*disks, *_memory(), *_queues(status or {})]
+
+
+def _memory() -> Iterator[Gauge]:
+    try:
+        found = {name: int(size) * 1024 for name, size in _KILOBYTES.findall(MEMINFO.read_text())}
+        yield Gauge("memory", "", found["MemAvailable"] - int(found["MemTotal"] * _MEMORY_RESERVE))
+    except (OSError, KeyError):
+        return  # a sandbox may hide it
+
+
+def _queues(status: Mapping[str, Any]) -> Iterator[Gauge]:
+    if queues := status.get("queues"):
+        yield Gauge("queue", "", MOST_MESSAGES - sum(each["messages"] or 0 for each in queues))

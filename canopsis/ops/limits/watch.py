@@ -1,0 +1,73 @@
+"""Makes this host's forecasts, tells the site of them, and opens and ends their alarms."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+
+from canopsis.core.limits import forecast
+from canopsis.core.limits.forecast import Forecast, Limit
+from canopsis.errors import ConfigError, SiteError
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.configuration.files import client
+from canopsis.ops.limits import certificates, gauges, history
+from canopsis.ops.prefix import Prefix
+
+_STATES = {"ok": 0, "warning": 1, "critical": 2}
+
+
+def look(prefix: Prefix, status: Mapping[str, Any] | None, now: float) -> list[Forecast]:
+    """Return the forecasts of this host as of now, and those of the others in the API's ``status``. Writes nothing."""
+    past, host = history.load(prefix).with_(gauges.read(prefix, status), now), socket.gethostname()
+    own = [forecast.of(host, each) for each in (*past.limits(), *certificates.limits(prefix, now))]
+    told = msgspec.convert((status or {}).get("forecasts", []), list[Forecast])
+    return forecast.soonest_first([*own, *(each for each in told if each.host != host)])
+
+
+def record(prefix: Prefix, now: float) -> None:
+    """Measure, and report to the site. Raises SiteError or ConfigError, but only after it has done what it can."""
+    past = history.load(prefix).with_(gauges.read(prefix, ask(prefix)), now)
+    try:
+        if prefix.etc("client.conf").exists():
+            past.raised = _report(prefix, [*past.limits(), *certificates.limits(prefix, now)], past.raised, now)
+    finally:
+        history.save(prefix, past)
+
+
+def ask(prefix: Prefix) -> dict[str, Any] | None:
+    """Return the API's status, or None: a host measures itself most of all while the site is down."""
+    with suppress(SiteError, ConfigError):
+        found: dict[str, Any] = Api(client(prefix)).data("GET", f"{PREFIX}/status")[0]
+        return found
+    return None
+
+
+def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now: float) -> list[str]:
+    """Return the subjects that have an alarm now. A site without any gets no event, and so no entity."""
+    api, host = Api(client(prefix)), socket.gethostname()
+    api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
+    found = [forecast.of(host, each) for each in limits]
+    if events := [_event(each, host, now) for each in found if each.state != "ok" or each.subject in raised]:
+        api.data("POST", f"{PREFIX}/events", msgspec.json.encode(events))
+    return [each.subject for each in found if each.state != "ok"]
+
+
+def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
+    """Return an alert: its alarm ends by itself if the host goes away, and its source is never called silent."""
+    return {
+        "connector": "canopsis",
+        "connector_name": "forecasts",
+        "event_type": "check",
+        "component": found.host or "canopsis",
+        "resource": f"forecast {found.subject}",
+        "state": _STATES[found.state],
+        "output": found.what,
+        "long_output": found.problem().todo if found.state != "ok" else "",
+        "alert_fingerprint": host,
+        "alert_ends": now + forecast.VALID,
+    }

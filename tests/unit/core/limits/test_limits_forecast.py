@@ -1,0 +1,38 @@
+"""States, words and order of forecasts."""
+
+import pytest
+
+from canopsis.core.limits import forecast
+from canopsis.core.limits.forecast import Limit
+from canopsis.core.limits.trend import DAY
+
+
+@pytest.mark.parametrize(
+    ("limit", "state", "what"),
+    [
+        (Limit("memory"), "ok", "memory: no end in sight"),
+        (Limit("disk", "var/{log}", 14 * DAY + 1), "ok", "the disk of var/{log} is full in 14 days"),
+        (Limit("disk", "var/log", 9.5 * DAY), "warning", "the disk of var/log is full in 9 days"),
+        (Limit("queue", "", DAY), "critical", "the queues hold 100,000 messages in 24 hours"),
+        (Limit("memory", "", 60), "critical", "the memory runs out in less than 2 hours"),
+        (Limit("certificate", "a.pem", 0), "critical", "the certificate a.pem has expired"),
+    ],
+)
+def test_state_and_words(limit, state, what):
+    found = forecast.of("h1", limit)
+    assert (found.state, found.what) == (state, what)
+    assert not found.problem().is_fault
+
+
+def test_a_report_ages():
+    assert [forecast.of("h1", Limit("memory", "", 100), age).left for age in (40, 400)] == [60, 0]
+
+
+def test_the_soonest_comes_first_and_the_queues_once():
+    told = [("h1", Limit("memory")), ("h2", Limit("memory")), ("h1", Limit("queue")), ("h2", Limit("queue", "", 5))]
+    found = forecast.soonest_first(forecast.of(*each) for each in told)
+    assert [(each.problem().where, each.left) for each in found] == [
+        ("the broker", 5),
+        ("host h1", None),
+        ("host h2", None),
+    ]

@@ -1,0 +1,103 @@
+"""What the trend foresees, and what does not fool it. A story gives the room at each hour of a site's life."""
+
+import random
+
+import pytest
+
+from canopsis.core.limits import trend
+from canopsis.core.limits.trend import DAY, HOUR
+
+
+def told(story, hours):
+    """Return the forecast of each hour, in days."""
+    past, found = [], []
+    for hour in range(hours):
+        past = trend.noted(past, 1, story(hour))
+        left = trend.seconds_left(past)
+        found.append(None if left is None else left / DAY)
+    assert len(past) <= trend.KEPT
+    return found
+
+
+def warned(story, days):
+    return [hour for hour, left in enumerate(told(story, days * 24)) if left is not None and left <= 14]
+
+
+@pytest.mark.parametrize("age", [4, 8, 20])
+def test_steady_growth_is_foreseen(age):
+    assert told(lambda hour: (age + 9) * 24 - hour - 1, age * 24)[-1] == pytest.approx(9)
+
+
+def test_growth_under_a_nightly_sawtooth_ends_at_its_peak():
+    found = told(lambda hour: 30 * 24 + 200 - hour - (200 if hour % 24 == 3 else 0), 21 * 24)
+    assert all(8.5 <= left <= 11 for left in found[-24:])
+
+
+def test_growth_under_noise():
+    noise = random.Random(1)
+    assert told(lambda hour: 29 * 24 - hour + noise.uniform(-3, 3), 20 * 24)[-1] == pytest.approx(9, abs=1.5)
+
+
+@pytest.mark.parametrize(
+    "story",
+    [
+        pytest.param(lambda _hour: 5, id="little room that stays"),
+        pytest.param(lambda hour: 100 + hour, id="more and more room"),
+        pytest.param(lambda hour: 250 - 10 * (hour % 24), id="compaction each night"),
+        pytest.param(lambda hour: 250 - 10 * ((hour + 13) % 24), id="compaction each noon"),
+        pytest.param(lambda hour: 100 - (30 * (hour % 24) if hour % 24 < 4 else 0), id="a nightly job"),
+        pytest.param(lambda hour: 100 - 30 * (hour % 3), id="segments that expire"),
+        pytest.param(lambda hour: 1000 if hour < 300 else 50, id="one import"),
+        pytest.param(lambda hour: max(1000 - 50 * hour, 100), id="a young site fills its caches"),
+    ],
+)
+def test_what_is_no_trend(story):
+    assert warned(story, 30) == []
+
+
+def test_a_weekly_sawtooth_is_known_after_eleven_days():
+    assert [hour for hour in warned(lambda hour: 200 - hour % 168, 40) if hour >= trend.KEPT] == []
+
+
+def test_a_nightly_job_counts_with_what_it_leaves():
+    found = told(lambda hour: 4000 - 100 * (hour // 24) - 25 * min(hour % 24, 4), 20 * 24)
+    assert all(19 <= left <= 22 for left in found[-24:])
+
+
+def test_a_sudden_leak_is_seen_within_hours():
+    found = told(lambda hour: 1000 - 50 * max(hour - 400, 0), 404)
+    assert found[400] is None
+    assert found[403] * DAY == 17 * HOUR
+
+
+def test_slow_growth_after_quiet_weeks_is_seen_within_days():
+    assert told(lambda hour: 288 - max(hour - 479, 0), 23 * 24)[-1] == pytest.approx(9)
+
+
+def test_the_warning_ends_when_retention_sets_in():
+    assert 20 * 24 <= warned(lambda hour: 600 - min(hour, 20 * 24), 30)[-1] <= 22 * 24
+
+
+def test_the_warning_ends_when_room_is_made():
+    assert warned(lambda hour: 600 - hour + (1000 if hour >= 480 else 0), 30)[-1] == 479
+
+
+def test_the_warning_is_back_in_two_days_if_that_was_too_little():
+    found = warned(lambda hour: 600 - hour + (100 if hour >= 480 else 0), 22)
+    assert found[-2:] == [479, 527]
+
+
+def test_what_has_run_out_stays_so_but_not_on_the_first_day():
+    assert told(lambda _hour: -1, 26) == [None] * 24 + [0, 0]
+
+
+def test_hours_without_a_measurement():
+    past = [float(216 + hour) for hour in range(trend.KEPT)]
+    assert trend.seconds_left(trend.noted(past, 8, 208.0)) / DAY == pytest.approx(9, abs=0.5)
+    assert trend.seconds_left(trend.noted(past, 10**9, 1.0)) is None
+    assert trend.seconds_left(trend.aged(past, 1)) is None
+    assert trend.seconds_left([]) is None
+
+
+def test_an_hour_keeps_its_least_room():
+    assert trend.noted(trend.noted(trend.noted([], 0, 5), 0, 3), 0, 4) == [3]
