@@ -21,6 +21,7 @@ class SubCommand:
 
 COMMANDS = {
     "status": SubCommand("admin.status", "show running services and problems"),
+    "doctor": SubCommand("admin.doctor", "say what is wrong, the most important first, and what mends it"),
     "forecast": SubCommand("admin.forecast", "show when disks, memory, queues and certificates run out"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
@@ -75,7 +76,7 @@ def load(name: str) -> Main:
 
 def _help() -> str:
     lines = [_USAGE, "", "commands:"]
-    lines += (f"  {name:<14}{command.help}" for name, command in COMMANDS.items())
+    lines += (f"  {name:<16}{command.help}" for name, command in COMMANDS.items())
     lines += ["", "also: service, hypcontrol, send-event"]
     return "\n".join(lines)
 

@@ -256,7 +256,7 @@ def _of_servers(servers: Sequence[Server]) -> Iterator[Problem]:
                 todo = f"on that host: service {server.name} status"
                 yield Problem("degraded", f"{server.name} on {host}", f"does not answer: {why}", todo)
         for name in server.missing:
-            todo = "the engines create it when they start: service amqp2engines restart"
+            todo = "the engines create it when they start; do: service amqp2engines restart"
             yield Problem("down", f"exchange {name}", "does not exist", todo)
 
 
@@ -352,7 +352,7 @@ def _of_queues(facts: Facts) -> Iterator[Problem]:
     for queue in facts.queues or ():
         readers = [each for each in facts.of_process(owners.get(queue.name, "")) if each.alive]
         if queue.messages is None:
-            todo = "the engines create it when they start: service amqp2engines restart"
+            todo = "the engines create it when they start; do: service amqp2engines restart"
             yield Problem("down", f"queue {queue.name}", "does not exist: messages sent to it are lost", todo)
         elif readers and is_unread(queue):
             severity: Severity = "starting" if any(each.young for each in readers) else "down"

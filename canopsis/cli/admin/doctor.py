@@ -1,0 +1,82 @@
+"""``canopsis doctor``: what is wrong with the site, the most important first, and what mends it."""
+
+from __future__ import annotations
+
+import socket
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from canopsis.cli.admin import status
+from canopsis.cli.common import command, own_prefix, parser, say, show_json
+from canopsis.core.health import Problem, worst
+from canopsis.errors import ConfigError, SiteError
+from canopsis.ops import free_disk
+from canopsis.ops.health import EXIT_CODES, Report
+from canopsis.ops.prefix import Prefix
+from canopsis.ops.support import checks, diagnosis
+
+EXAMPLES = """
+canopsis doctor           exit code 0: the site works, maybe with warnings; 1: something is wrong or still starting;
+                          3: events are not accepted or not processed; 2: wrong usage
+canopsis doctor --json
+"""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run ``canopsis doctor``; return its exit code."""
+    parse = parser("canopsis doctor", "Say what is wrong with the site and what mends it. Changes nothing.", EXAMPLES)
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    found, _ = examine(own_prefix())
+    if args.json:
+        show_json(found)
+    else:
+        say(render(found))
+    return EXIT_CODES[found["state"]]
+
+
+def examine(prefix: Prefix) -> tuple[dict[str, Any], Report]:
+    """Return the diagnosis as plain data, and the status that it builds on. No broken part makes it fail."""
+    first, host = [*free_disk.problems(prefix), *checks.of_configuration(prefix)], socket.gethostname()
+    report = _status(prefix)
+    others = [*checks.of_supervisord(prefix), *(each for each in report.problems if not _repeats(each, first))]
+    if report.api is None:
+        # Before the API's own failure, which they explain.
+        others = [*checks.of_servers(prefix), *others]
+    others += [*report.ahead, *checks.of_forecasts(prefix, time.time())]
+    findings = diagnosis.ordered(first, others, report.programs, host)
+    return {"host": host, "state": worst([*first, *others]), "findings": [each.facts() for each in findings]}, report
+
+
+def _status(prefix: Prefix) -> Report:
+    try:
+        return status.look(prefix)
+    except (ConfigError, SiteError) as error:
+        return Report((), None, [Problem("degraded", "the status", f"is unknown: {error}")])
+
+
+def _repeats(problem: Problem, first: Sequence[Problem]) -> bool:
+    """Whether the status only says again that a disk is full, or that a file is broken."""
+    return any(
+        each.is_fault and (each.where == problem.where or f"{each.where}: {each.what}" in problem.what)
+        for each in first
+    )
+
+
+def render(found: Mapping[str, Any]) -> str:
+    """Return the diagnosis as people read it."""
+    if not found["findings"]:
+        return "all is well"
+    parts = ("\n".join(_lines(number, each)) for number, each in enumerate(found["findings"], 1))
+    return "\n\n".join((status.HEADS[found["state"]], *parts))
+
+
+def _lines(number: int, finding: Mapping[str, Any]) -> Iterator[str]:
+    yield f"{number}. [{finding['severity']}] {finding['where']}: {finding['what']}"
+    yield from (f"   so: {each}" for each in finding["effects"])
+    if finding["advice"]:
+        yield f"   {finding['advice']}"
+    if finding["command"]:
+        yield f"   do: {finding['command']}"

@@ -1,0 +1,57 @@
+"""Parts of a real site break; the first command that the doctor names must mend it."""
+
+import json
+import os
+import signal
+
+import pytest
+from local_site import COMMAND_SECONDS, eventually, run
+
+from canopsis.ops.host import daemon
+
+pytestmark = pytest.mark.long
+
+
+def findings(site):
+    """Return what the doctor finds, but for the warnings that other tests have left."""
+    found = json.loads(site.command("canopsis", "doctor", "--json").out)["findings"]
+    return [each for each in found if each["severity"] != "warning" or "mode" in each["what"]]
+
+
+def mend(site, wanted):
+    """Wait until the doctor's first finding names ``wanted``, run that, and wait until all is well."""
+
+    def first():
+        return next((each for each in findings(site)[:1] if each["command"] == wanted), None)
+
+    try:
+        found = eventually(first, 120, f"the doctor says: {wanted}")
+    finally:
+        done = run(["sh", "-c", wanted], {"PATH": f"{site.prefix.path}/bin:/usr/bin:/bin"}, COMMAND_SECONDS)
+    assert done.code == 0, done.text
+    eventually(lambda: not findings(site), 180, "the doctor finds nothing")
+    return found
+
+
+@pytest.mark.parametrize("service", ["webserver", "amqp2engines", "mongodb", "rabbitmq-server"])
+def test_a_service_is_stopped(site, service):
+    site.good("service", service, "stop")
+    found = mend(site, f"service {service} start")
+    assert (found["severity"], bool(found["effects"])) == ("down", True)
+
+
+def test_everything_is_stopped(site):
+    site.good("hypcontrol", "stop")
+    assert site.command("canopsis", "doctor").code == 3
+    mend(site, "hypcontrol start")
+
+
+def test_the_keeper_is_killed(site):
+    for keeper in daemon.keepers(site.prefix):
+        os.kill(keeper.pid, signal.SIGKILL)
+    mend(site, "hypcontrol start")
+
+
+def test_a_file_with_secrets_is_open_to_all(site):
+    site.prefix.etc("amqp.conf").chmod(0o644)
+    mend(site, f"chmod 0640 {site.prefix.etc('amqp.conf')}")
