@@ -22,6 +22,7 @@ class SubCommand:
 COMMANDS = {
     "status": SubCommand("admin.status", "show running services and problems"),
     "doctor": SubCommand("admin.doctor", "say what is wrong, the most important first, and what mends it"),
+    "support-bundle": SubCommand("admin.support_bundle", "pack status, configuration and logs, without secrets"),
     "forecast": SubCommand("admin.forecast", "show when disks, memory, queues and certificates run out"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),

@@ -156,10 +156,15 @@ def without_secrets(text: str, settings: Settings, more: Iterable[str] = ()) -> 
     """Return ``text`` with a mask for the secrets of ``settings``, for ``more``, and for each long word of them."""
     whole = [*_secret_texts(settings), *more]
     whole += [quote(each, safe="") for each in whole]
-    parts = {*whole, *(part for each in whole for part in _SECRET_PART.findall(each))}
+    parts = {part for each in whole for part in parts_of(each)}
     for part in sorted((each for each in parts if len(each) >= _SHORTEST_SECRET), key=len, reverse=True):
         text = text.replace(part, MASK)
     return text
+
+
+def parts_of(whole: str) -> list[str]:
+    """Return what betrays a secret: all of it, and each long word of it."""
+    return [whole, *_SECRET_PART.findall(whole)]
 
 
 def _secret_texts(settings: Settings) -> Iterator[str]:

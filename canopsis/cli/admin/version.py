@@ -23,9 +23,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis version", "Show the versions of Canopsis and its components.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    versions = {"canopsis": __version__, "python": platform.python_version()} | {n: metadata.version(n) for n in PARTS}
     if args.json:
-        show_json(versions)
+        show_json(versions())
     else:
-        say("\n".join(f"{name:<12}{version}" for name, version in versions.items()))
+        say("\n".join(f"{name:<12}{version}" for name, version in versions().items()))
     return DONE
+
+
+def versions() -> dict[str, str]:
+    """Return the versions of Canopsis, Python and the main libraries."""
+    return {"canopsis": __version__, "python": platform.python_version()} | {n: metadata.version(n) for n in PARTS}

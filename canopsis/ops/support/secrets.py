@@ -1,0 +1,106 @@
+"""Collects the secrets that a host knows, so that they can be kept out of a bundle."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import yaml
+
+from canopsis.core.rules.kinds import kinds
+from canopsis.errors import InputError
+from canopsis.notifiers.notifier import notifier_of
+from canopsis.ops.configuration import files
+from canopsis.ops.configuration.model import BACKUP, FILES, keys_of, section_of
+from canopsis.ops.prefix import Prefix
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store
+
+_WHOLE = ("etc/mongodb.key", "var/lib/rabbitmq/.erlang.cookie")
+"""Files that are nothing but a secret."""
+
+_NAMED = re.compile(
+    r"^[\s#;]*[\w.-]*(?:pass(?:word|wd)?|secret|authkey|token|cookie)(?:[ \t]*[=:][ \t]*|[ \t]+(?=\"))(\S.*)$",
+    re.IGNORECASE | re.MULTILINE,
+)
+"""A line that gives a secret, in any of the servers' formats; also in a broken file, or commented out."""
+
+_PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(.*?)-----END", re.DOTALL)
+_LARGEST = 1 << 20
+
+
+def of_files(prefix: Prefix) -> set[str]:
+    """Return the secrets in ``etc/``, Erlang's cookie, and the passphrase of backups."""
+    found = {line for name in _WHOLE for line in read(prefix.path / name).split()}
+    for path in prefix.etc("").rglob("*"):
+        text = read(path)
+        found.update(value.strip().strip("\"'") for value in _NAMED.findall(text))
+        found.update(line for key in _PRIVATE_KEY.findall(text) for line in key.split())
+    with suppress(yaml.YAMLError):
+        found.update(_texts(yaml.safe_load(read(prefix.etc("secrets.yml")))))
+    if name := files.look(prefix, BACKUP).sections.get("backup", {}).get("passphrase_file"):
+        found.update(read(prefix.path / name).splitlines()[:1])
+    return found | set(_declared(prefix))
+
+
+def read(path: Path) -> str:
+    """Return the text of a file of settings; nothing of any other."""
+    with suppress(OSError):
+        if path.is_file() and path.stat().st_size <= _LARGEST:
+            return path.read_text(errors="replace")
+    return ""
+
+
+def _declared(prefix: Prefix) -> Iterator[str]:
+    for file in FILES.values():
+        for name, values in files.look(prefix, file).sections.items():
+            section = section_of(file, name)
+            keys = keys_of(section, name) if section else {}
+            yield from _texts([value for key, value in values.items() if keys[key].secret])
+
+
+def of_database(db: Store) -> set[str]:
+    """Return the secrets of receivers, mail servers and all other rules. Raises StoreError.
+
+    Of users' passwords and keys the site has only hashes.
+    """
+    fields = {name: kind.secrets for name, kind in kinds().items() if kind.secrets}
+    stored = rules.changed(db, fields, {})
+    return {
+        text
+        for kind, documents in (stored.of_kind if stored else {}).items()
+        for document in documents
+        for name in fields[kind]
+        for text in _texts(_hidden(document, name))
+    }
+
+
+def _hidden(rule: Mapping[str, Any], field: str) -> object:
+    """Return what the API would not show of a field; all of it if its notifier is not known here."""
+    value = rule.get(field)
+    if isinstance(value, dict):
+        with suppress(InputError):
+            shown = notifier_of(str(rule.get("notifier"))).shown(value)
+            return [each for name, each in value.items() if each != shown[name]]
+    return value
+
+
+def _texts(value: object) -> Iterator[str]:
+    if isinstance(value, dict | list | tuple):
+        for each in value.values() if isinstance(value, dict) else value:
+            yield from _texts(each)
+    elif isinstance(value, str):
+        yield from _without_host(value)
+
+
+def _without_host(text: str) -> list[str]:
+    """Return the parts of an address that may be secret, for logs need their hosts; of any other text, its lines."""
+    with suppress(ValueError):
+        parts = urlsplit(text)
+        if parts.scheme in ("http", "https") and parts.hostname:
+            return [parts.password or parts.username or "", parts.path, parts.query, parts.fragment]
+    return text.splitlines()

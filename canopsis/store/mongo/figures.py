@@ -1,0 +1,26 @@
+"""How large the database is, from the server's own statistics: no document is read."""
+
+from __future__ import annotations
+
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+
+_OF_DATABASE = ("collections", "objects", "dataSize", "storageSize", "indexSize", "fsUsedSize", "fsTotalSize")
+_OF_COLLECTION = ("count", "size", "storageSize", "totalIndexSize")
+
+
+def sizes(db: Store) -> Document:
+    """Return the server's version, and counts and bytes of the database and of each collection. Raises StoreError."""
+    with store_errors("measuring the database"):
+        whole = db.command("dbStats")
+        names = sorted(db.list_collection_names(filter={"type": "collection"}))
+        return {
+            "version": db.client.admin.command("buildInfo")["version"],
+            "database": {name: whole.get(name) for name in _OF_DATABASE},
+            "collections": {name: _of_collection(db, name) for name in names if not name.startswith("system.")},
+        }
+
+
+def _of_collection(db: Store, name: str) -> Document:
+    found: Document = next(db[name].aggregate([{"$collStats": {"storageStats": {}}}]), {})
+    return {each: found.get("storageStats", {}).get(each) for each in _OF_COLLECTION}

@@ -1,0 +1,45 @@
+"""The bundle of a real site holds none of its secrets, though a log holds them all."""
+
+import json
+import tarfile
+
+import log_secrets
+import pytest
+import yaml
+
+from canopsis.store import rules
+
+pytestmark = pytest.mark.long
+
+TOKEN = "T0kenOfTheBundleTest"
+
+
+@pytest.fixture
+def secrets(site):
+    """Every secret of the site and a receiver's token, each written to a log."""
+    found = yaml.safe_load(site.prefix.etc("secrets.yml").read_text()) | {"receiver": TOKEN}
+    found["broker"] = site.prefix.etc("rabbitmq/rabbitmq.conf").read_text().partition("default_pass = ")[2].split()[0]
+    receiver = {
+        "id": "bundle-test",
+        "notifier": "webhook",
+        "settings": {"url": f"http://127.0.0.1:{site.port}/{TOKEN}"},
+    }
+    log = site.prefix.log / "bundle-test.log"
+    log.write_text("".join(f"a program says {each}\n" for each in log_secrets.values(found).values()))
+    with site.database() as db:
+        rules.put(db, rules.RuleUpdate("receiver", receiver))
+        yield found
+        rules.delete(db, "receiver", "bundle-test")
+    log.unlink()
+
+
+def test_no_secret_of_the_site(site, secrets, tmp_path):
+    site.good("canopsis", "support-bundle", str(tmp_path / "b.tar.gz"))
+    with tarfile.open(tmp_path / "b.tar.gz") as archive:
+        found = {each.name.partition("/")[2]: archive.extractfile(each).read().decode() for each in archive}
+    assert {name: shown for name, text in found.items() if (shown := log_secrets.shown(text, secrets))} == {}
+    assert "a program says ********" in found["var/log/bundle-test.log"]
+    assert "missing.txt" not in found
+    assert json.loads(found["database.json"])["collections"]["users"]["count"] > 0
+    assert "Engine_cleaner_events" in found["queues.json"]
+    assert "mongodb" in json.loads(found["host.json"])["packages"]
