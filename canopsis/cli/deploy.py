@@ -61,15 +61,15 @@ def _help(found: dict[str, Playbook]) -> str:
         _USAGE,
         "",
         "a site on this machine:",
-        "  local         build and start it, or update it",
+        "  local           build and start it, or update it",
         "",
         "a site's folder:",
-        "  init          create a folder with hosts, variables and ansible.cfg",
-        "  secrets       init: generate missing secrets; check: list problems",
+        "  init            create a folder with hosts, variables and ansible.cfg",
+        "  secrets         init: generate missing secrets; check: list problems",
         "",
         "playbooks:",
     ]
-    lines += (f"  {playbook.verb:<14}{playbook.purpose}" for playbook in found.values())
+    lines += (f"  {playbook.verb:<16}{playbook.purpose}" for playbook in found.values())
     lines += [
         "",
         "A playbook takes the arguments of ansible-playbook: --check --diff, --limit HOST, --tags TAG, -e NAME=VALUE",

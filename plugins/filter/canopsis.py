@@ -23,6 +23,7 @@ if _OURS not in ansible.module_utils.__path__:
 
 from ansible.module_utils import (  # noqa: E402
     canopsis_chain,
+    canopsis_doctor,
     canopsis_health,
     canopsis_hosts,
     canopsis_inventory,
@@ -321,6 +322,12 @@ def _json(result: Mapping[str, Any]) -> Any:  # noqa: ANN401 - whatever was said
     return json.loads(text[min(begins) :]) if result.get("rc") in (0, 1) and begins else None
 
 
+def doctor_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return what is wrong with the site, from what playbooks/doctor.yml registered of each host."""
+    found: list[dict[str, Any]] = canopsis_doctor.merged({h: hostvars[h].get("doctor_answer", {}) for h in hosts})
+    return found
+
+
 def releases(text: str) -> dict[str, str]:
     """Return release by package from what build-install.sh says (or lists as JSON)."""
     if text.lstrip().startswith("["):
@@ -352,6 +359,8 @@ class FilterModule:
             "canopsis_quoted": quoted,
             "canopsis_secret_kinds": names_for,
             "canopsis_secret_names": secret_names,
+            "canopsis_doctor_findings": doctor_findings,
+            "canopsis_doctor_text": canopsis_doctor.text,
             "canopsis_health_findings": health_findings,
             "canopsis_releases": releases,
             "canopsis_findings_of": findings_of,

@@ -1,0 +1,50 @@
+"""What the doctors of several hosts say, as one list."""
+
+import json
+
+from ansible.module_utils.canopsis_doctor import merged, text
+
+
+def answer(*findings):
+    rest = {"advice": "", "effects": []}
+    told = [dict(zip(("severity", "where", "what", "command"), each, strict=True)) | rest for each in findings]
+    return {"rc": 1, "stdout": json.dumps({"findings": told})}
+
+
+def test_all_is_well():
+    assert text(merged({"a": answer(), "b": answer()})) == "all is well"
+
+
+def test_each_thing_once_and_the_worst_first():
+    found = merged(
+        {
+            "a": answer(("degraded", "queue q", "1200 messages wait", ""), ("warning", "host a", "full soon", "")),
+            "b": answer(
+                ("degraded", "the disk", "is full", ""),
+                ("down", "mongodb", "is FATAL", "service mongodb start"),
+                ("degraded", "queue q", "1300 messages wait", ""),
+            ),
+        }
+    )
+    assert text(found).splitlines() == [
+        "1. [degraded] the disk: is full (from b)",
+        "2. [down] mongodb: is FATAL (from b)",
+        "   do, on b: service mongodb start",
+        "3. [degraded] queue q: 1200 messages wait (from a, b)",
+        "4. [warning] host a: full soon (from a)",
+    ]
+
+
+def test_hosts_without_an_answer_lead():
+    found = merged(
+        {
+            "a": answer(("down", "the API", "is away", "")),
+            "b": {"unreachable": True, "msg": "No route to host"},
+            "c": {"rc": 2, "stdout": "", "stderr": "error: doctor: no such command\nusage: …"},
+        }
+    )
+    assert [(each["where"], each["what"]) for each in found] == [
+        ("host b", "cannot be reached: No route to host"),
+        ("host c", "cannot run canopsis doctor: error: doctor: no such command"),
+        ("the API", "is away"),
+    ]
