@@ -86,10 +86,10 @@ class LiveKinds:
     def __init__(self) -> None:
         self._kinds: dict[str, LiveRules[Any, Any]] = {}
 
-    def current(self, kind: Kind[R, A], asking: Asking) -> RuleSet[R, A]:
-        """Return the rules of ``kind`` that are in force. Raises StoreError."""
+    def current(self, kind: Kind[R, A], asking: Asking, *, fresh: bool = False) -> RuleSet[R, A]:
+        """Return the rules of ``kind`` in force, if ``fresh`` with every change up to now. Raises StoreError."""
         live: LiveRules[R, A] = self._kinds.setdefault(kind.name, LiveRules(kind))
-        return live.current(asking)
+        return live.current(asking, fresh=fresh)
 
 
 class LiveDeclared:

@@ -75,7 +75,7 @@ def test_a_new_user_makes_and_tries_a_rule_that_escalates(admin, site, alarm):
     admin.take_picture("stages")
     assert admin.barriers() == []
     dialog.get_by_role("button", name="Save").click()
-    page.get_by_role("button", name="why-ops").click()
+    page.get_by_role("button", name="why-ops", exact=True).click()
     page.get_by_role("button", name="Edit").click()
     expect(step.get_by_label("To *")).to_have_value("rota:why-ops/2\nwhy-chat")
     dialog.get_by_role("button", name="Save").click()

@@ -51,7 +51,8 @@ class _Inquiry:
 
     def __init__(self, call: Call, alarm: Alarm) -> None:
         self._call, self._alarm, self._now = call, alarm, call.now
-        self._rules = call.rules(KIND)
+        # A notice may be of a rule that is newer than our last look.
+        self._rules = call.site.rules.current(KIND, call, fresh=True)
         causes = [] if alarm.cause is None else call.ask(alarms.by_ids, [alarm.cause.alarm_id])
         self._causes = [each for each in causes if call.reaches(each.entity_id)]
         self._through = "" if alarm.cause is None else alarm.cause.name
