@@ -232,7 +232,7 @@ def test_b3_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(adm
     assert site.web.post(NOTIFICATIONS, rule | {"settings": {"to": ["a@example.org"]}}, "admin").status == 201
     admin.open("screen=notification-rules&item=short")
     admin.page.get_by_role("button", name="Edit", exact=True).click()
-    dialog.locator("[name=to]").fill("b@example.org")
+    dialog.locator(".part [name=to]").fill("b@example.org")
     dialog.get_by_role("button", name="Save").click()
     expect(dialog).to_have_count(0)
     assert site.web.get(f"{NOTIFICATIONS}/short").json["data"][0]["settings"] == {"to": ["b@example.org"]}

@@ -39,7 +39,7 @@ export function Addresses({ input, change }) {
     change([...(begun ? lines.slice(0, -1) : lines).filter(Boolean), address, ""].join("\n"));
     box.current.focus();
   };
-  return html`<textarea ...${input} ref=${box} rows=${Math.max(2, lines.length)} class="lines" spellcheck="false"></textarea>
+  return html`<textarea ...${input} ref=${box} rows=${Math.max(2, lines.length)} class="lines" spellcheck=${false}></textarea>
     <div class="offered" role="group" aria-label=${t("Suggestions")}>
       ${offered.slice(0, MOST_OFFERED).map((each) => html`<button type="button" key=${each} onClick=${() => choose(each)}>${each}</button>`)}
       ${offered.length > MOST_OFFERED && html`<small>${t("Type to find others.")}</small>`}</div>`;
