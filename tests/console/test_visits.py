@@ -117,7 +117,7 @@ def test_a_view_is_saved_and_shown_again_and_travels_as_a_file(admin, tmp_path):
     admin.page.get_by_label("Import views").set_input_files(tmp_path / "other.json")
     expect(admin.said("other.json has no views")).to_be_visible()
     admin.page.get_by_label("Import views").set_input_files(tmp_path / "views.json")
-    expect(admin.said("1 views imported")).to_be_visible()
+    expect(admin.said("1 view imported")).to_be_visible()
 
 
 def test_columns_are_made_wider_and_moved(admin):
