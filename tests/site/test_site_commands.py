@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from checkout import ROOT
 from local_site import LocalSite, eventually, status_of
 
 from canopsis.ops.host.supervisor import RUNNING
@@ -21,6 +22,12 @@ PROGRAMS = {
 
 def pids(site: LocalSite, service: str) -> dict[str, int]:
     return {name: program.pid for name, program in site.programs().items() if name in PROGRAMS[service]}
+
+
+def test_the_site_has_every_file_of_the_console(site):
+    [installed] = (site.prefix.path / "opt/canopsis/current").glob("lib/python*/site-packages/canopsis/web")
+    source = ROOT / "canopsis/web"
+    assert [path for path in source.rglob("*") if not (installed / path.relative_to(source)).exists()] == []
 
 
 def test_hypcontrol_status_names_every_program(site):
