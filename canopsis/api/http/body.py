@@ -103,14 +103,16 @@ def body_of(
 
 
 def _bytes_of(kind: type[msgspec.Struct]) -> int:
-    """Return how many bytes an object may have: what its texts take at most, as far as all its fields are texts."""
+    """Return how many bytes an object may have: what its texts take at most, if it has only texts and switches."""
     size = 0
     for each in inspected(kind).fields:
         found = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
-        if not isinstance(found, msgspec.inspect.StrType) or found.max_length is None:
+        if isinstance(found, msgspec.inspect.StrType) and found.max_length is not None:
+            # A character may be written as two escapes of six bytes each.
+            size += 12 * found.max_length
+        elif not isinstance(found, msgspec.inspect.BoolType):
             return SMALL_BODY
-        # A character may be written as two escapes of six bytes each.
-        size += 12 * found.max_length + len(each.encode_name) + 16
+        size += len(each.encode_name) + 16
     return size
 
 
