@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -37,6 +38,12 @@ def texts() -> Iterator[str]:
             yield from DECLARED.findall(code)
             for call in CALL.findall(code):
                 yield from TEXT.findall(call)
+
+
+@pytest.mark.parametrize("catalogue", CATALOGUES, ids=lambda path: path.stem)
+def test_no_text_is_translated_twice(catalogue):
+    names = Counter(name for name, _ in json.loads(catalogue.read_text(), object_pairs_hook=list))
+    assert [name for name, count in names.items() if count > 1] == []
 
 
 @pytest.mark.parametrize("catalogue", CATALOGUES, ids=lambda path: path.stem)
