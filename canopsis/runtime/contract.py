@@ -193,6 +193,9 @@ class Engine:
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Drop what is remembered of ``partitions`` (None: everything): somebody else holds them."""
 
+    def close(self) -> None:
+        """End what runs in threads of the engine's own, within a few seconds: the database is closed next."""
+
 
 def encode(event: Event) -> bytes:
     """Return the JSON of ``event`` as it travels between processes."""

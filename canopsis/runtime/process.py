@@ -99,6 +99,8 @@ class Process:
             self._runner.close()
             for beats in self._beats:
                 beats.end()
+            for engine, _ in self._engines.values():
+                engine.close()
             self._lease.end(_failure(sys.exception()))
             self._health.say("stopped")
 

@@ -38,6 +38,10 @@ class NotificationSender(Engine):
         tickets.announce(effects, now, ctx)
         return effects
 
+    def close(self) -> None:
+        """Let the turns under way note what they have delivered, or the next sender would repeat it."""
+        self._threads.close()
+
     @property
     def is_idle(self) -> bool:
         """Whether no turn is under way."""

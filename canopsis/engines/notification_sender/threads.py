@@ -26,7 +26,7 @@ class Threads:
     def __init__(self, size: int) -> None:
         self._size = size
         self._pool = ThreadPoolExecutor(size, "notify")
-        self._lock = threading.RLock()
+        self._lock = threading.Condition()
         self._line: dict[Lane, str] = {}
         self._running: dict[Lane, str] = {}
         self._rests: dict[Lane, float] = {}
@@ -52,6 +52,12 @@ class Threads:
             self._round = newest
             self._start()
 
+    def close(self) -> None:
+        """Start no more turns, and wait for those under way unless a receiver is slow."""
+        self._pool.shutdown(wait=False)
+        with self._lock:
+            self._lock.wait_for(lambda: not self._running, TURN_SECONDS + 1)
+
     def _start(self) -> None:
         """Fill the free threads, unless the beats have stopped: another instance sends then."""
         while self._line and len(self._running) < self._size and self._round and self._round.age < TURN_SECONDS:
@@ -73,6 +79,7 @@ class Threads:
         finally:
             with self._lock:
                 del self._running[turn.lane]
+                self._lock.notify_all()
                 self._rests[turn.lane] = turn.rests_until
                 (self._failing.add if turn.failures else self._failing.discard)(turn.lane)
                 self._start()

@@ -12,7 +12,7 @@ from conftest import plans, values
 from servers import eventually
 
 from canopsis.core.rules.notification import BY_HAND, Message
-from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, turns
+from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, threads, turns
 from canopsis.errors import ConfigError, DeliveryError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
@@ -406,3 +406,16 @@ def test_no_read_grows_with_what_was_sent(out, watched):
 
     for asked, plan in plans(watched, read, "executionStats"):
         assert max(*values(plan, "totalKeysExamined"), *values(plan, "totalDocsExamined")) <= 5, asked
+
+
+def test_a_sender_that_ends_notes_what_it_delivers_and_begins_nothing_more(out, monkeypatch):
+    monkeypatch.setattr(threads, "TURN_SECONDS", 60.0)
+    out.receiver()
+    ending, key = threading.Event(), out.put("web")
+    out.before = lambda _settings: ending.wait(60)
+    out.beat()
+    ending.set()
+    out.sender.close()
+    assert out.row(key)["state"] == "sent"
+    out.put("db")
+    assert out.after() == []
