@@ -178,7 +178,8 @@ class Run:
         found: set[str] = set()
         for segment in self.db[event_log.COLLECTION].find({"_id": {"$gte": self.begin}}, {"z": 1}):
             for group in segments.groups(segment):
-                found.update(event.event_id for event in group.events if event.connector == self.name)
+                # A resolve has the connector of its alarm, but is not ours.
+                found.update(each.event_id for each in group.events if each.connector == self.name and not each.author)
         return len(found)
 
     def _balanced(self) -> bool:
