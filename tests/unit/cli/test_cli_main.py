@@ -30,7 +30,7 @@ def test_help_lists_every_command(capsys, argv):
     assert main.main(argv) == 0
     out = capsys.readouterr().out
     for name, command in main.COMMANDS.items():
-        assert f"  {name:<14}{command.help}" in out
+        assert f"  {name:<16}{command.help}" in out
     assert "service, hypcontrol, send-event" in out
 
 
