@@ -224,7 +224,8 @@ def start_host(engine: str, image: str, scenario: str, host: str) -> int:
     systemd = ["--systemd=always"] if engine == "podman" else ["--privileged", "--cgroupns=private", "--tmpfs=/run"]
     network = ["--network", f"{NETWORK}-{scenario}", "--network-alias", host]
     command = [engine, "run", "--detach", *systemd, *network, "--name", name, "--hostname", host]
-    run([*command, "--publish", "127.0.0.1::22", image, "/lib/systemd/systemd"])
+    # A reboot ends the container. One that was killed stays off.
+    run([*command, "--restart", "always", "--publish", "127.0.0.1::22", image, "/lib/systemd/systemd"])
     public = find_key().with_suffix(".pub").read_text()
     script = "mkdir -p -m 700 /root/.ssh && cat >/root/.ssh/authorized_keys"
     run([engine, "exec", "--interactive", name, "/bin/sh", "-c", script], text=public)

@@ -20,12 +20,21 @@ def inventory() -> Path:
     return Path(os.environ["MOLECULE_SCENARIO_DIRECTORY"]) / "inventory"
 
 
+def command(playbook: str, *options: str, of: Path | None = None) -> list[str]:
+    """Return the command that runs a playbook over the inventory ``of``, the scenario's when none is given."""
+    return ["ansible-playbook", "-i", str(of or inventory()), playbook, *options]
+
+
+def environment(checkout: Path = ROOT) -> dict[str, str]:
+    """Return the environment in which the playbooks of ``checkout`` run."""
+    places = {"ANSIBLE_CONFIG": str(checkout / "ansible.cfg"), "MOLECULE_PROJECT_DIRECTORY": str(checkout)}
+    return os.environ | places | PLAIN
+
+
 def play(playbook: str, *options: str, of: Path | None = None) -> subprocess.CompletedProcess[str]:
-    """Run a playbook over the inventory ``of``, the scenario's when none is given."""
-    command = ["ansible-playbook", "-i", str(of or inventory()), playbook, *options]
-    places = {"ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"), "MOLECULE_PROJECT_DIRECTORY": str(ROOT)}
-    environment = os.environ | places | PLAIN
-    return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+    """Run a playbook of this checkout."""
+    line = command(playbook, *options, of=of)
+    return subprocess.run(line, cwd=ROOT, env=environment(), capture_output=True, text=True, check=False)
 
 
 def succeed(playbook: str, *options: str, of: Path | None = None) -> str:

@@ -1,8 +1,8 @@
 """Posts events through the API of some hosts, in turn, until each is taken; prints what it took as JSON.
 
 Plain Python of the host: `python3 - RUN KEY BATCHES SIZE EVERY ENOUGH AUTHORITIES HOST… < poster.py`. A batch of SIZE
-events is begun EVERY seconds; the file ENOUGH ends it early. AUTHORITIES is the file of who signs, or - for an API
-that does not encrypt.
+events is begun EVERY seconds, whether or not earlier ones were taken; the file ENOUGH ends it early.
+AUTHORITIES is the file of who signs, or - for an API that does not encrypt.
 """
 
 from __future__ import annotations
@@ -14,9 +14,13 @@ import sys
 import threading
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 LONGEST = 60
+PATIENCE = 5
+"""Seconds until the next host is asked: one that lost its power never answers."""
+SENDERS = 100
 
 
 def batch(run: str, number: int, size: int) -> list[dict[str, object]]:
@@ -41,7 +45,7 @@ def post(host: str, key: str, authorities: str, events: list[dict[str, object]])
     url = f"http{'s' if tls else ''}://{host}:8082/api/v1/events"
     headers = {"X-Canopsis-Authkey": key, "Content-Type": "application/json"}
     request = urllib.request.Request(url, json.dumps(events).encode(), headers)  # noqa: S310 - http(s), see above
-    with urllib.request.urlopen(request, timeout=30, context=tls) as answer:  # noqa: S310
+    with urllib.request.urlopen(request, timeout=PATIENCE, context=tls) as answer:  # noqa: S310
         answer.read()
 
 
@@ -63,17 +67,27 @@ def insist(hosts: list[str], number: int, key: str, authorities: str, events: li
 def main() -> None:
     """Post everything, or until it is enough."""
     run, key, batches, size, every, enough, authorities, *hosts = sys.argv[1:]
-    pause = threading.Event()
-    sent, failures, slowest = 0, 0, 0.0
-    for number in range(int(batches)):
-        if Path(enough).exists():
-            break
-        began = time.monotonic()
-        failures += insist(hosts, number, key, authorities, batch(run, number, int(size)))
-        sent += int(size)
-        slowest = max(slowest, time.monotonic() - began)
-        pause.wait(max(0.0, float(every) - (time.monotonic() - began)))
-    sys.stdout.write(json.dumps({"sent": sent, "failures": failures, "slowest": round(slowest, 2)}))
+    pause, began = threading.Event(), time.monotonic()
+
+    def send(number: int, due: float) -> tuple[int, float]:
+        return insist(hosts, number, key, authorities, batch(run, number, int(size))), time.monotonic() - due
+
+    sending = []
+    with ThreadPoolExecutor(SENDERS) as pool:
+        for number in range(int(batches)):
+            due = began + number * float(every)
+            pause.wait(max(0.0, due - time.monotonic()))
+            if Path(enough).exists():
+                break
+            sending.append(pool.submit(send, number, due))
+    taken = [each.result() for each in sending]
+    said = {
+        "sent": len(taken) * int(size),
+        "seconds": round(time.monotonic() - began, 1),
+        "failures": sum(failures for failures, _ in taken),
+        "slowest": round(max((waited for _, waited in taken), default=0.0), 2),
+    }
+    sys.stdout.write(json.dumps(said))
 
 
 main()

@@ -1,0 +1,107 @@
+"""What goes wrong in the middle of a run: a host loses its power, or the controller does."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import plays
+from site_hosts import ROOT, eventually
+
+sys.path.insert(0, str(ROOT / "molecule/shared"))
+import hosts as making
+
+INTO_THE_TASK = 0.7
+"""Seconds between a task's heading and the mishap: by then its module works on the host."""
+
+
+@dataclass(frozen=True)
+class Run:
+    """How a run ended: ``struck`` is the heading of the task that the mishap met, empty when the run ended before."""
+
+    code: int
+    output: str
+    struck: str
+
+
+def switch_off(name: str) -> None:
+    """Cut the power of the host ``name``."""
+    _engine("kill", name)
+
+
+def switch_on(name: str, host: Any) -> None:
+    """Boot the host ``name``, and return when its site has started or given up."""
+    _engine("start", name)
+    eventually(lambda: _booted(host), True, 600)
+
+
+def _engine(verb: str, name: str) -> None:
+    making.use_own_settings()
+    making.run([making.find_engine(), verb, making.container_of(plays.inventory().parent.name, name)])
+
+
+def _booted(host: Any) -> bool:
+    # testinfra raises where ssh finds nobody.
+    with suppress(RuntimeError):
+        return host.run("systemctl is-system-running --wait").stdout.strip() in ("running", "degraded")
+    return False
+
+
+@contextmanager
+def lost(name: str, host: Any) -> Iterator[None]:
+    """Have the host ``name`` without power meanwhile."""
+    switch_off(name)
+    try:
+        yield
+    finally:
+        switch_on(name, host)
+
+
+def watch(command: list[str], task: int | str, strike: Callable[[int], None]) -> Run:
+    """Run a command that prints Ansible's tasks, and call ``strike`` with its process id in one of them.
+
+    ``task`` is its number, from 1, or a part of its heading.
+    """
+    lines, count, struck = [], 0, ""
+    how: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "stdin": subprocess.DEVNULL}
+    environment = plays.environment() | {"PYTHONUNBUFFERED": "1"}
+    with subprocess.Popen(command, cwd=ROOT, env=environment, text=True, start_new_session=True, **how) as run:
+        for line in run.stdout or ():
+            lines.append(line)
+            if not line.startswith("TASK [") or struck:
+                continue
+            count += 1
+            if count == task or (isinstance(task, str) and task in line):
+                struck = line.rstrip(" *\n")
+                threading.Event().wait(INTO_THE_TASK)
+                strike(run.pid)
+    return Run(run.returncode, "".join(lines), struck)
+
+
+def kill(pid: int) -> None:
+    """Kill a run with all its workers, which have sessions of their own, and their connections."""
+    with suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGSTOP)
+    children = subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True, check=False).stdout
+    for child in children.split():
+        kill(int(child))
+    with suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGKILL)
+
+
+def interrupt(playbook: str, *options: str, task: int | str, of: Path | None = None) -> Run:
+    """Run a playbook, and kill it in ``task``, as `watch` names it."""
+    return watch(plays.command(playbook, *options, of=of), task, kill)
+
+
+def lose_during(playbook: str, *options: str, task: int | str, name: str, of: Path | None = None) -> Run:
+    """Run a playbook, and cut the power of the host ``name`` in ``task``. It stays off until `switch_on`."""
+    return watch(plays.command(playbook, *options, of=of), task, lambda _: switch_off(name))
