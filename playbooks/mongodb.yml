@@ -20,7 +20,7 @@
       tags: [mongodb]
 
 - name: MongoDB restarts, host by host
-  hosts: mongodb
+  hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"
   serial: 1
   any_errors_fatal: true
   tasks:

@@ -33,7 +33,7 @@
       tags: [rabbitmq]
 
 - name: MongoDB restarts, host by host
-  hosts: mongodb
+  hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"
   serial: 1
   any_errors_fatal: true
   tasks:

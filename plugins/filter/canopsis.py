@@ -88,6 +88,16 @@ def nodes(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]:
     ]
 
 
+def primary_last(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]:
+    """Return the pattern of a play that restarts the members: the primary last, so that it changes only once."""
+
+    def leads(host: str) -> bool:
+        return host in hostvars and "primary" in hostvars[host].get("mongodb_own", {}).get("states", {}).values()
+
+    # Ansible refuses a play whose pattern is empty.
+    return sorted(hosts, key=leads) or ["mongodb"]
+
+
 def broker_to_force(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> str:
     """Return the host whose broker boots without the others, from what each has ``seen``; '' when none has to."""
     seen = {host: hostvars[host]["rabbitmq_seen"] for host in hosts}
@@ -347,6 +357,7 @@ class FilterModule:
             "canopsis_engine_programs": engine_programs,
             "canopsis_members": members,
             "canopsis_nodes": nodes,
+            "canopsis_primary_last": primary_last,
             "canopsis_broker_to_force": broker_to_force,
             "canopsis_secret_findings": secret_findings,
             "canopsis_inventory_findings": inventory_findings,
