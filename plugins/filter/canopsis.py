@@ -39,6 +39,8 @@ from ansible.module_utils.canopsis_secrets import names_for, needed  # noqa: E40
 RUNTIME = ("preflight_host", "preflight_seen", "preflight_findings", "preflight_site", "rabbitmq_seen")
 ROLES = Path(__file__).resolve().parents[2] / "roles"
 CONFIG_SUFFIXES = (".yml", ".yaml", ".json", ".csv", ".tsv")
+ANSWERED = (0, 1, 3)
+"""The exit codes with which ``canopsis status`` has printed its answer."""
 
 
 def site_user(default: str) -> str:
@@ -316,7 +318,7 @@ def _report(known: Mapping[str, Any]) -> canopsis_health.Report:
     status = known.get("health_status", {})
     if status.get("unreachable"):
         return canopsis_health.Report(silent=str(status.get("msg", "it cannot be reached")))
-    if status.get("rc") not in (0, 1):
+    if status.get("rc") not in ANSWERED:
         return canopsis_health.Report(
             silent=str(status.get("stderr") or status.get("msg") or "its services are not known")
         )
@@ -329,7 +331,7 @@ def _json(result: Mapping[str, Any]) -> Any:  # noqa: ANN401 - whatever was said
     """Return what a command printed, None when it failed or was passed over."""
     text = str(result.get("stdout", ""))
     begins = [at for at in (text.find("{"), text.find("[")) if at >= 0]
-    return json.loads(text[min(begins) :]) if result.get("rc") in (0, 1) and begins else None
+    return json.loads(text[min(begins) :]) if result.get("rc") in ANSWERED and begins else None
 
 
 def doctor_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[dict[str, Any]]:

@@ -104,6 +104,7 @@ def test_one_broker_needs_one_replica():
         ({"health_status": {"rc": 2, "stderr": "no such file"}}, ["no such file"]),
         ({}, ["its services are not known"]),
         ({"health_status": {"rc": 1, "stdout": '{"problems": ["webserver is STOPPED"]}'}}, ["webserver is STOPPED"]),
+        ({"health_status": {"rc": 3, "stdout": '{"problems": ["mongodb is STOPPED"]}'}}, ["mongodb is STOPPED"]),
         ({"health_status": {"rc": 0, "stdout": '{"problems": []}'}}, []),
         (
             {
