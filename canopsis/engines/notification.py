@@ -15,7 +15,7 @@ from canopsis.core.alarms.muting import OPENED
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
 from canopsis.core.notifying import stages
-from canopsis.core.notifying.notice import Heard
+from canopsis.core.notifying.notice import Heard, is_alone
 from canopsis.core.notifying.stages import Trial, Verdict
 from canopsis.core.rules.notification import KIND, RESOLVED, NotificationRule, Telling, happened
 from canopsis.core.rules.notifying import receiver
@@ -104,7 +104,7 @@ class _Outbox:
                 verdict = stages.held(Trial(each, alert, -inf, self._now)) or Verdict("unstable")
                 why = verdict.text, verdict.reason, verdict.detail
                 self._effects.envelope.note(event, Decision("notification", "held", each.rule.id, *why))
-        return Heard(alert["alarm_id"], event.event_id, words, names, (), alert["state"], self._now)
+        return Heard(alert["alarm_id"], event.event_id, words, names, (), alert["state"], self._now, is_alone(event))
 
     def _write(self, ready: Matched, event: Event, alert: Alert) -> None:
         rule, words = ready.rule.id, ready.act.tells(alert)

@@ -134,7 +134,8 @@ class _Turn:
         if rule is None or not is_met:
             return
         held = stages.schedule(Trial(rule, case.alert, None, case.now))
-        if held is None and (cause := case.alert.get("cause")) is not None and cause["since"] < heard.at:
+        cause = None if heard.alone else case.alert.get("cause")
+        if held is None and cause is not None and cause["since"] < heard.at:
             held = Verdict("folded", cause["name"])
         if held is not None:
             self.notice.note(case.now, held)

@@ -6,6 +6,9 @@ from typing import Any
 
 import msgspec
 
+from canopsis.core.alarms.alarm import SYSTEM
+from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.events.event import Action, Event
 from canopsis.core.notifying.stages import Verdict
 
 MOST_ENTRIES = 30
@@ -18,6 +21,7 @@ class Heard(msgspec.Struct, frozen=True, array_like=True):
     """News for the dispatcher: an event has made the ``words`` happen to an alarm, which then matched ``rules``.
 
     ``to`` are the receivers that an operator sends it to. The alarm was then in ``state``, ``at`` this time.
+    The event is ``alone`` if somebody did it to this very alarm, and not to its whole group.
     """
 
     alarm_id: str
@@ -27,6 +31,7 @@ class Heard(msgspec.Struct, frozen=True, array_like=True):
     to: tuple[str, ...] = ()
     state: int | None = None
     at: float = 0.0
+    alone: bool = False
 
 
 class Entry(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -73,6 +78,11 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         if happened or (verdicts and [each.verdict for each in self.log[-len(verdicts) :]] != [*verdicts]):
             self.log = [*self.log, *(Entry(now, each, happened) for each in verdicts)]
             del self.log[_FIRST_ENTRIES : _FIRST_ENTRIES + max(0, len(self.log) - MOST_ENTRIES)]
+
+
+def is_alone(event: Event) -> bool:
+    """Tell whether ``event`` is an action on one alarm. What Canopsis does by itself comes to a whole group at once."""
+    return isinstance(event, Action) and event.author != SYSTEM and not event.extra.get(WITH_CAUSE)
 
 
 def notice_id(rule: str, alarm_id: str) -> str:

@@ -13,13 +13,14 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import standing_alert
 from canopsis.core.alarms.change import MOVES
 from canopsis.core.alarms.muting import OPENED
+from canopsis.core.event_types.causes.regroup import JOIN, LEAVE
 from canopsis.core.notifying import stages
 from canopsis.core.notifying.escalation import PROBLEM_WORDS, Letter
 from canopsis.core.notifying.notice import Heard
 from canopsis.core.notifying.rounds import Round, alert_of
 from canopsis.core.notifying.stages import STAGES, Stage, Trial, Verdict
 from canopsis.core.notifying.who import Directory, names_of
-from canopsis.core.rules.notification import NotificationRule, Telling
+from canopsis.core.rules.notification import RESOLVED, NotificationRule, Telling
 from canopsis.core.rules.rule_set import Ready
 from canopsis.core.why.findings import Finding, verdict_at
 from canopsis.core.why.forecast import forecast
@@ -85,15 +86,22 @@ def _passes_on(rule: Matched) -> bool:
     return bool(rule.rule.to) and rule.act.on.isdisjoint(PROBLEM_WORDS)
 
 
+def _tells_alone(rule: Matched) -> bool:
+    """Tell whether a rule is on an action that an operator can do to one follower: that is not folded."""
+    return _passes_on(rule) and not rule.act.on <= {RESOLVED, JOIN, LEAVE}
+
+
 def _news(rules: Collection[Matched], hearing: Hearing) -> list[Heard]:
     """Return what the dispatcher would hear: of the problem when it began, and now of the actions."""
     alarm, actions = hearing.alarm, [each for each in rules if _passes_on(each)]
     of_problems = tuple(each.rule.id for each in rules if not _passes_on(each))
-    words = tuple(dict.fromkeys(word for each in actions for word in each.rule.on))
-    return [
-        Heard(alarm.id, "problem", (*PROBLEM_WORDS,), of_problems, (), alarm.state, hearing.since),
-        Heard(alarm.id, "action", words, tuple(each.rule.id for each in actions), (), alarm.state, hearing.now),
-    ]
+    news = [Heard(alarm.id, "problem", (*PROBLEM_WORDS,), of_problems, (), alarm.state, hearing.since)]
+    for event_id, alone in (("action", True), ("own", False)):
+        met = [each.rule for each in actions if _tells_alone(each) == alone]
+        words = tuple(dict.fromkeys(word for each in met for word in each.on))
+        names = tuple(each.id for each in met)
+        news.append(Heard(alarm.id, event_id, words, names, (), alarm.state, hearing.now, alone))
+    return news
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +152,7 @@ class _Trying:
         return result
 
     def _folding(self) -> StageResult:
-        cause = self.hearing.alarm.cause if self.ready.rule.to else None
+        cause = self.hearing.alarm.cause if self.ready.rule.to and not _tells_alone(self.ready) else None
         if cause is not None:
             return self._result("folding", Verdict("folded", cause.name))
         at_once = [each for each in self.foreseen if each.t == self.hearing.now]

@@ -172,6 +172,22 @@ def test_each_team_hears_once_of_a_cause_that_is_not_its_own(site):
     assert site.messages() == [f"dba@example.org: {said}", f"web@example.org: {said}"]
 
 
+def test_a_rule_on_actions_tells_of_a_group_once_and_of_a_follower_that_is_acted_on_alone(site):
+    site.delete("notification-rule", "page")
+    site.save("notification-rule", "acts", pattern=ALL, on=["assign", "snooze", "unsnooze"], to=["pager"])
+    names = ["web", "web/disk", "web/http"]
+    site.checks(2, names)
+    site.run(3)
+    for name in names:
+        site.act("snooze", name, with_cause=name != "web", duration=10)
+    site.run(1)
+    site.wait(10)
+    assert [each.rpartition(": ")[2] for each in site.messages()] == ["snooze", "unsnooze"]
+    site.act("assign", "web/disk", assignee="bob")
+    site.run(1)
+    assert site.messages() == ["pager: [critical] web/disk: assign"]
+
+
 def test_an_operator_puts_the_cause_right(site):
     site.checks(2, ["web", "web/http", "ups/battery"])
     site.run(1)

@@ -5,15 +5,18 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
+import msgspec
 import pytest
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, Assignee, Cause, Followers, Maintenance, Mark, Snoozed, Step
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Assignee, Cause, Followers, Maintenance, Mark, Snoozed, Step
 from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.events.normalise import normalise
 from canopsis.core.notifying import stages, wording
 from canopsis.core.notifying.addresses import Address, address_of
 from canopsis.core.notifying.escalation import Letter
-from canopsis.core.notifying.notice import MOST_ENTRIES, Heard, Notice, new_notice
+from canopsis.core.notifying.notice import MOST_ENTRIES, Heard, Notice, is_alone, new_notice
 from canopsis.core.notifying.rounds import Round, alert_of
 from canopsis.core.notifying.stages import Trial, Verdict
 from canopsis.core.notifying.who import Directory
@@ -66,12 +69,12 @@ class Desk:
         self.alarms[name] = Alarm(id=name, component=name, state=2, status=1, **names, **times)
         return self.happen("opened stateinc", name, **fields)
 
-    def happen(self, words: str, name: str = "a", to: tuple[str, ...] = (), **fields: Any) -> list[str]:
+    def happen(self, words: str, name: str = "a", to: tuple[str, ...] = (), alone=False, **fields: Any) -> list[str]:
         alarm = self.alarms[name] = structs.replace(self.alarms[name], **fields)
         said = tuple(words.split())
         met = [each.rule.id for each in self.rules.matching_ever(standing_alert(alarm)) if each.act.on & {*said}]
         self.events += 1
-        self.heard = Heard(name, f"e{self.events}", said, (*met,), to, alarm.state, self.now)
+        self.heard = Heard(name, f"e{self.events}", said, (*met,), to, alarm.state, self.now, alone)
         return self.round(self.heard)
 
     def end(self, name: str = "a") -> list[str]:
@@ -221,6 +224,23 @@ def test_a_rule_on_actions_tells_at_once_and_once_for_a_group():
     assert desk.happen("ack", "sw", ack=ANN) + desk.happen("ack", ack=ANN) == ["sw ack > pager"]
     assert (desk.why(), desk.why("sw/later")) == (["folded"], ["off_hours"])
     assert desk.happen("ack", "sw", state=1) == []
+
+
+def test_a_follower_that_is_assigned_by_itself_is_told_to_its_assignee():
+    desk = Desk(rule(on=["assign"], to=["alarm:assignee"]))
+    assert desk.open("sw") + desk.open(**following()) == []
+    assert desk.happen("assign", alone=True, assignee=Assignee("ann", "", 0.0, "bob")) == ["a assign > bob@example.org"]
+
+
+def test_only_what_somebody_does_to_one_alarm_is_alone():
+    ack = {"connector": "c", "connector_name": "n", "component": "a", "event_id": "e", "event_type": "ack"}
+    others = [{"author": "ann"}, {WITH_CAUSE: True}, {"event_type": "check", "state": 0}]
+    events = [normalise(ack | each, MONDAY) for each in others]
+    assert [is_alone(each) for each in (*events, structs.replace(events[0], author=SYSTEM))] == [True, *[False] * 3]
+
+
+def test_news_that_an_earlier_release_stored_is_read_and_folded_as_it_was():
+    assert not msgspec.json.decode(b'["a", "e1", ["ack"], ["r"], [], 2, 5.0]', type=Heard).alone
 
 
 def test_a_rule_on_ends_alone_tells_each_once():

@@ -95,6 +95,8 @@ def test_a_trial_follows_the_escalations_through_a_handover_and_a_gap():
         ({"to": ["alarm:team"]}, {}, {"who": "unknown"}, ["0 unknown alarm:team"]),
         ({"to": ["chat"], "on": ["ack"]}, ACKED, {}, ["0 ack chat"]),
         ({"to": ["chat"], "on": ["ack"]}, {"pending_until": NOW + 9}, {"lasts": "pending"}, []),
+        ({"to": ["chat"], "on": ["ack"]}, BEHIND, {}, ["0 ack chat"]),
+        ({"to": ["chat"], "on": ["resolve"]}, BEHIND, {"folding": "folded"}, []),
         (DIRECT, ACKED, {}, ["0 told webhook"]),
         (DIRECT, BEHIND, {}, ["0 told webhook"]),
         (DIRECT, PLANNED, {"maintenance": "maintenance"}, []),
