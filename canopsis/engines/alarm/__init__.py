@@ -22,6 +22,7 @@ from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Envelope, Suppression
 from canopsis.core.events.event import Action, Event
 from canopsis.core.rules.timing import delay, flapping, maintenance_window
+from canopsis.engines.alarm import ticket_numbers
 from canopsis.engines.alarm.grouping import Grouping
 from canopsis.engines.alarm.history import Past
 from canopsis.engines.alarm.timers import Timers
@@ -136,9 +137,12 @@ class AlarmEngine(Engine):
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Publish an event for each thing that is due to happen to an alarm by itself. Raises StoreError."""
+        effects = ticket_numbers.announced(now, ctx)
         placed, writes = self._grouping.beat(now, ctx)
         timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
-        return Effects(publish=to_the_chain([*timed, *placed]), write=writes)
+        effects.publish += to_the_chain([*timed, *placed])
+        effects.write = writes
+        return effects
 
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Forget the alarms of ``partitions``."""

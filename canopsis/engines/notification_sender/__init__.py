@@ -9,7 +9,6 @@ from __future__ import annotations
 import time
 
 from canopsis.core.rules.notification import KIND
-from canopsis.engines.notification_sender import tickets
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import Threads
@@ -32,11 +31,9 @@ class NotificationSender(Engine):
         self._dispatcher = Dispatcher(self._rules)
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Start turns, fill the outbox, and announce new tickets. Raises StoreError."""
+        """Start turns and fill the outbox. It publishes nothing, so it goes on without a broker. Raises StoreError."""
         self._start_turns(now, ctx)
-        effects = self._dispatcher.beat(now, ctx)
-        tickets.announce(effects, now, ctx)
-        return effects
+        return self._dispatcher.beat(now, ctx)
 
     def close(self) -> None:
         """Let the turns under way note what they have delivered, or the next sender would repeat it."""

@@ -1,7 +1,6 @@
-"""The way back of a ticket: later messages of its alarm know it, and an event puts its number on the alarm.
+"""The way back of a ticket: later messages of its alarm know it, and the alarm engine announces its number.
 
-The ticket is stored before its notification counts as sent, and announced before it counts as announced: a kill
-repeats a step and loses none.
+The ticket is stored before its notification counts as sent: a kill repeats a step and loses none.
 """
 
 from __future__ import annotations
@@ -11,12 +10,10 @@ from hashlib import blake2b
 
 import msgspec
 
-from canopsis.core.alarms.timers import own_event
 from canopsis.core.entities.subject import NAMES
-from canopsis.core.event_types.ticket import AssocTicket
 from canopsis.core.rules.notification import Filed, Message
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings, Ticketed
-from canopsis.runtime.contract import Context, Effects, to_the_chain
+from canopsis.runtime.contract import Context
 from canopsis.store.notifications import Lane
 from canopsis.store.outbox import tickets
 from canopsis.store.outbox.tickets import News, Tracked
@@ -42,22 +39,8 @@ def deliver(message: Message, lane: Lane, notifier: Notifier, settings: Settings
     return answer.receipt
 
 
-def announce(effects: Effects, now: float, ctx: Context) -> None:
-    """Add an event for each new ticket to the ``effects`` of a beat. Raises StoreError."""
-    if news := ctx.ask(tickets.unannounced):
-        effects.publish += to_the_chain([_event(each, now) for each in news])
-        effects.afterwards[tickets.COLLECTION] = [tickets.announced(news)]
-
-
 def _news(message: Message, system: str, ticket: Filed) -> News:
     alert = message.alert
     names = {name: alert.get(name) for name in NAMES}
     event_id = blake2b(msgspec.json.encode([message.mark, ticket]), digest_size=16).hexdigest()
     return News(event_id, alert["alarm_id"], names, system, ticket)
-
-
-def _event(news: News, now: float) -> AssocTicket:
-    event = own_event(AssocTicket, news.names, now)
-    event.event_id, event.alarm_id = news.event_id, news.alarm_id
-    event.ticket, event.ticket_system, event.ticket_url = news.ticket.number, news.system, news.ticket.url
-    return event

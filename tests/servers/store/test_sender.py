@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import threading
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -11,20 +12,24 @@ import pytest
 from conftest import plans, values
 from servers import eventually
 
-from canopsis.core.rules.notification import BY_HAND, Message
+from canopsis.core.rules.notification import BY_HAND, Filed, Message
 from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, threads, turns
-from canopsis.errors import ConfigError, DeliveryError
+from canopsis.errors import ConfigError, DeliveryError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
 from canopsis.notifiers.webhook import WebhookSettings
 from canopsis.ops.wait import until
+from canopsis.runtime.beat import Beating, Beats, Publishing
 from canopsis.runtime.context import StoreContext
+from canopsis.runtime.monitoring.counters import Counters
+from canopsis.runtime.partitions.assignment import Instance
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import Lane, NotificationQuery
-from canopsis.store.outbox import digests, lanes
+from canopsis.store.outbox import digests, lanes, tickets
 from canopsis.store.rules import RuleUpdate
+from canopsis.transport.settings import AmqpSettings
 
 NOW = 1_800_000_000.0
 ROOM = Lane("receiver", "room")
@@ -217,6 +222,23 @@ def test_the_end_waits_for_the_message_of_another_rule(out):
     out.error = None
     assert out.after(3) == []
     assert out.after(2) == [*opened("a"), "[resolved] a: resolve"]
+
+
+def test_messages_leave_while_the_broker_is_down_and_a_ticket_waits_to_be_announced(out):
+    class Down(Publishing):
+        def connection(self):
+            raise TransportError("away")
+
+    out.receiver()
+    tickets.keep(out.db, "mark", "n1", tickets.News("e1", "a", {"component": "a"}, "desk", Filed("T-1")))
+    beating = Beating(out.sender, 0.0, measured=False)
+    beats = Beats(out.db, Down(AmqpSettings(), "sender"), Instance("sender", "host", 1), Counters([]), [beating])
+    for host in "ab":
+        out.now = time.time()
+        out.put(host)
+        beats.turn(time.monotonic())
+        out.settle()
+    assert [message.subject for *_, message in out.got] == opened("a", "b")
 
 
 def test_one_beat_serves_many_more_receivers_than_there_are_threads(out):

@@ -11,11 +11,11 @@ from services import Said, serving
 from ticket_systems import TicketHook
 
 from canopsis.core.rules.notification import Message
+from canopsis.engines.alarm import ticket_numbers
 from canopsis.engines.notification_sender import tickets
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import Notifier, notifier_of
 from canopsis.runtime.context import StoreContext
-from canopsis.runtime.contract import Effects
 from canopsis.store.mongo.client import Store
 from canopsis.store.notifications import Lane
 from canopsis.store.outbox.tickets import COLLECTION
@@ -37,8 +37,7 @@ def send(db: Store, hook: TicketHook, sent: Message, to: str = "desk", notifier:
 
 def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
     """Return the events of a beat; one that ``dies`` has published them, and no more."""
-    effects = Effects()
-    tickets.announce(effects, NOW, StoreContext(db, NOW))
+    effects = ticket_numbers.announced(NOW, StoreContext(db, NOW))
     for update in () if dies else effects.afterwards.get(COLLECTION, ()):
         db[COLLECTION].update_many(update.where, update.change)
     return [json.loads(each.body) for each in effects.publish]

@@ -21,6 +21,7 @@ from canopsis.store.coordination import leases
 from canopsis.store.history import event_log, legacy_log
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Document
+from canopsis.store.outbox import tickets
 
 NOW = 1_700_000_000.0
 
@@ -44,6 +45,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     rules.changed: "changed_rules",
     notifications.told: "told_alarms",
     news.unread: "unread_news",
+    tickets.unannounced: "new_tickets",
     leases.instances: "instances",
     alarms.for_grouping: "grouped_alarms",
 }
@@ -78,6 +80,9 @@ class FakeContext:
     def ask(self, read: Callable[..., Any], *args: Any) -> Any:
         """Answer for a function of the store."""
         return getattr(self, ANSWERS[read])(*args)
+
+    def new_tickets(self) -> list[tickets.News]:
+        return []
 
     def open_alarms(self, entity_ids: Sequence[str]) -> dict[str, Alarm]:
         self._read("open_alarms", *entity_ids)
