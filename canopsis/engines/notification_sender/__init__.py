@@ -12,7 +12,7 @@ from canopsis.core.rules.notification import KIND
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import Threads
-from canopsis.engines.notification_sender.turns import Round
+from canopsis.engines.notification_sender.turns import Briefing
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store import notifications
@@ -51,7 +51,7 @@ class NotificationSender(Engine):
         rules = self._rules.current(ctx, fresh=bool(due)).rules
         # A turn whose clock lags would count its attempts too early for the limit.
         now += time.monotonic() - before
-        self._threads.offer(due, Round(ctx, now, self._options, {each.rule.id: each.act for each in rules}))
+        self._threads.offer(due, Briefing(ctx, now, self._options, {each.rule.id: each.act for each in rules}))
 
 
 MANIFEST = Manifest(

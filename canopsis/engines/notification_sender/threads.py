@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 
 from canopsis.core.rules.notifying import receiver
-from canopsis.engines.notification_sender.turns import LONGEST_REST, TURN_SECONDS, Round, Turn
+from canopsis.engines.notification_sender.turns import LONGEST_REST, TURN_SECONDS, Briefing, Turn
 from canopsis.store import rules
 from canopsis.store.notifications import Lane
 
@@ -31,7 +31,7 @@ class Threads:
         self._running: dict[Lane, str] = {}
         self._rests: dict[Lane, float] = {}
         self._failing: set[Lane] = set()
-        self._round: Round | None = None
+        self._briefing: Briefing | None = None
 
     @property
     def is_idle(self) -> bool:
@@ -39,7 +39,7 @@ class Threads:
         with self._lock:
             return not self._running
 
-    def offer(self, due: Sequence[Lane], newest: Round) -> None:
+    def offer(self, due: Sequence[Lane], newest: Briefing) -> None:
         """Put those of the lanes ``due`` in line that neither have a turn nor rest. Raises StoreError."""
         with self._lock:
             # A longer rest is of a clock that was set back.
@@ -49,7 +49,7 @@ class Threads:
         sorts = _notifiers([lane for lane in due if lane not in busy], newest)
         with self._lock:
             self._line |= {lane: _FAILING if lane in failing else sort for lane, sort in sorts.items()}
-            self._round = newest
+            self._briefing = newest
             self._start()
 
     def close(self) -> None:
@@ -60,10 +60,10 @@ class Threads:
 
     def _start(self) -> None:
         """Fill the free threads, unless the beats have stopped: another instance sends then."""
-        while self._line and len(self._running) < self._size and self._round and self._round.age < TURN_SECONDS:
+        while self._line and len(self._running) < self._size and self._briefing and self._briefing.age < TURN_SECONDS:
             taken = Counter(self._running.values())
             lane = min(self._line, key=lambda each: taken[self._line[each]])
-            turn = Turn(lane, self._round)
+            turn = Turn(lane, self._briefing)
             try:
                 under_way = self._pool.submit(turn.run)
             except RuntimeError:
@@ -85,7 +85,7 @@ class Threads:
                 self._start()
 
 
-def _notifiers(lanes: Sequence[Lane], newest: Round) -> dict[Lane, str]:
+def _notifiers(lanes: Sequence[Lane], newest: Briefing) -> dict[Lane, str]:
     """Return the notifier of each lane; nothing for one whose receiver or rule is gone."""
     names = [lane.name for lane in lanes if lane.field == "receiver"]
     stored = newest.ctx.ask(rules.get_all, receiver.KIND.name, names) if names else {}

@@ -43,7 +43,7 @@ _LOG = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Round:
+class Briefing:
     """What a beat hands to the turns that begin before the next one: its time, and the rules by id."""
 
     ctx: Context
@@ -75,10 +75,10 @@ class _Way:
 class Turn:
     """Afterwards, the lane is to be left alone until ``rests_until``."""
 
-    def __init__(self, lane: Lane, given: Round) -> None:
+    def __init__(self, lane: Lane, given: Briefing) -> None:
         self.lane = lane
         self.rests_until = 0.0
-        self._round = given
+        self._briefing = given
         self._ask = given.ctx.ask
         self._digests = Digests(lane, given.rules, given.ctx)
         self._held: Held | None = None
@@ -95,8 +95,10 @@ class Turn:
 
     def run(self) -> None:
         """Deliver what is due. Raises StoreError, and what notifiers do."""
-        end = self._round.age + TURN_SECONDS
-        self._held = held = self._ask(lanes.take, self.lane, self._round.ctx.new_id(), self._round.now, CLAIM_SECONDS)
+        end = self._briefing.age + TURN_SECONDS
+        self._held = held = self._ask(
+            lanes.take, self.lane, self._briefing.ctx.new_id(), self._briefing.now, CLAIM_SECONDS
+        )
         if held is None:
             return
         with self._holding(held):
@@ -105,7 +107,7 @@ class Turn:
                 way = self._way()
             except DeliveryError as error:
                 way = error
-            while self._round.age < end and self._step(held, way):
+            while self._briefing.age < end and self._step(held, way):
                 self._claimed = None
 
     def broke(self, error: BaseException) -> None:
@@ -129,7 +131,7 @@ class Turn:
         def renew() -> None:
             while not over.wait(RENEW_SECONDS):
                 with suppress(StoreError):  # The next time may do; a lane that is lost costs a repeat.
-                    self._ask(lanes.keep, held, self._round.now + CLAIM_SECONDS)
+                    self._ask(lanes.keep, held, self._briefing.now + CLAIM_SECONDS)
 
         threading.Thread(target=renew, name="renew", daemon=True).start()
         try:
@@ -154,9 +156,9 @@ class Turn:
 
     def _of_rule(self) -> tuple[str, Document, None]:
         name = self.lane.name
-        if name not in self._round.rules:
+        if name not in self._briefing.rules:
             raise DeliveryError(f"there is no active rule {name}", again=True)
-        rule = self._round.rules[name].rule
+        rule = self._briefing.rules[name].rule
         if not rule.notifier:
             raise DeliveryError(f"the rule {name} has no notifier of its own any more", again=False)
         return rule.notifier, rule.settings, None
@@ -175,7 +177,7 @@ class Turn:
         """Make one attempt; False when the turn is over."""
         room = None
         if isinstance(way, _Way) and way.per_minute is not None:
-            room = way.per_minute - held.spent(self._round.now)
+            room = way.per_minute - held.spent(self._briefing.now)
             if room <= 0:
                 self.rests_until = held.eases
                 return False
@@ -194,14 +196,14 @@ class Turn:
 
     def _rest(self, asked: float = 0.0) -> None:
         """Leave the lane alone for longer with each failure, and for the seconds that its receiver ``asked``."""
-        self.rests_until = self._round.now + min(max(2.0 ** min(self.failures, 10), asked), LONGEST_REST)
+        self.rests_until = self._briefing.now + min(max(2.0 ** min(self.failures, 10), asked), LONGEST_REST)
 
     def _claim(self, room: int | None) -> Claimed | None:
         """Take what goes next; what is more than ``room`` is folded first."""
-        now = self._round.now
+        now = self._briefing.now
         digest = self._digests.claim(inf if self._is_back else now, now + CLAIM_SECONDS)
         if digest is None and room is not None and self._digests.fold(room, now):
-            digest = self._digests.claim(now, self._round.now + CLAIM_SECONDS)
+            digest = self._digests.claim(now, self._briefing.now + CLAIM_SECONDS)
         if digest is not None:
             self._blocked.clear()
             return digest
@@ -210,7 +212,7 @@ class Turn:
 
     def _attempt(self, claimed: Claimed, held: Held, way: _Way | DeliveryError) -> bool:
         """Deliver one; False when another sender has the lane by now. Raises DeliveryError."""
-        if claimed.attempts > self._round.options.attempts:
+        if claimed.attempts > self._briefing.options.attempts:
             raise DeliveryError("the sending process stopped without reporting a result", again=False)
         if isinstance(way, DeliveryError):
             held.failures += way.again
@@ -219,7 +221,7 @@ class Turn:
             raise DeliveryError(f"the receiver has the notifier {way.notifier.kind} now: no digests", again=False)
         message = self._message(claimed)
         self._claimed = claimed = replace(claimed, subject=message.subject)
-        if way.per_minute is not None and not self._ask(lanes.spend, held, self._round.now + CLAIM_SECONDS):
+        if way.per_minute is not None and not self._ask(lanes.spend, held, self._briefing.now + CLAIM_SECONDS):
             return False
         if not self._ask(notifications.sent, claimed, bounded(self._deliver(message, held, way))):
             _LOG.warning("the notification %s took so long that another attempt was made", claimed.id)
@@ -228,7 +230,7 @@ class Turn:
     def _deliver(self, message: Message, held: Held, way: _Way) -> str:
         is_away = True
         try:
-            receipt = tickets.deliver(message, self.lane, way.notifier, way.settings, self._round.ctx)
+            receipt = tickets.deliver(message, self.lane, way.notifier, way.settings, self._briefing.ctx)
             is_away = False
         except DeliveryError as error:
             is_away = error.again
@@ -237,18 +239,18 @@ class Turn:
             self._is_back |= held.failures > 0 and not is_away
             held.failures = held.failures + 1 if is_away else 0
             if way.per_minute is not None:
-                held.count(self._round.now)
+                held.count(self._briefing.now)
         return receipt
 
     def _message(self, claimed: Claimed) -> Message:
         """Raise DeliveryError where a template cannot be filled in."""
-        link = self._round.options.link
+        link = self._briefing.options.link
         if claimed.folded:
             return replace(
                 message_of(claimed), reached=claimed.reached, link=link(screen="notifications", digest=claimed.id)
             )
         try:
-            message = self._round.rules.get(claimed.rule, USUAL).message(claimed.id, claimed.alert)
+            message = self._briefing.rules.get(claimed.rule, USUAL).message(claimed.id, claimed.alert)
         except RuleFailure as error:
             raise DeliveryError(str(error), again=False) from None
         page = link(screen="alarms", item=claimed.alert["alarm_id"])
@@ -256,7 +258,7 @@ class Turn:
 
     def _failed(self, claimed: Claimed, error: DeliveryError) -> None:
         """Have another attempt made later, or give it up."""
-        reason, options, now = bounded(str(error)), self._round.options, self._round.now
+        reason, options, now = bounded(str(error)), self._briefing.options, self._briefing.now
         if error.again and claimed.attempts < options.attempts and now - claimed.queued < options.give_up:
             pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), LONGEST_PAUSE)
             self._ask(notifications.again, claimed, reason, now + max(pause, error.after), error.reached)

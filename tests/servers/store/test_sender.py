@@ -49,8 +49,8 @@ class Sending:
         made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
         monkeypatch.setattr(turns, "notifier_of", made.__getitem__)
         # However slow the machine is, no time passes but that of the test.
-        monkeypatch.setattr(turns.Round, "age", 0.0)
-        monkeypatch.setattr(turns.Round, "now", property(lambda _round: self.now))
+        monkeypatch.setattr(turns.Briefing, "age", 0.0)
+        monkeypatch.setattr(turns.Briefing, "now", property(lambda _briefing: self.now))
         self.restart()
 
     def restart(self, **options: Any):
