@@ -30,9 +30,6 @@ Alert = dict[str, Any]
 Rules = RuleSet[NotificationRule, Telling]
 Matched = Ready[NotificationRule, Telling]
 
-_APART = 1e-6
-"""Seconds between two notifications of a batch: what comes later is told later."""
-
 
 class NotificationEngine(Engine):
     """Stands behind the alarm engine, and reads what that told of the events. Sending is another engine's."""
@@ -108,7 +105,7 @@ class _Outbox:
 
     def _write(self, ready: Matched, event: Event, alert: Alert) -> None:
         rule, words = ready.rule.id, ready.act.tells(alert)
-        write = notifications.waiting(rule, alert, words, self._now + self._count * _APART)
+        write = notifications.waiting(rule, alert, words, self._now + self._count * notifications.APART)
         self._count += 1
         self._effects.write.setdefault(notifications.COLLECTION, []).append(write)
         self._told.setdefault(alert["alarm_id"], set()).add(rule)

@@ -30,6 +30,9 @@ COLLECTION = "notifications"
 KEPT = 30 * 86_400
 """Seconds that a notification can be asked for."""
 
+APART = 1e-6
+"""Seconds between two notifications that are written together: what comes later is told later."""
+
 _DUE = {"wake_at": {"$gt": 0}}
 
 _WAITING = {

@@ -26,9 +26,6 @@ from canopsis.store.mongo.operations import Document, Insert, Operation, Writes
 MOST = 2000
 """Pieces of news, and due notices, of one round."""
 
-_APART = 1e-6
-"""Seconds between two messages of a round: what comes later is told later."""
-
 
 class Dispatcher:
     """For the beat's thread. It remembers nothing that the database does not have."""
@@ -117,7 +114,7 @@ class _Writing:
         notice.count += 1
         self._count += 1
         alert = alert_of(alarm, letter, now) | self._behind(alarm)
-        at = now + self._count * _APART
+        at = now + self._count * notifications.APART
         rows = [notifications.waiting(notice.rule, alert, letter.happened, at, to).document for to in letter.to]
         return [row | {"_id": notifications.key_of(notice.id, str(notice.count), row["receiver"])} for row in rows]
 
