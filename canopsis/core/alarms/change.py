@@ -29,6 +29,10 @@ WITH_CAUSE = "with_cause"
 
 ChangeType = Literal["opened", "changed", "seen", "repeat", "resolved"]
 
+MarkName = Literal["ack", "assignee", "cancel", "snooze"]
+
+_UNMARKING = {"ack": "ackremove", "assignee": "unassign", "cancel": "uncancel", "snooze": "unsnooze"}
+
 
 @dataclass(frozen=True, slots=True)
 class LifecycleRules:
@@ -113,6 +117,11 @@ class Draft:
         others = [each for each in self.alarm.with_cause if each != name]
         self.set(**{name: mark}, with_cause=[*others, name] if self.event.extra.get(WITH_CAUSE) else others)
 
+    def unmark(self, name: MarkName, author: str, message: str | None = None) -> None:
+        """Take a mark away, with the step that says so."""
+        self.set(**{name: None})
+        self.step(_UNMARKING[name], author, self.now_has("state"), message)
+
     def put_right(self) -> None:
         """Set times that are yet to come to the present: delays are counted from them."""
         alarm, t = self.alarm, self.t
@@ -153,14 +162,24 @@ class Draft:
         self.follow_status()
         if state and not alarm.state and alarm.ack is not None:
             # It was for a problem that ended: this one nobody has seen yet.
-            self.set(ack=None)
-            self.step("ackremove", SYSTEM, state, "")
+            self.unmark("ack", SYSTEM, "")
 
     def change(self, kind: ChangeType = "changed") -> Change:
         """Return the change."""
         fields, (changed, steps) = self.fields, self._earlier
         alarm = structs.replace(self.alarm, steps=steps + self.steps if self.steps else steps, **fields)
         return Change(kind, alarm, tuple(self.steps), changed.union(fields))
+
+
+def unmarking(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+    """Return the change by which ``event`` takes a mark away; None where the alarm has no such mark."""
+    if getattr(alarm, name) is None:
+        return None
+    draft = Draft(event, alarm, now)
+    draft.unmark(name, speaker(event))
+    if name == "cancel":
+        draft.follow_status()
+    return draft.change()
 
 
 def opening(event: Event, state: int, now: float, **more: Any) -> Change:  # noqa: ANN401 - fields of Alarm

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from canopsis.core.alarms.alarm import Alarm, Mark
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Action
 
@@ -27,15 +29,6 @@ def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change
     return draft.change()
 
 
-def _ackremove(event: AckRemove, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    if alarm.ack is None:
-        return None
-    draft = Draft(event, alarm, now)
-    draft.set(ack=None)
-    draft.step("ackremove", speaker(event), alarm.state)
-    return draft.change()
-
-
 def _acknowledged(alarm: Alarm) -> str:
     return f"{alarm.ack.author} acknowledged it already" if alarm.ack else ""
 
@@ -46,5 +39,7 @@ def _not_acknowledged(alarm: Alarm) -> str:
 
 DECLARED = (
     EventType(Ack, "Acknowledge an alarm.", act=_ack, objection=_acknowledged),
-    EventType(AckRemove, "Remove the acknowledgement of an alarm.", act=_ackremove, objection=_not_acknowledged),
+    EventType(
+        AckRemove, "Remove the acknowledgement of an alarm.", act=partial(unmarking, "ack"), objection=_not_acknowledged
+    ),
 )

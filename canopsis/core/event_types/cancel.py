@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from canopsis.core.alarms.alarm import Alarm, Mark
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Action
 
@@ -27,16 +29,6 @@ def _cancel(event: Cancel, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     return draft.change()
 
 
-def _uncancel(event: Uncancel, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    if alarm.cancel is None:
-        return None
-    draft = Draft(event, alarm, now)
-    draft.set(cancel=None)
-    draft.step("uncancel", speaker(event), alarm.state)
-    draft.follow_status()
-    return draft.change()
-
-
 def _cancelled(alarm: Alarm) -> str:
     return f"{alarm.cancel.author} cancelled it already" if alarm.cancel else ""
 
@@ -47,5 +39,5 @@ def _not_cancelled(alarm: Alarm) -> str:
 
 DECLARED = (
     EventType(Cancel, "Cancel a false alarm.", act=_cancel, objection=_cancelled),
-    EventType(Uncancel, "Restore a cancelled alarm.", act=_uncancel, objection=_not_cancelled),
+    EventType(Uncancel, "Restore a cancelled alarm.", act=partial(unmarking, "cancel"), objection=_not_cancelled),
 )

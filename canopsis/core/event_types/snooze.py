@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Snoozed
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
@@ -31,13 +31,10 @@ def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     return draft.change()
 
 
-def _unsnooze(event: Unsnooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    if alarm.snooze is None or (event.author == SYSTEM and min(event.timestamp, now) < alarm.snooze.until):
+def _unsnooze(event: Unsnooze, alarm: Alarm, rules: LifecycleRules, now: float) -> Change | None:
+    if alarm.snooze is not None and event.author == SYSTEM and min(event.timestamp, now) < alarm.snooze.until:
         return None
-    draft = Draft(event, alarm, now)
-    draft.set(snooze=None)
-    draft.step("unsnooze", speaker(event), alarm.state)
-    return draft.change()
+    return unmarking("snooze", event, alarm, rules, now)
 
 
 def _unsnooze_due(alarm: Alarm, _rules: LifecycleRules) -> float | None:

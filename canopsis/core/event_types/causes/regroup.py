@@ -42,10 +42,9 @@ def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -
 def _uncover(draft: Draft) -> None:
     """End what was done to a whole group: an alarm that burns without its cause is a problem that nobody has seen."""
     alarm = draft.alarm
-    for name, step, mark in (("ack", "ackremove", alarm.ack), ("snooze", "unsnooze", alarm.snooze)):
-        if alarm.state and mark is not None and name in alarm.with_cause:
-            draft.set(**{name: None})
-            draft.step(step, SYSTEM, alarm.state, "")
+    for name in ("ack", "snooze"):
+        if alarm.state and getattr(alarm, name) is not None and name in alarm.with_cause:
+            draft.unmark(name, SYSTEM, "")
 
 
 _SUMMARY = "An alarm joins or leaves the group of a cause, or its own group changes."

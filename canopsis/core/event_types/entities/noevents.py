@@ -48,9 +48,9 @@ def _begin(draft: Draft, event: NoEvents) -> None:
     draft.set(silence=silence, output=event.output, state_lock=None, ack=None, cancel=None)
     draft.move("state", max(alarm.state, event.state, key=WEIGHTS.__getitem__))
     draft.follow_status()
-    for kind, mark in (("ackremove", alarm.ack), ("uncancel", alarm.cancel)):
-        if mark is not None:
-            draft.step(kind, SYSTEM, draft.now_has("state"), "")
+    for name in ("ack", "cancel"):
+        if getattr(alarm, name) is not None:
+            draft.unmark(name, SYSTEM, "")
 
 
 _SUMMARY = "An entity has sent nothing for too long, or sends again."

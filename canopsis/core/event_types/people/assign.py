@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from canopsis.core.alarms.alarm import Alarm, Assignee
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
 from canopsis.core.event_types.declaration import EventType, Field, never
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
@@ -28,15 +30,6 @@ def _assign(event: Assign, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     return draft.change()
 
 
-def _unassign(event: Unassign, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    if alarm.assignee is None:
-        return None
-    draft = Draft(event, alarm, now)
-    draft.set(assignee=None)
-    draft.step("unassign", speaker(event), alarm.state)
-    return draft.change()
-
-
 def _not_assigned(alarm: Alarm) -> str:
     return "" if alarm.assignee else "it is not assigned"
 
@@ -56,5 +49,7 @@ DECLARED = (
         act=_assign,
         objection=never,
     ),
-    EventType(Unassign, "Remove the assignment of an alarm.", act=_unassign, objection=_not_assigned),
+    EventType(
+        Unassign, "Remove the assignment of an alarm.", act=partial(unmarking, "assignee"), objection=_not_assigned
+    ),
 )
