@@ -221,12 +221,24 @@ def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) 
             due_one = rows.find_one(due, {"alarm_id": True}, sort=[("wake_at", ASCENDING)], hint=f"by_{lane.field}")
             if due_one is None:
                 return None
-            of_alarm = lane.waiting | {"alarm_id": due_one["alarm_id"]}
-            first = rows.find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
-            if first is None or first["wake_at"] > now:
-                blocked.add(due_one["alarm_id"])
-            elif claimed := _claim(db, first, now + seconds):
+            if claimed := claim_first(db, lane, due_one["alarm_id"], now, seconds):
                 return claimed
+            blocked.add(due_one["alarm_id"])
+
+
+def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float) -> Claimed | None:
+    """Take the first notification of an alarm that waits in ``lane``, if it is due. Raises StoreError."""
+    of_alarm = lane.waiting | {"alarm_id": alarm_id}
+    with store_errors("taking a notification"):
+        first = db[COLLECTION].find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
+        return None if first is None or first["wake_at"] > now else _claim(db, first, now + seconds)
+
+
+def lone_alarm(db: Store, lane: Lane) -> str:
+    """Return the alarm of the only notification that waits in ``lane``; nothing for a digest. Raises StoreError."""
+    with store_errors("reading notifications"):
+        found = list(db[COLLECTION].find(lane.waiting, ["alarm_id"], limit=2, hint=f"by_{lane.field}"))
+    return str(found[0]["alarm_id"]) if len(found) == 1 else ""
 
 
 def claim_one(db: Store, notification_id: str, until: float) -> Claimed | None:

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import time
 
+from canopsis.core.notifying import who
 from canopsis.core.rules.notification import KIND
+from canopsis.core.rules.notifying import receiver
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import Threads
@@ -16,7 +18,7 @@ from canopsis.engines.notification_sender.turns import Briefing
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store import notifications
-from canopsis.store.live_rules import LiveRules
+from canopsis.store.live_rules import LiveDeclared, LiveRules
 
 __all__ = ["MANIFEST", "NotificationSender", "SenderOptions"]
 
@@ -28,7 +30,8 @@ class NotificationSender(Engine):
         self._options = options
         self._threads = Threads(options.threads)
         self._rules = LiveRules(KIND)
-        self._dispatcher = Dispatcher(self._rules)
+        self._directory = LiveDeclared(who.KINDS)
+        self._dispatcher = Dispatcher(self._rules, self._directory)
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Start turns and fill the outbox. It publishes nothing, so it goes on without a broker. Raises StoreError."""
@@ -47,11 +50,12 @@ class NotificationSender(Engine):
     def _start_turns(self, now: float, ctx: Context) -> None:
         before = time.monotonic()
         due = ctx.ask(notifications.due_lanes, now)
-        # A rule that is newer than what we know would be taken for one that is gone.
-        rules = self._rules.current(ctx, fresh=bool(due)).rules
+        # A rule or a receiver that is newer than what we know would be taken for one that is gone.
+        rules = {each.rule.id: each.act for each in self._rules.current(ctx, fresh=bool(due)).rules}
+        receivers = self._directory.current(ctx, fresh=bool(due))[receiver.KIND.name]
         # A turn whose clock lags would count its attempts too early for the limit.
         now += time.monotonic() - before
-        self._threads.offer(due, Briefing(ctx, now, self._options, {each.rule.id: each.act for each in rules}))
+        self._threads.offer(due, Briefing(ctx, now, self._options, rules, receivers))
 
 
 MANIFEST = Manifest(

@@ -30,9 +30,9 @@ MOST = 2000
 class Dispatcher:
     """For the beat's thread. It remembers nothing that the database does not have."""
 
-    def __init__(self, rules: LiveRules[NotificationRule, Telling]) -> None:
+    def __init__(self, rules: LiveRules[NotificationRule, Telling], directory: LiveDeclared) -> None:
         self._rules = rules
-        self._directory = LiveDeclared(who.KINDS)
+        self._directory = directory
         self._pauses = False
 
     def beat(self, now: float, ctx: Context) -> Effects:

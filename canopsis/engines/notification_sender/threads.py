@@ -8,9 +8,7 @@ from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 
-from canopsis.core.rules.notifying import receiver
 from canopsis.engines.notification_sender.turns import LONGEST_REST, TURN_SECONDS, Briefing, Turn
-from canopsis.store import rules
 from canopsis.store.notifications import Lane
 
 _FAILING = "(failing)"
@@ -40,15 +38,13 @@ class Threads:
             return not self._running
 
     def offer(self, due: Sequence[Lane], newest: Briefing) -> None:
-        """Put those of the lanes ``due`` in line that neither have a turn nor rest. Raises StoreError."""
+        """Put those of the lanes ``due`` in line that neither have a turn nor rest."""
         with self._lock:
             # A longer rest is of a clock that was set back.
             self._rests = {lane: at for lane, at in self._rests.items() if 0 < at - newest.now < 2 * LONGEST_REST}
             busy = self._line.keys() | self._running.keys() | self._rests.keys()
-            failing = set(self._failing)
-        sorts = _notifiers([lane for lane in due if lane not in busy], newest)
-        with self._lock:
-            self._line |= {lane: _FAILING if lane in failing else sort for lane, sort in sorts.items()}
+            free = (lane for lane in due if lane not in busy)
+            self._line |= {lane: _FAILING if lane in self._failing else _notifier(lane, newest) for lane in free}
             self._briefing = newest
             self._start()
 
@@ -85,16 +81,9 @@ class Threads:
                 self._start()
 
 
-def _notifiers(lanes: Sequence[Lane], newest: Briefing) -> dict[Lane, str]:
-    """Return the notifier of each lane; nothing for one whose receiver or rule is gone."""
-    names = [lane.name for lane in lanes if lane.field == "receiver"]
-    stored = newest.ctx.ask(rules.get_all, receiver.KIND.name, names) if names else {}
-
-    def of(lane: Lane) -> str:
-        if lane.field == "rule":
-            return newest.rules[lane.name].rule.notifier if lane.name in newest.rules else ""
-        if "@" in lane.name:
-            return receiver.mailbox(lane.name).notifier
-        return str(stored.get(lane.name, {}).get("notifier", ""))
-
-    return {lane: of(lane) for lane in lanes}
+def _notifier(lane: Lane, newest: Briefing) -> str:
+    """Return the notifier of a lane; nothing for one whose receiver or rule is gone."""
+    if lane.field == "rule":
+        return newest.rules[lane.name].rule.notifier if lane.name in newest.rules else ""
+    found = newest.receiver(lane.name)
+    return "" if found is None else found.notifier

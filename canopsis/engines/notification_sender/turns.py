@@ -11,8 +11,7 @@ from dataclasses import dataclass, field, replace
 from math import inf
 
 from canopsis.core.rules.notification import USUAL, Message, Telling
-from canopsis.core.rules.notifying import receiver
-from canopsis.core.rules.rule import parse
+from canopsis.core.rules.notifying.receiver import Receiver, mailbox
 from canopsis.engines.notification_sender import tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.options import SenderOptions
@@ -44,12 +43,13 @@ _LOG = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Briefing:
-    """What a beat hands to the turns that begin before the next one: its time, and the rules by id."""
+    """What a beat hands to the turns that begin before the next one: its time, and rules and receivers by id."""
 
     ctx: Context
     began: float
     options: SenderOptions
     rules: Mapping[str, Telling]
+    receivers: Mapping[str, Receiver]
     _made: float = field(default_factory=time.monotonic)
 
     @property
@@ -61,6 +61,10 @@ class Briefing:
     def now(self) -> float:
         """Seconds since the epoch."""
         return self.began + self.age
+
+    def receiver(self, name: str) -> Receiver | None:
+        """Return the receiver that an id or a mail address stands for, unless it is gone."""
+        return mailbox(name) if "@" in name else self.receivers.get(name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +89,8 @@ class Turn:
         self._claimed: Claimed | None = None
         self._blocked: set[str] = set()
         """Alarms of which an earlier notification waits."""
+        self._lone = ""
+        """The alarm of the only message that waits: nothing is to be folded, and nothing to be looked for after it."""
         self._is_back = False
         """Whether the receiver has just taken a message after an outage."""
 
@@ -107,8 +113,11 @@ class Turn:
                 way = self._way()
             except DeliveryError as error:
                 way = error
+            self._lone = self._ask(notifications.lone_alarm, self.lane)
             while self._briefing.age < end and self._step(held, way):
                 self._claimed = None
+                if self._lone:
+                    return
 
     def broke(self, error: BaseException) -> None:
         """Note what ``run`` raised."""
@@ -149,10 +158,13 @@ class Turn:
         except InputError as error:
             raise DeliveryError(str(error), again=False) from None
         try:
-            return _Way(notifier, settings.completed(lambda kind, name: self._ask(rules.get, kind, name)), per_minute)
+            return _Way(notifier, settings.completed(self._stored), per_minute)
         except InputError as error:
             # The message is good: it goes out once somebody has set what the site lacks.
             raise DeliveryError(str(error), again=True) from None
+
+    def _stored(self, kind: str, name: str) -> Document | None:
+        return self._ask(rules.get_all, kind, [name]).get(name)
 
     def _of_rule(self) -> tuple[str, Document, None]:
         name = self.lane.name
@@ -164,13 +176,8 @@ class Turn:
         return rule.notifier, rule.settings, None
 
     def _of_receiver(self) -> tuple[str, Document, int]:
-        name = self.lane.name
-        if "@" in name:
-            found = receiver.mailbox(name)
-        elif stored := self._ask(rules.get, receiver.KIND.name, name):
-            found = parse(receiver.Receiver, rules.written(stored))
-        else:
-            raise DeliveryError(f"there is no receiver {name}", again=True)
+        if (found := self._briefing.receiver(self.lane.name)) is None:
+            raise DeliveryError(f"there is no receiver {self.lane.name}", again=True)
         return found.notifier, found.settings, found.per_minute
 
     def _step(self, held: Held, way: _Way | DeliveryError) -> bool:
@@ -201,6 +208,8 @@ class Turn:
     def _claim(self, room: int | None) -> Claimed | None:
         """Take what goes next; what is more than ``room`` is folded first."""
         now = self._briefing.now
+        if self._lone:
+            return self._ask(notifications.claim_first, self.lane, self._lone, now, CLAIM_SECONDS)
         digest = self._digests.claim(inf if self._is_back else now, now + CLAIM_SECONDS)
         if digest is None and room is not None and self._digests.fold(room, now):
             digest = self._digests.claim(now, self._briefing.now + CLAIM_SECONDS)

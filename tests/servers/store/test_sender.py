@@ -241,6 +241,24 @@ def test_messages_leave_while_the_broker_is_down_and_a_ticket_waits_to_be_announ
     assert [message.subject for *_, message in out.got] == opened("a", "b")
 
 
+def test_a_receiver_that_has_changed_is_used_by_the_next_turn(out):
+    for host in ("old", "new"):
+        out.receiver(settings={"url": f"http://{host}.test"})
+        out.put(host)
+        out.after()
+    assert [settings.url for _, settings, _ in out.got] == ["http://old.test", "http://new.test"]
+
+
+def test_a_message_that_seemed_alone_does_not_overtake_an_earlier_one_of_its_alarm(out, monkeypatch):
+    out.receiver()
+    out.put("a"), out.put("a", "resolve")
+    monkeypatch.setattr(notifications, "lone_alarm", lambda _db, _lane: "a")
+    out.error = AWAY
+    out.after()
+    out.error = None
+    assert [out.after(3), out.after(2), out.after()] == [[], opened("a"), ["[resolved] a: resolve"]]
+
+
 def test_one_beat_serves_many_more_receivers_than_there_are_threads(out):
     out.save("mail-server", "default", host="mx.test", sender="c@example.org")
     for number in range(50):
@@ -412,6 +430,24 @@ def test_a_digest_has_a_largest_size(out, monkeypatch):
     assert out.after() == ["3 messages: 2 critical, 1 resolved", "3 messages: 1 critical, 2 resolved"]
 
 
+@pytest.mark.parametrize(("to", "operations"), [("room", 7), ("ann@example.org", 8)])
+def test_a_message_that_waits_alone_costs_few_operations(out, watched, monkeypatch, to, operations):
+    monkeypatch.setattr(turns, "RENEW_SECONDS", 3600.0)
+    db, commands = watched
+    out.receiver()
+    out.save("mail-server", "default", host="mx.test", sender="c@example.org")
+    out.put("a", to=to)
+    out.after()
+    out.db = db
+    commands.sent.clear()
+    out.after(5)
+    idle = len(commands.names())
+    out.put("b", to=to)
+    commands.sent.clear()
+    assert out.after(5) == opened("b")
+    assert len(commands.names()) - idle == operations
+
+
 def test_no_read_grows_with_what_was_sent(out, watched):
     old = {"rule": "r", "receiver": "room", "alarm_id": "a", "state": "folded", "digest": "old", "order": 1.0}
     first = out.row(out.put("a"))
@@ -419,7 +455,7 @@ def test_no_read_grows_with_what_was_sent(out, watched):
     out.put("a", to=""), out.put("b", to="other")
 
     def read(db: Store):
-        notifications.due_lanes(db, NOW)
+        notifications.due_lanes(db, NOW), notifications.lone_alarm(db, ROOM)
         digests.is_crowded(db, ROOM, 10), digests.foldable(db, ROOM, ()), digests.unsent(db, ROOM)
         for lane in (ROOM, Lane("rule", "r")):
             assert notifications.claim(db, lane, NOW, 15.0, set())
