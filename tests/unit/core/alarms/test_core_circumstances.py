@@ -202,6 +202,26 @@ def test_silence_is_a_new_problem_and_never_makes_an_alarm_better():
     assert Life().do(NoEvents, state=0).alarm is None
 
 
+def test_silence_opens_an_alarm_that_has_had_no_event():
+    life = Life().do(NoEvents, state=2, since=NOW - 600)
+    assert (life.alarm.state, life.status, life.alarm.last_event, life.alarm.events_count) == (2, 5, NOW - 600, 0)
+    assert life.do(NoEvents, state=0).alarm.state == 0
+
+
+def test_a_status_that_a_new_mark_brings_back_has_no_step():
+    life = Life(flaps=OF_2015).checks(2)
+    life.alarm = msgspec.structs.replace(life.alarm, status=2)
+    before = len(life.alarm.steps)
+    assert life.checks(0).status == 2
+    assert [each.type for each in life.alarm.steps[before:]] == ["statedec"]
+
+
+def test_a_heartbeat_is_a_service_of_its_host():
+    beat = Heartbeat(id="backup", every="1d", component="db1")
+    beat.check()
+    assert beat.entity_id == "resource:db1/backup"
+
+
 def test_alerts_that_expire_during_a_silence_do_not_end_it():
     life = Life().apply(check(1, 0, "", alert_fingerprint="f", alert_ends=NOW + 100)).do(NoEvents, state=2).wait(100)
     assert (life.alarm.state, life.status) == (2, 5)

@@ -332,3 +332,10 @@ def test_a_rule_that_cannot_work_is_refused(fields, field):
     with pytest.raises(InvalidRule) as refused:
         KIND.demand_good(parse(GroupingRule, {"id": "r", "pattern": ALL} | fields))
     assert refused.value.field.startswith(field)
+
+
+def test_the_end_of_an_alarm_that_was_never_known_changes_nothing():
+    room = Room()
+    room.say("web"), room.say("web/disk")
+    room.causes.remove("db")
+    assert (room.causes.settle(room.now), room.groups()) == (set(), {"web": ["web/disk"]})

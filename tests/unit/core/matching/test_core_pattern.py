@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import msgspec
 import pytest
 from core_samples import anything, good
 from hypothesis import given
@@ -283,3 +284,8 @@ def test_b7_a_key_may_have_dots(path, subject):
     assert compile_pattern({path: "web"})(subject)
     assert not compile_pattern({path: "other"})(subject)
     assert compile_pattern({f"{path}.more": {"$exists": False}})(subject)
+
+
+def test_a_struct_without_extra_fields_has_only_its_own():
+    host = msgspec.defstruct("Host", ["name"])("web")
+    assert compile_pattern({"name": "web", "team": {"$exists": False}})(host)

@@ -15,17 +15,18 @@ from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.events.normalise import normalise
 from canopsis.core.notifying import stages, wording
 from canopsis.core.notifying.addresses import Address, address_of
-from canopsis.core.notifying.escalation import Letter
+from canopsis.core.notifying.escalation import Letter, due_times
 from canopsis.core.notifying.notice import MOST_ENTRIES, Heard, Notice, is_alone, new_notice
 from canopsis.core.notifying.rounds import Round, alert_of
 from canopsis.core.notifying.stages import Trial, Verdict
 from canopsis.core.notifying.who import Directory
-from canopsis.core.rules.notification import BY_HAND, KIND, USUAL, NotificationRule
+from canopsis.core.rules.notification import BY_HAND, KIND, USUAL, Folded, Message, NotificationRule
 from canopsis.core.rules.notifying.contact import Contact
+from canopsis.core.rules.notifying.receiver import mailbox
 from canopsis.core.rules.notifying.rota import Rota
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import make
-from canopsis.errors import InvalidRule
+from canopsis.errors import InputError, InvalidRule
 
 MONDAY = datetime(2030, 1, 7, 9, tzinfo=UTC).timestamp()
 MINUTE, HOUR, WEEK = 60, 3600, 604_800
@@ -343,6 +344,34 @@ def test_a_message_has_the_steps_that_it_tells_of_and_names_people_and_followers
     ended = alert_of(alarm, Letter(("resolve",), ("room",)), desk.now)
     assert USUAL.message("n", ended).is_end
     assert wording.storm(ended, ["resolve"]) == "[resolved] sw is over; 2 of 2 alarms behind it still burning"
+
+
+def test_nothing_is_due_before_the_first_message():
+    (ready,) = Desk(rule(repeat="10m", **ESCALATING)).rules.rules
+    assert due_times(new_notice("r", "a"), ready.act) == []
+
+
+def test_a_digest_lists_its_messages_and_is_neither_an_end_nor_a_test():
+    lines = (Folded("n1", "a", "a is down", ("opened",)), Folded("n2", "b", "b is over", ("resolve",)))
+    digest = Message("d", "", ("resolve", "test"), "2 messages", None, {}, folded=lines)
+    assert (digest.details, digest.is_end, digest.is_test) == (["- a is down", "- b is over"], False, False)
+    assert Message("n", "", ("test",), "a test", None, {}).is_test
+
+
+def test_a_mail_address_is_a_receiver_of_mails():
+    found = mailbox("ann@example.org")
+    assert (found.notifier, found.settings) == ("mail", {"to": ["ann@example.org"]})
+
+
+def test_a_contact_with_a_bad_address_is_refused():
+    with pytest.raises(InputError, match=r"to\[1\]"):
+        Contact(id="ann", to=["room", "the room"]).check()
+
+
+def test_a_rule_whose_pattern_fails_beyond_its_index_is_not_met():
+    desk = Desk(rule(after=0, pattern={"component": "a", "state": {"$gte": 3}}))
+    assert desk.open() == []
+    assert desk.heard.rules == ()
 
 
 def test_addresses():
