@@ -1,0 +1,151 @@
+---
+# Purpose    Replaces the data of a deployed site with a backup. The hosts may be others, and more or fewer.
+#            Run it again after an interruption.
+# Usage      ansible-playbook -i INVENTORY playbooks/restore.yml -e restore_archive=FILE -e canopsis_confirm_restore=PREFIX
+# Variables  restore_archive           on the controller
+#            canopsis_confirm_restore  the prefix, typed: the site's data is deleted
+#            restore_other_site=true   accepts the backup of another site, as newly deployed hosts need
+#            backup_passphrase_file    on the controller, for an encrypted archive
+# Refuses    before it stops anything: a damaged archive, a newer release's, another site's, and a site with a host that
+#            does not answer or is left out.
+# Never      changes the inventory or its secrets, or empties a queue.
+- name: Restore
+  hosts: engines:webserver
+  any_errors_fatal: true
+  vars:
+    restore_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
+    # Every host has answered by the time that this is used; one with a broker also restores the definitions.
+    restore_host: "{{ (groups['engines'] | select('in', groups['rabbitmq'] | default([])) | list + groups['engines']) | first }}"
+    # Fixed names, so a run deletes what an interrupted one left.
+    restore_there: "{{ restore_prefix }}/var/backups/from-the-controller"
+    restore_here: "{{ '~/.cache/canopsis' | expanduser }}/restore-{{ (ansible_inventory_sources | join | hash('sha256'))[:12] }}"
+    restore_command: >-
+      {{ [restore_prefix ~ '/bin/canopsis', 'restore', restore_there, '--replace']
+         + (['--other-site'] if restore_other_site | default(false) | bool else []) }}
+    restore_services: >-
+      {{ (['webserver'] if 'webserver' in group_names else []) + (['amqp2engines'] if 'engines' in group_names else []) }}
+  tasks:
+    - name: Refuse without an archive and a confirmation
+      ansible.builtin.assert:
+        that:
+          - restore_archive is defined
+          - canopsis_confirm_restore | default('') == restore_prefix
+        quiet: true
+        fail_msg: >-
+          This deletes the data of the site. To continue, pass
+          -e restore_archive=FILE -e canopsis_confirm_restore={{ restore_prefix }}
+
+    - name: Refuse to leave hosts out
+      ansible.builtin.assert:
+        that: groups['engines'] | union(groups['webserver']) | difference(ansible_play_hosts) | length == 0
+        quiet: true
+        fail_msg: >-
+          A host that is left out would go on writing. Run this without --limit; take a lost host out with remove-host first.
+
+    - name: Check that every host answers
+      ansible.builtin.ping:
+
+    - name: End a dry run
+      ansible.builtin.meta: end_play
+      when: ansible_check_mode
+
+    - name: Bring the archive to one host, and check it there
+      when: inventory_hostname == restore_host
+      block:
+        # The passphrase and the controller's files stay on the controller.
+        - name: Verify the archive, and copy what the host needs
+          ansible.builtin.command:
+            argv: >-
+              {{ [ansible_playbook_python, '-m', 'canopsis', 'backup', 'copy', restore_archive | expanduser | realpath,
+                  '--to', restore_here, '--plain', '--json']
+                 + (['--passphrase-file', backup_passphrase_file | expanduser | realpath] if backup_passphrase_file is defined else []) }}
+            chdir: "{{ playbook_dir | dirname }}"
+          register: restore_copy
+          changed_when: false
+          delegate_to: localhost
+          vars: &controller
+            ansible_become: false
+            ansible_python_interpreter: "{{ ansible_playbook_python }}"
+
+        - name: Send it
+          ansible.builtin.copy:
+            src: "{{ (restore_copy.stdout | from_json).archive }}"
+            dest: "{{ restore_there }}"
+            mode: "0600"
+
+        - name: Check whether the site takes it
+          ansible.builtin.command:
+            argv: "{{ restore_command + ['--check'] }}"
+          register: restore_checked
+          changed_when: false
+          failed_when: restore_checked.rc is not defined
+          # That of an interrupted run goes on to its end.
+          until: "'is running on this host' not in restore_checked.stderr"
+          retries: 1200
+          delay: 3
+
+        - name: Delete a refused archive from the host
+          ansible.builtin.file:
+            path: "{{ restore_there }}"
+            state: absent
+          when: restore_checked.rc != 0
+
+        - name: Refuse what the site does not take
+          ansible.builtin.assert:
+            that: restore_checked.rc == 0
+            quiet: true
+            fail_msg: "{{ restore_checked.stderr | replace('--other-site', '-e restore_other_site=true') }}"
+      always:
+        - name: Delete the controller's working copy
+          ansible.builtin.file:
+            path: "{{ restore_here }}"
+            state: absent
+          delegate_to: localhost
+          vars: *controller
+
+    - name: Stop what writes to the database
+      ansible.builtin.command:
+        argv: ["{{ restore_prefix }}/bin/service", "{{ item }}", stop]
+      changed_when: true
+      loop: "{{ restore_services }}"
+
+    - name: Restore the database and the broker's definitions
+      ansible.builtin.command:
+        argv: "{{ restore_command }}"
+      changed_when: true
+      when: inventory_hostname == restore_host
+
+    - name: Delete the archive from the host
+      ansible.builtin.file:
+        path: "{{ restore_there }}"
+        state: absent
+      when: inventory_hostname == restore_host
+
+    - name: Start the services
+      ansible.builtin.command:
+        argv: ["{{ restore_prefix }}/bin/service", "{{ item }}", start]
+      changed_when: true
+      loop: "{{ restore_services | reverse | list }}"
+
+- name: Let the inventory's administrator in
+  hosts: webserver
+  any_errors_fatal: true
+  tasks:
+    - name: End a dry run
+      ansible.builtin.meta: end_play
+      when: ansible_check_mode
+
+    - name: Set up the users
+      ansible.builtin.import_role:
+        name: webserver
+        tasks_from: users
+
+    - name: Wait until the site takes and processes events
+      ansible.builtin.command:
+        argv: ["{{ canopsis_prefix | default('/opt/canopsis') }}/bin/canopsis", status]
+      register: restore_status
+      changed_when: false
+      failed_when: restore_status.rc not in [0, 1]
+      until: restore_status.rc in [0, 1]
+      retries: 20
+      delay: 3
