@@ -14,9 +14,9 @@ from canopsis.errors import CanopsisError, SiteError
 from canopsis.ops import free_disk, health
 from canopsis.ops.backup import record
 from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.configuration.files import backup, client, sections_of_host
+from canopsis.ops.configuration.files import backup, client
 from canopsis.ops.health import Facts, Report
-from canopsis.ops.host import daemon, programs, services
+from canopsis.ops.host import daemon, hypcontrol, programs, services
 from canopsis.ops.limits import watch
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.rabbitmqctl import list_queues
@@ -44,7 +44,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def look(prefix: Prefix) -> Report:
     """Return the state of the site as this host sees it. Raises ConfigError for a broken hypcontrol.conf."""
-    wanted = [service for _, names in sections_of_host(prefix) for service in names]
+    wanted = [service for _, names in hypcontrol.sections_of_host(prefix) for service in names]
     found = services.status(prefix)
     problems = [*free_disk.problems(prefix), *_unkept(prefix), *health.of_programs(found, wanted)]
     status, asking = _ask(prefix)

@@ -18,6 +18,8 @@ from canopsis.ops.prefix import Prefix
 Work = Callable[[str], list[Outcome]]
 """Does one thing to one service."""
 
+_BACKUP = "backup"
+
 
 @dataclass(frozen=True, slots=True)
 class ServiceGroup:
@@ -56,9 +58,20 @@ def backwards(steps: Sequence[ServiceGroup]) -> list[ServiceGroup]:
     return [ServiceGroup(step.section, tuple(reversed(step.services))) for step in reversed(steps)]
 
 
+def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:
+    """Return the sections with the services that this host shall run. Raises ConfigError and SiteError.
+
+    Only its program file says whether there is a ``backup``: a deployment can end between two files.
+    """
+    found = {name: tuple(each for each in names if each != _BACKUP) for name, names in files.sections_of_host(prefix)}
+    if _BACKUP in services.known(prefix):
+        found["middleware"] += (_BACKUP,)
+    return list(found.items())
+
+
 def steps_of_host(prefix: Prefix) -> list[ServiceGroup]:
     """Return the steps of a start of this host. Raises ConfigError and SiteError."""
-    return plan(files.sections_of_host(prefix), services.known(prefix))
+    return plan(sections_of_host(prefix), services.known(prefix))
 
 
 def start(prefix: Prefix, say: Say, timeout: float = services.START_TIMEOUT) -> bool:

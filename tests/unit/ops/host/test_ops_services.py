@@ -260,3 +260,12 @@ class TestProbes:
     )
     def test_is_here(self, host, here):
         assert probes.is_here(host) is here
+
+
+@pytest.mark.parametrize("named", ["", ",backup"])
+def test_only_its_program_file_says_whether_backups_are_scheduled(prefix, named):
+    write(prefix, "hypcontrol.conf", f"[middleware]\nservices=collectd{named}\n")
+    write(prefix, "supervisord.d/collectd.conf", "[program:collectd]\ncommand=true\n")
+    assert hypcontrol.steps_of_host(prefix) == [ServiceGroup("middleware", ("collectd",))]
+    write(prefix, "supervisord.d/backup.conf", "[program:backup]\ncommand=true\n")
+    assert hypcontrol.steps_of_host(prefix) == [ServiceGroup("middleware", ("collectd", "backup"))]
