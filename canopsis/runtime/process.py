@@ -144,6 +144,7 @@ class Process:
         return {
             "pid": os.getpid(),
             "schema": migrations.VERSION,
+            "marks": True,
             "engines": list(self._engines),
             "partitions": sorted(self._runner.partitions),
             "counters": self.counters.documents(),

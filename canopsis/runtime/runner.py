@@ -27,7 +27,7 @@ from canopsis.runtime.pipeline import Outcome, Pipeline
 from canopsis.runtime.settings import ProcessSettings
 from canopsis.runtime.write_retry import SafeStore
 from canopsis.store import dead_letters
-from canopsis.store.coordination import poison_messages
+from canopsis.store.coordination import marks, poison_messages
 from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect_for_ever
 from canopsis.transport.consumer import Consumer, Delivery
@@ -201,6 +201,11 @@ class Runner:
         for engine, drop in outcome.drop:
             _LOG.debug("%s dropped %s by rule %s: %s", engine, drop.event_id, drop.rule, drop.reason)
 
+    def tell_marks(self, passed: Sequence[tuple[str, str]], alive: Callable[[], object]) -> None:
+        """Tell who waits for marks that all before them is acknowledged. One that is lost here is sent again."""
+        if passed:
+            self._store.write(marks.passed(passed), alive)
+
     def hold(self, consumer: Consumer, wanted: frozenset[int]) -> bool:
         """Give up and take over partitions, between two batches; tell whether anything changed."""
         if wanted == self.partitions:
@@ -295,8 +300,10 @@ class _Session:
         self._consumer.ack(self._unsettled)
         for batch in self._uncounted:
             self._runner.done(*batch)
+        passed = [mark for _, taken, _ in self._uncounted for mark in taken.marks]
         self._unsettled, self._uncounted = [], []
         self._batcher.all_sent()
+        self._runner.tell_marks(passed, self._alive)
 
     def _restore(self) -> None:
         # A broker that blocks us reads nothing of what we ask.

@@ -14,7 +14,7 @@ import msgspec
 
 from canopsis.cli.common import DONE, command, own_prefix, parser, say, show_json, table
 from canopsis.errors import CanopsisError, ConfigError, InputError
-from canopsis.ops.backup import archive, cipher, record, site_files, take
+from canopsis.ops.backup import archive, broker, cipher, record, site_files, take
 from canopsis.ops.backup.folder import Destination, Written
 from canopsis.ops.backup.manifest import Manifest
 from canopsis.ops.backup.record import Record
@@ -150,14 +150,15 @@ def _facts(path: Path, manifest: Manifest) -> dict[str, object]:
 
 
 def described(manifest: Manifest) -> str:
-    """Return what a backup holds and what it lacks, in two lines."""
+    """Return what a backup holds and what it lacks."""
     origin = manifest.origin
-    queues = (
-        "no broker answered on that host: its definitions and the messages in its queues are not in the backup"
-        if origin.waiting is None
-        else f"about {origin.waiting} messages were waiting in the broker's queues; they are not in the backup"
-    )
-    return (
+    lines = [
         f"site {origin.site[:8]} at {origin.moment:%F %T} UTC, taken on {origin.host} by Canopsis {origin.release} "
-        f"(database version {origin.schema})\n{queues}"
-    )
+        f"(database version {origin.schema})",
+        f"WARNING: it may lack events that were confirmed before it began: {origin.doubt}"
+        if origin.doubt
+        else f"it has every event that was confirmed before {origin.began:%F %T} UTC",
+    ]
+    if not any(member.name == broker.FILE for member in manifest.members):
+        lines.append("it lacks the broker's definitions: no broker answered on that host")
+    return "\n".join(lines)

@@ -15,7 +15,7 @@ FORMAT = 1
 class Origin(msgspec.Struct, frozen=True, kw_only=True):
     """Where a backup is from. ``moment`` is the time that its database shows, ``schema`` that database's version.
 
-    ``waiting`` is how many messages were in the queues just after, and so are not in it; None without a broker to ask.
+    It has every event that was confirmed before ``began``, unless ``doubt`` says why some may have been in a queue still.
     """
 
     id: str
@@ -24,7 +24,8 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     release: str
     schema: int
     moment: datetime
-    waiting: int | None
+    began: datetime
+    doubt: str
 
 
 class Member(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -16,12 +16,16 @@ _RETRY_SECONDS = 600.0
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """The last good ``archive`` and its time; ``failure`` is why a later run failed. Times are seconds since 1970."""
+    """The last good ``archive`` and its time; ``failure`` is why a later run failed. Times are seconds since 1970.
+
+    ``doubt`` is why that archive may lack confirmed events.
+    """
 
     archive: str = ""
     at: float = 0.0
     failure: str = ""
     failed_at: float = 0.0
+    doubt: str = ""
 
     def due_in(self, every: float, now: float) -> float:
         """Return the seconds until the next scheduled backup. A time in the future is from a wrong clock."""
@@ -43,6 +47,9 @@ class Record:
             yield Problem(
                 "warning", "backup", f"overdue, the last one is {self.age(now)} old", "see var/log/backup.log"
             )
+        elif self.doubt:
+            what = f"the last one may lack confirmed events: {self.doubt}"
+            yield Problem("warning", "backup", what, "when the engines keep up, run: canopsis backup")
 
 
 def path(prefix: Prefix) -> Path:

@@ -10,6 +10,7 @@ from canopsis.errors import SiteError
 from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import broker, site_files
 from canopsis.ops.backup.archive import Archive
+from canopsis.ops.backup.backlog import ALIVE_SECONDS
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.host import programs, services
 from canopsis.ops.host.daemon import Say
@@ -23,7 +24,6 @@ REPLACE = "--replace"
 OTHER_SITE = "--other-site"
 
 _WRITERS = (programs.ENGINES, "webserver")
-_ALIVE_SECONDS = 30.0
 
 
 def check(db: Store, origin: Origin, consent: Collection[str]) -> None:
@@ -70,7 +70,7 @@ def _writers(prefix: Prefix) -> list[str]:
 
 
 def _refuse_other_hosts(db: Store) -> None:
-    hosts = {str(found["host"]) for found in leases.instances(db, _ALIVE_SECONDS)} - {socket.gethostname()}
+    hosts = {str(found["host"]) for found in leases.instances(db, ALIVE_SECONDS)} - {socket.gethostname()}
     if hosts:
         raise SiteError(f"engines run on {', '.join(sorted(hosts))}: stop them and the web servers there first")
 

@@ -8,22 +8,25 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
 import msgspec
 
 from canopsis import __version__
-from canopsis.errors import CanopsisError, SiteError
+from canopsis.engines.registry import registry
+from canopsis.errors import CanopsisError, ConfigError, SiteError
 from canopsis.ids import new_id
 from canopsis.ops import rabbitmqctl, settings
-from canopsis.ops.backup import broker, cipher, folder, record, site_files
+from canopsis.ops.backup import backlog, broker, cipher, folder, record, site_files
 from canopsis.ops.backup.archive import Archive, Writer
 from canopsis.ops.backup.folder import Destination, Written
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import Record
 from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
+from canopsis.runtime.settings import ChainSettings
 from canopsis.store.backup import dump
 from canopsis.store.mongo import client, migrations
 
@@ -52,7 +55,7 @@ def own_passphrase(prefix: Prefix) -> bytes:
 def take(prefix: Prefix, to: Destination) -> Written:
     """Write an archive of the site. Raises CanopsisError."""
     with database(prefix) as db:
-        return folder.write(to, partial(_fill, prefix, db, to.folder))
+        return folder.write(to, partial(_fill, prefix, db, to.folder, files.backup(prefix).wait))
 
 
 def take_as_configured(prefix: Prefix, keep: int | None = None, passphrase: bytes = b"") -> Written:
@@ -64,7 +67,8 @@ def take_as_configured(prefix: Prefix, keep: int | None = None, passphrase: byte
     except CanopsisError as error:
         _note(prefix, replace(record.read(prefix), failure=str(error), failed_at=time.time()))
         raise
-    _note(prefix, Record(str(written.path), written.manifest.origin.moment.timestamp()))
+    origin = written.manifest.origin
+    _note(prefix, Record(str(written.path), origin.moment.timestamp(), doubt=origin.doubt))
     return written
 
 
@@ -88,30 +92,44 @@ def _note(prefix: Prefix, last: Record) -> None:
         folder.write_private(record.path(prefix), msgspec.json.encode(last))
 
 
-def _fill(prefix: Prefix, db: client.Store, target: Path, writer: Writer) -> Origin:
-    schema = migrations.version(db)
+def _fill(prefix: Prefix, db: client.Store, target: Path, wait: float, writer: Writer) -> Origin:
+    began, schema = datetime.now(UTC), migrations.version(db)
     if not schema:
         raise SiteError("the database is not set up, or a restore has not finished: there is nothing to back up")
-    site = dump.site_id(db)
+    site, doubt = dump.site_id(db), _await_backlog(prefix, db, wait)
     for name, data in site_files.read(prefix.path / "etc", "etc", target):
         writer.add_file(name, data)
     moment = dump.dump(db, writer.add_part)
     if migrations.version(db) != schema:
         raise SiteError("the database was migrated during the backup: run the backup again")
-    waiting = _add_broker(prefix, writer)
+    _add_broker(prefix, writer)
     host = socket.gethostname()
-    return Origin(id=new_id(), site=site, host=host, release=__version__, schema=schema, moment=moment, waiting=waiting)
+    return Origin(
+        id=new_id(), site=site, host=host, release=__version__, schema=schema, moment=moment, began=began, doubt=doubt
+    )
 
 
-def _add_broker(prefix: Prefix, writer: Writer) -> int | None:
-    """Add the definitions; return how many messages wait. A broker that is down must not cost the data its backup."""
-    if not rabbitmqctl.is_here(prefix):
-        return None
+def _await_backlog(prefix: Prefix, db: client.Store, seconds: float) -> str:
+    """Return why confirmed events may not be stored yet. That must not cost the rest of the data its backup."""
     try:
-        queues = rabbitmqctl.list_queues(prefix, patient=True)
-        definitions = rabbitmqctl.export_definitions(prefix)
-    except SiteError:
-        return None
-    writer.add_file(broker.FILE, json.dumps(definitions).encode())
-    counts = (queue.get("messages") for queue in queues if str(queue.get("name")).startswith("Engine_"))
-    return sum(count for count in counts if isinstance(count, int))
+        return backlog.obstacle(db) or backlog.await_stored(
+            db, settings.amqp(prefix, "engines"), backlog.stages(_chain(prefix), registry()), seconds
+        )
+    except ConfigError as error:
+        return str(error)
+
+
+def _chain(prefix: Prefix) -> ChainSettings:
+    chain = settings.chain(prefix)
+    chain.check(registry())
+    return chain
+
+
+def _add_broker(prefix: Prefix, writer: Writer) -> None:
+    """Add the definitions. A broker that is down must not cost the data its backup."""
+    if rabbitmqctl.is_here(prefix):
+        try:
+            definitions = rabbitmqctl.export_definitions(prefix)
+        except SiteError:
+            return
+        writer.add_file(broker.FILE, json.dumps(definitions).encode())

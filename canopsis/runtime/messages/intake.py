@@ -14,6 +14,7 @@ from canopsis.runtime.manifest import Registry
 from canopsis.runtime.monitoring.counters import Tally
 from canopsis.runtime.pipeline import Outcome
 from canopsis.runtime.settings import ChainSettings
+from canopsis.store.coordination import marks
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.topology import queue_name
 
@@ -53,13 +54,14 @@ class Pace:
 class Taken:
     """A gathered batch by engine; ``refused`` are bodies that are not events, with their engine.
 
-    ``partitions`` are those of the queues that it came from.
+    ``partitions`` are those of the queues that it came from; ``marks`` are ids, each with its queue.
     """
 
     batches: dict[str, Batch] = field(default_factory=dict)
     refused: list[tuple[str, Dead]] = field(default_factory=list)
     oldest: dict[str, float] = field(default_factory=dict)
     partitions: frozenset[int] = frozenset()
+    marks: list[tuple[str, str]] = field(default_factory=list)
 
     def count_in(self, outcome: Outcome) -> None:
         """Add to ``outcome`` the refused bodies: no engine saw them."""
@@ -126,7 +128,11 @@ class Intake:
         taken = Taken(partitions=frozenset(of[each.queue] for each in deliveries if each.queue in of))
         groups: dict[str, list[Delivery]] = {}
         for delivery in deliveries:
-            groups.setdefault(self._engine_of[delivery.queue], []).append(delivery)
+            # What comes from outside has come through an exchange.
+            if not delivery.exchange and delivery.body == marks.BODY:
+                taken.marks.append((delivery.message_id, delivery.queue))
+            else:
+                groups.setdefault(self._engine_of[delivery.queue], []).append(delivery)
         for engine, group in groups.items():
             sent = group[0].received or group[0].sent
             taken.oldest[engine] = time.time() if sent is None else sent

@@ -33,5 +33,6 @@ argument_specs:
       engines_backup_every: {type: str, description: "Time between backups on this host, such as `1d`; empty: no schedule."}
       engines_backup_folder: {type: str, description: "Folder of the backups; a relative path starts at the site's folder."}
       engines_backup_keep: {type: int, description: "How many backups stay in that folder; 0 keeps all."}
+      engines_backup_wait: {type: str, description: "How long a backup waits for the events that are in the queues."}
       engines_backup_passphrase_file:
         {type: str, description: "File on the host whose first line encrypts the backups; empty: no encryption."}

@@ -19,9 +19,8 @@ from canopsis.store.backup.parts import Part
 
 KEY = b"a passphrase of the test"
 PART = Part("things", "insert", 3, random.Random(1).randbytes(1_200_000))
-ORIGIN = Origin(
-    id="b", site="5" * 32, host="h", release="1.0", schema=1, moment=datetime(2026, 1, 1, tzinfo=UTC), waiting=0
-)
+THEN = datetime(2026, 1, 1, tzinfo=UTC)
+ORIGIN = Origin(id="b", site="5" * 32, host="h", release="1.0", schema=1, moment=THEN, began=THEN, doubt="")
 
 
 @pytest.fixture(autouse=True)
@@ -184,6 +183,7 @@ def test_the_broker_gets_only_what_it_lacks_and_nothing_of_the_chain():
         (Record("a", 200_000), 0, ""),
         (Record("a", 89_000), 0, "overdue, the last one is 3 h old"),
         (Record("a", 99_000, "no disk", 99_900), 500, "the last one failed: no disk"),
+        (Record("a", 99_000, doubt="no engine runs"), 2600, "the last one may lack confirmed events: no engine runs"),
     ],
 )
 def test_when_the_next_backup_is_due_and_what_the_status_says(last, due, said):

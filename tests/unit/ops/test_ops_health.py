@@ -116,7 +116,7 @@ def test_facts():
     report = Report([state("mongodb", "FATAL")], None, [Problem("down", "it", "is broken", "mend it")])
     assert not report.healthy
     assert report.facts() == {
-        "backup": {"archive": "", "at": 0.0, "failure": "", "failed_at": 0.0},
+        "backup": {"archive": "", "at": 0.0, "failure": "", "failed_at": 0.0, "doubt": ""},
         "healthy": False,
         "state": "down",
         "problems": ["it: is broken; mend it"],
