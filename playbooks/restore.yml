@@ -5,6 +5,7 @@
 # Variables  restore_archive           on the controller
 #            canopsis_confirm_restore  the prefix, typed: the site's data is deleted
 #            restore_other_site=true   accepts the backup of another site, as newly deployed hosts need
+#            restore_until             a time after the backup, such as 2027-01-04T09:30:00Z; the oplog must reach back
 #            backup_passphrase_file    on the controller, for an encrypted archive
 # Refuses    before it stops anything: a damaged archive, a newer release's, another site's, and a site with a host that
 #            does not answer or is left out.
@@ -21,7 +22,8 @@
     restore_here: "{{ '~/.cache/canopsis' | expanduser }}/restore-{{ (ansible_inventory_sources | join | hash('sha256'))[:12] }}"
     restore_command: >-
       {{ [restore_prefix ~ '/bin/canopsis', 'restore', restore_there, '--replace']
-         + (['--other-site'] if restore_other_site | default(false) | bool else []) }}
+         + (['--other-site'] if restore_other_site | default(false) | bool else [])
+         + (['--until', restore_until | string] if restore_until is defined else []) }}
     restore_services: >-
       {{ (['webserver'] if 'webserver' in group_names else []) + (['amqp2engines'] if 'engines' in group_names else []) }}
   tasks:

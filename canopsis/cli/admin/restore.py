@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Sequence
+from contextlib import ExitStack, suppress
+from datetime import UTC, datetime
 from http import HTTPStatus
 from pathlib import Path
 
@@ -13,6 +15,7 @@ from canopsis.cli.access.audit_trail import entry, operator
 from canopsis.cli.admin.backup import add_passphrase, described, passphrase
 from canopsis.cli.admin.migrate import migrate
 from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say
+from canopsis.errors import InputError
 from canopsis.ops.backup import archive, restore, site_files, take
 from canopsis.ops.backup.manifest import Origin
 from canopsis.store.access import audit
@@ -22,6 +25,7 @@ EXAMPLES = """
 canopsis restore ARCHIVE --replace                 take this site back to the time of the backup
 canopsis restore ARCHIVE --replace --other-site    put the backup on a newly built site
 canopsis restore ARCHIVE --replace --check         change nothing; tell whether it would be refused
+canopsis restore ARCHIVE --replace --until 2027-01-04T09:30:00Z    take it to a time after the backup
 """
 
 
@@ -29,17 +33,24 @@ canopsis restore ARCHIVE --replace --check         change nothing; tell whether 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis restore``; return its exit code."""
     args = _parse(argv)
-    author, given = operator(), passphrase(args)
+    author, given, until = operator(), passphrase(args), _time(args.until)
     prefix = own_prefix()
-    with archive.opened(args.archive, given or take.own_passphrase(prefix)) as found, take.database(prefix) as db:
+    secret = given or take.own_passphrase(prefix)
+    with ExitStack() as stack:
+        found = stack.enter_context(archive.opened(args.archive, secret))
+        db, origin, changes = stack.enter_context(take.database(prefix)), found.manifest.origin, None
         say(described(found.manifest))
-        restore.check(db, found.manifest.origin, args.consent)
+        restore.check(db, found.manifest, args.consent)
+        if until:
+            saved = restore.save_changes(prefix, db, origin, until, secret)
+            changes = stack.enter_context(archive.opened(saved, secret))
+            say(f"the changes up to {until.isoformat()} are in {saved}; delete it when the restore is over")
         if args.check:
             say("it can be restored; nothing was changed")
             return DONE
-        changed = restore.restore(prefix, db, found, say)
+        changed = restore.restore(prefix, db, found, changes, say)
         say(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
-        _audit(db, author, found.manifest.origin)
+        _audit(db, author, (changes or found).manifest.origin)
         restore.start(prefix, say)
     say("\n".join([*(f"put back: {name}" for name in changed), "restored"]))
     if site_files.is_local(prefix) and (changed or restore.OTHER_SITE in args.consent):
@@ -57,8 +68,19 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     ):
         parse.add_argument(option, dest="consent", action="append_const", const=option, default=[], help=meaning)
     add_passphrase(parse)
+    parse.add_argument("--until", metavar="TIME", help="also repeat the changes up to this time, from the oplog")
     parse.add_argument("--check", action="store_true", help="only check the archive and the site")
     return parse.parse_args(argv)
+
+
+def _time(text: str | None) -> datetime | None:
+    """Not "ten minutes ago": the same command must mean the same when it is run again."""
+    if text is None:
+        return None
+    with suppress(ValueError, OverflowError):
+        if (found := datetime.fromisoformat(text)).tzinfo:
+            return found.astimezone(UTC)
+    raise InputError("--until", text, "a time with its zone, such as 2027-01-04T09:30:00Z or 2027-01-04T10:30+01:00")
 
 
 def _audit(db: Store, author: str, origin: Origin) -> None:

@@ -75,7 +75,7 @@ class Writer:
 class Archive:
     """An archive that was read to its end and is whole. Raises SiteError when it is not."""
 
-    def __init__(self, path: Path, file: IO[bytes], passphrase: bytes) -> None:
+    def __init__(self, path: Path | str, file: IO[bytes], passphrase: bytes) -> None:
         self.path = path
         self._file = file
         self._passphrase = passphrase

@@ -15,8 +15,7 @@ from typing import IO
 
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk
-from canopsis.ops.backup import archive
-from canopsis.ops.backup.archive import Writer
+from canopsis.ops.backup.archive import Archive, Writer
 from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.prefix import current_user
 
@@ -47,23 +46,32 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
     try:
         to.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         with _unfinished(to.folder) as (unfinished, file):
-            writer = Writer(partial(_append, file, to.folder), to.passphrase)
-            writer.finish(fill(writer))
-            _settle(file)
-            with archive.opened(unfinished, to.passphrase) as checked:
-                origin = checked.manifest.origin
-            stamp = f"{origin.moment:%Y%m%dT%H%M%S.%f}"[:-3]
-            path = unfinished.rename(to.folder / f"{_stem(origin)}{stamp}Z.tar{'.enc' if to.passphrase else ''}")
+            manifest = fill_checked(file, to, fill)
+            path = unfinished.rename(to.folder / name_of(manifest.origin, to.passphrase))
         _sync(to.folder)
-        return Written(path, checked.manifest, _prune(to, origin, path))
+        return Written(path, manifest, _prune(to, manifest.origin, path))
     except OSError as error:
         raise SiteError(f"{current_user()} cannot write a backup to {to.folder}: {error}") from error
+
+
+def fill_checked(file: IO[bytes], to: Destination, fill: Callable[[Writer], Origin]) -> Manifest:
+    """Write an archive into ``file``, which is in the folder of ``to``, and read it back. Raises SiteError, OSError."""
+    writer = Writer(partial(_append, file, to.folder), to.passphrase)
+    writer.finish(fill(writer))
+    _settle(file)
+    return Archive(f"the new archive in {to.folder}", file, to.passphrase).manifest
+
+
+def name_of(origin: Origin, passphrase: bytes) -> str:
+    """Return the name of an archive."""
+    stamp = f"{origin.moment:%Y%m%dT%H%M%S.%f}"[:-3]
+    return f"{_stem(origin)}{stamp}Z.tar{'.enc' if passphrase else ''}"
 
 
 @contextmanager
 def alone(path: Path) -> Iterator[IO[bytes]]:
     """Give the file ``path``, locked. Raises SiteError when another process has it."""
-    with open(path, "ab", opener=_private) as file:
+    with open(path, "a+b", opener=_private) as file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:

@@ -7,6 +7,7 @@ from datetime import datetime
 
 import msgspec
 
+from canopsis.store.backup.oplog import Position
 from canopsis.store.backup.parts import Kind
 
 FORMAT = 1
@@ -15,7 +16,7 @@ FORMAT = 1
 class Origin(msgspec.Struct, frozen=True, kw_only=True):
     """Where a backup is from. ``moment`` is the time that its database shows, ``schema`` that database's version.
 
-    It has every event that was confirmed before ``began``, unless ``doubt`` says why some may have been in a queue still.
+    It has every event that was confirmed before ``began``, unless ``doubt`` says why some may be missing.
     """
 
     id: str
@@ -24,6 +25,7 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     release: str
     schema: int
     moment: datetime
+    position: Position
     began: datetime
     doubt: str
 

@@ -5,17 +5,24 @@ from __future__ import annotations
 import json
 import socket
 from collections.abc import Collection, Mapping
+from contextlib import suppress
+from datetime import datetime
+from itertools import chain
+from pathlib import Path
 
-from canopsis.errors import SiteError
+import msgspec
+
+from canopsis.errors import InputError, SiteError
 from canopsis.ops import rabbitmqctl
-from canopsis.ops.backup import broker, site_files
-from canopsis.ops.backup.archive import Archive
+from canopsis.ops.backup import broker, folder, site_files
+from canopsis.ops.backup.archive import Archive, Writer, opened
 from canopsis.ops.backup.backlog import ALIVE_SECONDS
-from canopsis.ops.backup.manifest import Origin
+from canopsis.ops.backup.folder import Destination
+from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.host import programs, services
 from canopsis.ops.host.daemon import Say
 from canopsis.ops.prefix import Prefix
-from canopsis.store.backup import load
+from canopsis.store.backup import load, oplog
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
@@ -26,8 +33,11 @@ OTHER_SITE = "--other-site"
 _WRITERS = (programs.ENGINES, "webserver")
 
 
-def check(db: Store, origin: Origin, consent: Collection[str]) -> None:
+def check(db: Store, manifest: Manifest, consent: Collection[str]) -> None:
     """Raise SiteError unless the backup may replace the database. ``consent`` holds the options that were given."""
+    origin = manifest.origin
+    if not any(member.kind == "shape" for member in manifest.members):
+        raise SiteError("this file holds only the changes after a backup: restore that backup, with --until")
     if origin.schema > migrations.VERSION:
         raise SiteError(
             f"the backup is from Canopsis {origin.release} with database version {origin.schema}, and this release "
@@ -44,7 +54,29 @@ def check(db: Store, origin: Origin, consent: Collection[str]) -> None:
         raise SiteError(f"{why}. Nothing was changed; to go on, add {' '.join(lacking)}")
 
 
-def restore(prefix: Prefix, db: Store, archive: Archive, say: Say) -> list[str]:
+def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, passphrase: bytes) -> Path:
+    """Return a file with the changes from the backup up to ``until``. Raises CanopsisError.
+
+    A restore overwrites the oplog with its own writes. So the file comes first, and serves every later run.
+    """
+    if until < origin.moment:
+        allowed = f"a time after this backup, {origin.moment.isoformat()}; or use an older backup"
+        raise InputError("--until", until.isoformat(), allowed)
+    to = Destination(prefix.path / "var" / "backups" / "changes", 1, passphrase)
+    later = msgspec.structs.replace(origin, moment=until)
+    if (saved := to.folder / folder.name_of(later, passphrase)).exists():
+        with suppress(SiteError), opened(saved, passphrase) as found:
+            if found.manifest.origin == later:
+                return saved
+
+    def fill(writer: Writer) -> Origin:
+        oplog.read(db, origin.position, until, writer.add_part)
+        return later
+
+    return folder.write(to, fill).path
+
+
+def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: Say) -> list[str]:
     """Stop what writes, and put the backup in place; return the files that changed. Raises CanopsisError."""
     _refuse_other_hosts(db)
     files, origin = archive.files(), archive.manifest.origin
@@ -54,7 +86,7 @@ def restore(prefix: Prefix, db: Store, archive: Archive, say: Say) -> list[str]:
         for outcome in services.stop(prefix, service, say):
             say(outcome.text)
     say("restoring the database")
-    load.load(db, origin.id, archive.parts())
+    load.load(db, origin.id, chain(archive.parts(), changes.parts() if changes else ()))
     return site_files.put_back(prefix, files, prefix.path / "var" / "backups" / f"replaced-by-{origin.id}")
 
 

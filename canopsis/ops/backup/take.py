@@ -99,13 +99,20 @@ def _fill(prefix: Prefix, db: client.Store, target: Path, wait: float, writer: W
     site, doubt = dump.site_id(db), _await_backlog(prefix, db, wait)
     for name, data in site_files.read(prefix.path / "etc", "etc", target):
         writer.add_file(name, data)
-    moment = dump.dump(db, writer.add_part)
+    moment, position = dump.dump(db, writer.add_part)
     if migrations.version(db) != schema:
         raise SiteError("the database was migrated during the backup: run the backup again")
     _add_broker(prefix, writer)
-    host = socket.gethostname()
     return Origin(
-        id=new_id(), site=site, host=host, release=__version__, schema=schema, moment=moment, began=began, doubt=doubt
+        id=new_id(),
+        site=site,
+        host=socket.gethostname(),
+        release=__version__,
+        schema=schema,
+        moment=moment,
+        position=position,
+        began=began,
+        doubt=doubt,
     )
 
 

@@ -21,6 +21,7 @@ from pymongo.errors import OperationFailure
 from pymongo.read_concern import ReadConcern
 
 from canopsis.errors import SiteError, StoreError
+from canopsis.store.backup.oplog import WRITES, Position, write_mark
 from canopsis.store.backup.parts import RAW, Part, packed
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store, refusal_of, store_errors
@@ -38,7 +39,6 @@ _FEW = 5000
 _ROUNDS = 8
 _ATTEMPTS = 5
 _BY_ID = [("_id", 1)]
-_WRITES = ("insert", "update", "replace", "delete")
 _CHANGES = [{"$project": {"operationType": 1, "ns": 1, "documentKey": 1, "clusterTime": 1}}]
 
 
@@ -50,10 +50,10 @@ def site_id(db: Store) -> str:
     return str(found["id"]) if found else ""
 
 
-def dump(db: Store, put: Callable[[Part], None]) -> datetime:
-    """Hand the database to ``put`` in parts; return the moment that they show. Raises StoreError and SiteError.
+def dump(db: Store, put: Callable[[Part], None]) -> tuple[datetime, Position]:
+    """Hand the database to ``put`` in parts; return the moment that they show, and where that is in the oplog.
 
-    Leases are left out: they name processes that will not run when the copy is restored.
+    Leases are left out: they name processes that will not run when the copy is restored. Raises StoreError, SiteError.
     """
     try:
         with db.client.start_session(causal_consistency=True) as session:
@@ -84,7 +84,7 @@ class _Copy:
         self._changed: set[tuple[str, bytes]] = set()
         self._since = _patiently(self._mark)
 
-    def run(self) -> datetime:
+    def run(self) -> tuple[datetime, Position]:
         for name in _patiently(self._shapes):
             self._collection(name)
         for _ in range(_ROUNDS):
@@ -142,7 +142,7 @@ class _Copy:
     def _mark(self, session: ClientSession | None = None) -> Timestamp:
         """Write something that the change stream shows; return its time."""
         session = session or self._session
-        self._db[leases.COLLECTION].update_one({"_id": "backup"}, {"$inc": {"n": 1}}, upsert=True, session=session)
+        write_mark(self._db, session)
         return session.operation_time or Timestamp(0, 0)
 
     def _catch_up(self, session: ClientSession | None = None) -> None:
@@ -156,7 +156,7 @@ class _Copy:
         self._since = now
 
     def _note(self, change: RawBSONDocument) -> None:
-        if change["operationType"] not in _WRITES:
+        if change["operationType"] not in WRITES:
             raise SiteError("a collection was dropped or renamed during the backup: run the backup again")
         if (name := change["ns"]["coll"]) != leases.COLLECTION:
             self._changed.add((name, bytes(change["documentKey"].raw)))
@@ -179,13 +179,14 @@ class _Copy:
             for part in packed(name, "insert", (bytes(document.raw) for document in cursor)):
                 self._put(part)
 
-    def _finish(self) -> datetime:
+    def _finish(self) -> tuple[datetime, Position]:
         """Copy from one snapshot all that may have changed before it."""
         self._catch_up()
+        before = self._since
         with self._session.start_transaction(ReadConcern("snapshot")), self._db.client.start_session() as outside:
             self._db[META].find_one({}, session=self._session)  # the first read fixes the snapshot
-            moment = datetime.now(UTC)
+            after, moment = write_mark(self._db, outside), datetime.now(UTC)
             self._catch_up(outside)
             for name, keys in self._batches():
                 self._again(name, keys)
-        return moment
+        return moment, Position((before.time, before.inc), after)

@@ -14,6 +14,7 @@ from pymongo import timeout
 from pymongo.errors import BulkWriteError, OperationFailure
 
 from canopsis.errors import SiteError
+from canopsis.store.backup import oplog
 from canopsis.store.backup.parts import Part
 from canopsis.store.coordination import fences, leases
 from canopsis.store.mongo.client import Store, refusal_of, store_errors
@@ -78,6 +79,9 @@ def _apply(db: Store, part: Part, indexes: dict[str, list[Document]]) -> None:
         indexes[name] = shape["indexes"]
     elif part.kind == "delete":
         db[name].delete_many({"_id": {"$in": [key["_id"] for key in part.documents()]}})
+    elif part.kind == "change":
+        writes = [oplog.write_of(change) for change in part.documents()]
+        db[name].bulk_write(writes, bypass_document_validation=True)
     else:
         _insert(db, name, part)
 

@@ -9,13 +9,16 @@ from typing import Literal
 from bson import CodecOptions, DatetimeConversion, decode_all
 from bson.raw_bson import RawBSONDocument
 
-Kind = Literal["shape", "insert", "delete"]
-"""``shape``: a collection's options and indexes. ``insert``: documents; one that is there stays. ``delete``: ids."""
+Kind = Literal["shape", "insert", "delete", "change"]
+"""``shape``: a collection's options and indexes. ``insert``: documents; one that is there stays. ``delete``: ids.
+
+``change``: what the oplog says happened to documents after the copy.
+"""
 
 RAW = CodecOptions(RawBSONDocument, datetime_conversion=DatetimeConversion.DATETIME_AUTO)
 """Documents pass as bytes, so they come back as they were."""
 
-_BYTES = 4 << 20
+PART_BYTES = 4 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +42,7 @@ def packed(collection: str, kind: Kind, documents: Iterable[bytes]) -> Iterator[
     for document in documents:
         held.append(document)
         size += len(document)
-        if size >= _BYTES:
+        if size >= PART_BYTES:
             yield Part(collection, kind, len(held), b"".join(held))
             held, size = [], 0
     if held:

@@ -1,13 +1,15 @@
 """A copy of a database that is being written to shows one moment, and comes back byte for byte."""
 
 import random
-from datetime import UTC, datetime
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
-from bson import Binary, Decimal128, Int64, ObjectId
+from bson import Binary, Decimal128, Int64, ObjectId, Timestamp
+from servers import MongoDB, eventually
 
 from canopsis.errors import SiteError
-from canopsis.store.backup import dump, load
+from canopsis.store.backup import dump, load, oplog
 from canopsis.store.backup.parts import RAW
 from canopsis.store.mongo import migrations
 
@@ -129,3 +131,80 @@ def test_a_restore_that_stopped_holds_engines_and_migration_back_until_it_is_run
         migrations.ensure(other)
     load.load(other, "b", parts)
     assert content(other) == content(db)
+
+
+def a_moment_of_its_own():
+    """Return a time after all writes so far, and before all later ones."""
+    moment = datetime.now(UTC)
+    eventually(lambda: datetime.now(UTC) > moment + timedelta(milliseconds=2))
+    return moment
+
+
+def changes(db, position, until):
+    parts = []
+    oplog.read(db, position, until, parts.append)
+    return parts
+
+
+def test_the_oplog_brings_a_copy_to_a_later_time_byte_for_byte(db, other):
+    db.things.insert_many({"_id": n, "n": n, "list": [1, {"a": 2}, 3], "pad": "x" * 300} for n in range(20))
+    db.things.create_index("n", unique=True)
+    dump.site_id(db)
+    parts, turns = [], iter(range(1000))
+
+    def write(part):
+        parts.append(part)
+        db.things.update_one({"_id": 9}, {"$push": {"list": next(turns)}})
+
+    _, position = dump.dump(db, write)
+    db.things.update_one({"_id": 0}, {"$set": {"z": 1, "list.1.a": Int64(5)}, "$unset": {"n": 1}})
+    db.things.update_one({"_id": 1}, [{"$set": {"n": 0, "list": {"$slice": ["$list", 1]}}}])
+    db.things.update_one({"_id": 2}, [{"$replaceWith": {"$setField": {"field": "a.b", "input": "$$ROOT", "value": 1}}}])
+    db.things.replace_one({"_id": 3}, {"n": 1, "7": {"$c": "$d"}})
+    db.things.delete_one({"_id": 4})
+    with db.client.start_session() as session:
+        with session.start_transaction():
+            db.things.update_many({"_id": {"$gt": 10}}, {"$inc": {"n": 100}}, session=session)
+            db.new.insert_one({"_id": {"of": "two"}}, session=session)
+        with session.start_transaction():
+            db.things.delete_one({"_id": 5}, session=session)
+            wanted, until = content(db), a_moment_of_its_own()
+    db.things.drop()
+    load.load(other, "b", parts + changes(db, position, until))
+    assert content(other) == wanted
+    with pytest.raises(SiteError, match="things was dropped or renamed: choose an earlier time"):
+        changes(db, position, a_moment_of_its_own())
+
+
+def test_a_time_that_the_oplog_cannot_give_is_refused(db):
+    dump.site_id(db)
+    moment, position = dump.dump(db, lambda _part: None)
+    with pytest.raises(SiteError, match="has not come"):
+        changes(db, position, moment + timedelta(days=1))
+    for elsewhere in (replace(position, mark="of other servers"), oplog.Position((1, 1), "older than these")):
+        with pytest.raises(SiteError, match="does not reach back"):
+            changes(db, elsewhere, moment)
+    db.meta.insert_one({"_id": "schema", "version": 2})
+    with pytest.raises(SiteError, match="migrated or restored"):
+        changes(db, position, a_moment_of_its_own())
+
+
+class SmallOplog(MongoDB):
+    def command(self):
+        return [*super().command(), "--oplogSize=1"]
+
+
+@pytest.mark.long
+def test_an_oplog_that_was_overwritten_is_refused(tmp_path):
+    with SmallOplog(tmp_path).running() as server, server.database("rolling") as db:
+        dump.site_id(db)
+        moment, position = dump.dump(db, lambda _part: None)
+
+        def is_overwritten():
+            db.noise.replace_one({"_id": 1}, {"noise": random.randbytes(1 << 20)}, upsert=True)
+            db.client.admin.command("fsync")
+            return db.client.local["oplog.rs"].find_one()["ts"] > Timestamp(*position.since)
+
+        eventually(is_overwritten, 300)
+        with pytest.raises(SiteError, match="does not reach back"):
+            changes(db, position, moment)

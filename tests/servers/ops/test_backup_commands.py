@@ -5,7 +5,9 @@ import os
 import random
 import signal
 import stat
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from full_site import DATABASE, PASSWORD, USER, add_user
@@ -14,6 +16,8 @@ from servers import HOST, drop, eventually, patient
 from canopsis.cli.main import main
 from canopsis.ops.backup import record
 from canopsis.ops.wait import until
+from canopsis.store.backup import oplog
+from canopsis.store.backup.oplog import write_of
 from canopsis.store.backup.parts import RAW
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
@@ -105,6 +109,25 @@ def test_a_refused_restore_changes_nothing(host, data, run):
     assert content(data) == before
     data.meta.delete_one({"_id": "site"})
     assert "to go on, add --other-site\n" in run("restore", archive, "--replace", code=1)
+
+
+def test_a_later_time_comes_from_the_oplog_once_and_then_from_what_was_saved(host, data, run, monkeypatch):
+    archive = backup(run)
+    data.things.update_many({"_id": {"$lt": 100}}, {"$set": {"text": "later"}})
+    wanted, until = content(data)["things"], datetime.now(UTC)
+    eventually(lambda: datetime.now(UTC) > until + timedelta(milliseconds=2))
+    data.things.delete_many({})
+    assert "with its zone" in run("restore", archive, "--replace", "--until", "2027-01-04T09:30", code=2)
+    assert "use an older backup" in run("restore", archive, "--replace", "--until", "2020-01-04T09:30Z", code=2)
+    restore = ("restore", archive, "--replace", "--until", until.isoformat())
+    monkeypatch.setattr(oplog, "write_of", Mock(side_effect=KeyboardInterrupt))
+    run(*restore, code=130)
+    monkeypatch.setattr(oplog, "write_of", write_of)
+    monkeypatch.setattr(oplog, "read", Mock(side_effect=AssertionError("the restore has overwritten it")))
+    run(*restore)
+    assert content(data)["things"] == wanted
+    (saved,) = (host.prefix.path / "var/backups/changes").iterdir()
+    assert "holds only the changes" in run("restore", saved, "--replace", code=1)
 
 
 def test_the_newest_backups_stay_and_a_failure_is_recorded_until_one_succeeds(host, data, run):

@@ -15,12 +15,14 @@ from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import Record
 from canopsis.ops.prefix import Prefix
+from canopsis.store.backup.oplog import Position
 from canopsis.store.backup.parts import Part
 
 KEY = b"a passphrase of the test"
 PART = Part("things", "insert", 3, random.Random(1).randbytes(1_200_000))
 THEN = datetime(2026, 1, 1, tzinfo=UTC)
-ORIGIN = Origin(id="b", site="5" * 32, host="h", release="1.0", schema=1, moment=THEN, began=THEN, doubt="")
+WHEN = {"moment": THEN, "position": Position((1, 1), "m"), "began": THEN}
+ORIGIN = Origin(id="b", site="5" * 32, host="h", release="1.0", schema=1, doubt="", **WHEN)
 
 
 @pytest.fixture(autouse=True)
