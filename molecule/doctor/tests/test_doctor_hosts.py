@@ -1,0 +1,141 @@
+"""The doctor names what is wrong on any host and what mends it; a support bundle has every host and no secret."""
+
+from __future__ import annotations
+
+import base64
+import json
+import shlex
+import tarfile
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+import mishaps
+import plays
+import pytest
+import site_hosts as site
+
+DOCTOR, BUNDLE = "playbooks/doctor.yml", "playbooks/support-bundle.yml"
+SETTLED = 300
+"""Seconds after which every host has noticed a change."""
+WANTED = {
+    *("status.json", "doctor.txt", "versions.json", "database.json", "queues.json", "configuration.json"),
+    *("supervisord.conf", "etc/mongodb.conf", "etc/rabbitmq/rabbitmq.conf", "etc/collectd.conf"),
+    *("var/log/mongodb.log", "var/log/webserver.log"),
+}
+
+Finding = dict[str, Any]
+
+
+@dataclass
+class Doctor:
+    """Runs the playbook; ``output`` is what its newest run printed."""
+
+    hosts: dict[str, Any]
+    report: Path
+    output: str = ""
+
+    def faults(self) -> list[Finding]:
+        """Return the findings but for warnings, which a busy machine may have at any time."""
+        self.report.unlink(missing_ok=True)
+        done = plays.play(DOCTOR, "-e", f"doctor_report={self.report}")
+        self.output = " ".join(done.stdout.split())
+        assert self.report.exists(), done.stdout + done.stderr
+        assert set(plays.changes(done.stdout).values()) == {0}, done.stdout
+        faults = [each for each in json.loads(self.report.read_text()) if each["severity"] != "warning"]
+        assert bool(done.returncode) == bool(faults), done.stdout
+        return faults
+
+    def finds_nothing(self) -> None:
+        """Return once the site is well."""
+        site.eventually(self.faults, [], SETTLED)
+
+    def obey(self, finding: Finding) -> None:
+        """Run the command of a finding where it says, as the site's user."""
+        for name in finding["hosts"]:
+            site.as_user(self.hosts[name], f"PATH={site.PREFIX}/bin:$PATH sh -c {shlex.quote(finding['command'])}")
+
+
+@pytest.fixture
+def doctor(hosts: dict[str, Any], tmp_path: Path) -> Doctor:
+    """Return the doctor of the scenario's site."""
+    return Doctor(hosts, tmp_path / "findings.json")
+
+
+def mending(findings: list[Finding]) -> list[tuple[str, list[str]]]:
+    """Return each command that the findings name, with its hosts."""
+    return [(each["command"], each["hosts"]) for each in findings if each["command"]]
+
+
+def unpacked(folder: Path) -> dict[str, dict[str, str]]:
+    """Return the text of each file in each bundle, by host and name."""
+    found: dict[str, dict[str, str]] = {}
+    for path in folder.glob("*.tar.gz"):
+        with tarfile.open(path) as archive:
+            files = {each.name.partition("/")[2]: archive.extractfile(each) for each in archive}
+            found[path.name.removesuffix(".tar.gz")] = {name: f.read().decode() for name, f in files.items() if f}
+    return found
+
+
+def shown(secrets: Mapping[str, str], text: str) -> list[str]:
+    """Return the names of the secrets of which ``text`` has a line, plain or encoded."""
+    lines = [(name, line) for name, value in secrets.items() for line in value.split()]
+    forms = [(name, (line, quote(line, safe=""), base64.b64encode(line.encode()).decode())) for name, line in lines]
+    return sorted({name for name, ways in forms if any(each in text for each in ways)})
+
+
+def test_a_new_site_is_well(doctor: Doctor) -> None:
+    doctor.finds_nothing()
+
+
+def test_a_bundle_has_status_logs_and_configuration_of_every_host_and_no_secret(
+    hosts: dict[str, Any], secrets: dict[str, Any], tmp_path: Path
+) -> None:
+    hidden = site.secrets_of(secrets)
+    # As a careless program would: without the word "password" before it, only its value gives it away.
+    spilled = f"spilled {hidden['mongodb_engines_password']} and {hidden['rabbitmq_erlang_cookie']} here"
+    for host in hosts.values():
+        site.as_user(host, f"tee {site.PREFIX}/var/log/careless.log <<'END'\n{spilled}\nEND\n")
+    output = plays.succeed(BUNDLE, "-vvv", "-e", f"support_folder={tmp_path / 'support'}")
+    bundles = unpacked(tmp_path / "support")
+    assert bundles.keys() == hosts.keys()
+    for name, files in bundles.items():
+        assert WANTED - {each for each, text in files.items() if text} == set(), (name, files.get("missing.txt"))
+        assert json.loads(files["doctor.json"])["host"] == name
+        assert {each["host"] for each in json.loads(files["status.json"])["api"]["engines"]} == hosts.keys()
+        assert files["var/log/careless.log"].startswith("spilled ")
+        assert {each: leaked for each, text in files.items() if (leaked := shown(hidden, text))} == {}
+        assert hosts[name].check_output("find /tmp /var/tmp -name 'canopsis-support*'") == ""
+    assert shown(hidden, output) == []
+    assert (tmp_path / "support").stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("service", ["webserver", "mongodb"])
+def test_a_stopped_service_comes_first_and_its_command_mends_it(doctor: Doctor, service: str) -> None:
+    command = f"service {service} start"
+    site.service(doctor.hosts["site2"], service, "stop")
+    faults = doctor.faults()
+    assert mending(faults) == mending(faults[:1]) == [(command, ["site2"])], faults
+    assert f"do, on site2: {command}" in doctor.output
+    doctor.obey(faults[0])
+    doctor.finds_nothing()
+
+
+def test_a_lost_host_comes_before_a_stopped_service_and_the_others_give_their_bundles(
+    doctor: Doctor, tmp_path: Path
+) -> None:
+    # The first of the inventory: nothing may depend on it.
+    with mishaps.lost("site1", doctor.hosts["site1"]):
+        site.service(doctor.hosts["site3"], "collectd", "stop")
+        faults = doctor.faults()
+        assert (faults[0]["where"], faults[0]["what"].partition(":")[0]) == ("host site1", "cannot be reached"), faults
+        assert faults[0]["advice"].startswith("start it")
+        assert mending(faults) == [("service collectd start", ["site3"])], faults
+        doctor.obey(next(each for each in faults if each["command"]))
+
+        assert "these hosts gave none" in plays.refuse(BUNDLE, "-e", f"support_folder={tmp_path / 'support'}")
+        assert unpacked(tmp_path / "support").keys() == {"site2", "site3"}
+        assert (tmp_path / "support/missing.txt").read_text().startswith("site1: ")
+    doctor.finds_nothing()
