@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 readonly STAGES=(lint types layers unit servers console site molecule)
-readonly SERVERS=(mongodb erlang rabbitmq-server alertmanager prometheus slapd ntfy)
+readonly SERVERS=(mongodb erlang rabbitmq-server alertmanager prometheus slapd ntfy rclone)
 readonly VENV=$PWD/.venv LOGS=$PWD/log/tests
 export CANOPSIS_TEST_CACHE=${CANOPSIS_TEST_CACHE:-${HOME:-/tmp}/.cache/canopsis-tests}
 
@@ -59,6 +59,7 @@ bring_packages() {
     need git git
     python3 -c 'import ensurepip, venv' 2>/dev/null || lacking+=(python3-venv)
     ! wants types || need tsc node-typescript
+    ! wants servers || need sftp openssh-client
     ! wants console || need chromium chromium
     # Of Playwright's own node, which its package does not name.
     ! wants console || ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)

@@ -3,10 +3,11 @@
 #            the configuration and packages of a host, and the inventory's folder with its secrets.
 #            Run it again after an interruption, or when the host that took the backup is lost.
 # Usage      ansible-playbook -i INVENTORY playbooks/backup.yml [-e backup_folder=DIR] [-e backup_passphrase_file=FILE]
-# Variables  backup_folder           on the controller (~/canopsis-backups)
-#            backup_keep             how many archives of this site stay there (0: all)
-#            backup_passphrase_file  on the controller; its first line encrypts the archive
-#            backup_command          on the hosts (PREFIX/bin/canopsis); a newer release's can back up an older site
+# Variables  backup_folder            on the controller (~/canopsis-backups), or an sftp:// or s3:// address
+#            backup_keep              how many archives of this site stay there (0: all)
+#            backup_passphrase_file   on the controller; its first line encrypts the archive
+#            backup_credentials_file  on the controller; the keys for that address
+#            backup_command           on the hosts (PREFIX/bin/canopsis); a newer release's can back up an older site
 # Refuses    a site in which no host with engines answers.
 # Never      stops or migrates anything, or leaves the archive on the host.
 - name: Back up
@@ -101,9 +102,11 @@
           ansible.builtin.command:
             argv: >-
               {{ [ansible_playbook_python, '-m', 'canopsis', 'backup', 'copy', backup_here ~ '/archive',
-                  '--to', backup_folder | default('~/canopsis-backups') | expanduser | realpath,
+                  '--to', backup_to if '://' in backup_to else backup_to | expanduser | realpath,
                   '--keep', backup_keep | default(0) | string, '--controller', backup_inventory]
-                 + (['--passphrase-file', backup_passphrase_file | expanduser | realpath] if backup_passphrase_file is defined else []) }}
+                 + (['--passphrase-file', backup_passphrase_file | expanduser | realpath] if backup_passphrase_file is defined else [])
+                 + (['--credentials-file', backup_credentials_file | expanduser | realpath]
+                    if backup_credentials_file is defined else []) }}
             # A checkout has the package here; an installed one is found anywhere.
             chdir: "{{ playbook_dir | dirname }}"
           register: backup_written
@@ -111,6 +114,7 @@
           delegate_to: localhost
           vars:
             <<: *controller
+            backup_to: "{{ backup_folder | default('~/canopsis-backups') }}"
             backup_inventory: "{{ hostvars[inventory_hostname].inventory_dir }}"
 
         - name: Show the backup

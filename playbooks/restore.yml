@@ -2,11 +2,12 @@
 # Purpose    Replaces the data of a deployed site with a backup. The hosts may be others, and more or fewer.
 #            Run it again after an interruption.
 # Usage      ansible-playbook -i INVENTORY playbooks/restore.yml -e restore_archive=FILE -e canopsis_confirm_restore=PREFIX
-# Variables  restore_archive           on the controller
+# Variables  restore_archive           on the controller, or an sftp:// or s3:// address
 #            canopsis_confirm_restore  the prefix, typed: the site's data is deleted
 #            restore_other_site=true   accepts the backup of another site, as newly deployed hosts need
 #            restore_until             a time after the backup, such as 2027-01-04T09:30:00Z; the oplog must reach back
 #            backup_passphrase_file    on the controller, for an encrypted archive
+#            backup_credentials_file   on the controller; the keys for that address
 # Refuses    before it stops anything: a damaged archive, a newer release's, another site's, and a site with a host that
 #            does not answer or is left out.
 # Never      changes the inventory or its secrets, or empties a queue.
@@ -58,9 +59,12 @@
         - name: Verify the archive, and copy what the host needs
           ansible.builtin.command:
             argv: >-
-              {{ [ansible_playbook_python, '-m', 'canopsis', 'backup', 'copy', restore_archive | expanduser | realpath,
+              {{ [ansible_playbook_python, '-m', 'canopsis', 'backup', 'copy',
+                  restore_archive if '://' in restore_archive else restore_archive | expanduser | realpath,
                   '--to', restore_here, '--plain', '--json']
-                 + (['--passphrase-file', backup_passphrase_file | expanduser | realpath] if backup_passphrase_file is defined else []) }}
+                 + (['--passphrase-file', backup_passphrase_file | expanduser | realpath] if backup_passphrase_file is defined else [])
+                 + (['--credentials-file', backup_credentials_file | expanduser | realpath]
+                    if backup_credentials_file is defined else []) }}
             chdir: "{{ playbook_dir | dirname }}"
           register: restore_copy
           changed_when: false

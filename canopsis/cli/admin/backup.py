@@ -1,12 +1,13 @@
-"""``canopsis backup``: back up the running site; verify, unpack or copy a backup."""
+"""``canopsis backup``: back up the running site; list, verify, unpack or copy backups."""
 
 from __future__ import annotations
 
 import argparse
+import os
 import threading
 import time
 from collections.abc import Sequence
-from contextlib import AbstractContextManager
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -14,15 +15,19 @@ import msgspec
 
 from canopsis.cli.common import DONE, command, own_prefix, parser, say, show_json, table
 from canopsis.errors import CanopsisError, ConfigError, InputError
-from canopsis.ops.backup import archive, broker, cipher, record, site_files, take
-from canopsis.ops.backup.folder import Destination, Written
+from canopsis.ops.backup import broker, cipher, record, site_files, storage, take
+from canopsis.ops.backup.folder import Written
 from canopsis.ops.backup.manifest import Manifest
 from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.remote.address import is_remote
+from canopsis.ops.backup.storage import Access
 from canopsis.ops.configuration import files
 
 EXAMPLES = """
 canopsis backup                                  write an archive to the folder of etc/backup.conf (var/backups)
 canopsis backup --to /mnt/nas --keep 14 --passphrase-file ~/backup.key
+canopsis backup --to s3://bucket/canopsis --credentials-file ~/s3.conf
+canopsis backup list sftp://me@nas/backups       list the archives there; by default those of this host
 canopsis backup verify ARCHIVE                   check every hash, and show what it holds
 canopsis backup unpack ARCHIVE --to DIR          unpack its configuration, secrets and packages
 canopsis backup copy ARCHIVE --to DIR --keep 30  write a checked copy to another folder
@@ -30,31 +35,35 @@ canopsis backup schedule                         back up as often as etc/backup.
 """
 
 _LOOK_SECONDS = 60.0
+_OF_ONE = ("verify", "unpack", "copy")
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis backup``; return its exit code."""
     args = _parse(argv)
-    {None: _take, "verify": _verify, "unpack": _unpack, "copy": _copy, "schedule": _schedule}[args.verb](args)
+    verbs = {"list": _list, "verify": _verify, "unpack": _unpack, "copy": _copy, "schedule": _schedule}
+    verbs.get(args.verb, _take)(args)
     return DONE
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis backup", "Back up the running site, or work with a backup.", EXAMPLES)
-    parse.add_argument("verb", nargs="?", choices=("verify", "unpack", "copy", "schedule"), help="default: back up")
-    parse.add_argument("archive", nargs="?", type=Path, metavar="ARCHIVE", help="for verify, unpack and copy")
-    parse.add_argument("--to", type=Path, metavar="DIR", help="the folder to write to; created if missing")
+    parse.add_argument("verb", nargs="?", choices=("list", *_OF_ONE, "schedule"), help="default: back up")
+    parse.add_argument("archive", nargs="?", metavar="ARCHIVE", help="a file or an address; for list, their place")
+    parse.add_argument("--to", metavar="DIR", help="a folder, sftp://USER@HOST/FOLDER or s3://BUCKET/PREFIX")
     parse.add_argument("--keep", type=int, metavar="N", help="keep only the site's N newest archives there; 0: all")
-    add_passphrase(parse)
+    add_secrets(parse)
     parse.add_argument("--plain", action="store_true", help="do not encrypt the new archive")
     parse.add_argument("--controller", type=Path, metavar="DIR", help="copy: add the site's folder on the controller")
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_intermixed_args(argv)
-    if (args.archive is None) == (args.verb in ("verify", "unpack", "copy")):
+    if args.verb != "list" and (args.archive is None) == (args.verb in _OF_ONE):
         parse.error("verify, unpack and copy take one ARCHIVE")
-    if args.to is None and (args.verb in ("unpack", "copy") or args.plain):
+    if not args.to and (args.verb in ("unpack", "copy") or args.plain):
         parse.error("unpack, copy and --plain need --to DIR")
+    if args.verb == "unpack" and is_remote(args.to):
+        parse.error("unpack writes to a folder of this host")
     if args.controller and args.verb != "copy":
         parse.error("only copy takes --controller")
     if (args.keep or 0) < 0:
@@ -62,33 +71,47 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return args
 
 
-def add_passphrase(parse: argparse.ArgumentParser) -> None:
-    """Add the option that ``passphrase`` reads."""
+def add_secrets(parse: argparse.ArgumentParser) -> None:
+    """Add the options that name files with secrets."""
     parse.add_argument("--passphrase-file", type=Path, metavar="FILE", help="its first line is the passphrase")
+    parse.add_argument("--credentials-file", type=Path, metavar="FILE", help="the keys for sftp:// and s3://")
 
 
-def passphrase(args: argparse.Namespace) -> bytes:
-    """Return the passphrase that was given, empty without one. Raises InputError."""
-    return cipher.read_passphrase(args.passphrase_file) if args.passphrase_file else b""
+def passphrase(args: argparse.Namespace) -> bytes | None:
+    """Return the passphrase that was given. Raises InputError."""
+    return cipher.read_passphrase(args.passphrase_file) if args.passphrase_file else None
 
 
-def _opened(args: argparse.Namespace) -> AbstractContextManager[archive.Archive]:
-    return archive.opened(args.archive, passphrase(args))
+def _given(args: argparse.Namespace) -> Access:
+    """Return only what the options say: these verbs need no site. /tmp is often small, or in memory."""
+    return Access(passphrase(args) or b"", args.credentials_file, Path(os.environ.get("TMPDIR") or "/var/tmp"))  # noqa: S108
 
 
 def _take(args: argparse.Namespace) -> None:
     given = passphrase(args)  # while root can still read it
     prefix = own_prefix()
-    if args.to is None:
-        written = take.take_as_configured(prefix, args.keep, given)
+    if args.to:
+        access = take.own_access(prefix, b"" if args.plain else given, args.credentials_file)
+        written = take.take(prefix, args.to, args.keep or 0, access)
     else:
-        secret = b"" if args.plain else given or take.own_passphrase(prefix)
-        written = take.take(prefix, Destination(args.to.absolute(), args.keep or 0, secret))
+        written = take.take_as_configured(prefix, args.keep, given, args.credentials_file)
     _show(written, as_json=args.json)
 
 
+def _list(args: argparse.Namespace) -> None:
+    if args.archive:
+        found = storage.listed(args.archive, _given(args))
+    else:
+        prefix = own_prefix()
+        found = storage.listed(take.own_address(prefix), take.own_access(prefix, b"", args.credentials_file))
+    if args.json:
+        show_json(found)
+    else:
+        say("\n".join(found) or "no archive")
+
+
 def _verify(args: argparse.Namespace) -> None:
-    with _opened(args) as found:
+    with storage.opened(args.archive, _given(args)) as found:
         manifest = found.manifest
     if args.json:
         show_json(_facts(args.archive, manifest))
@@ -98,20 +121,20 @@ def _verify(args: argparse.Namespace) -> None:
 
 
 def _unpack(args: argparse.Namespace) -> None:
-    with _opened(args) as found:
+    with storage.opened(args.archive, _given(args)) as found:
         unpacked = found.files()
-    site_files.unpack(unpacked, args.to)
+    site_files.unpack(unpacked, Path(args.to))
     if args.json:
-        show_json({"folder": str(args.to), "files": list(unpacked)})
+        show_json({"folder": args.to, "files": list(unpacked)})
     else:
         say(f"unpacked {len(unpacked)} files into {args.to}")
 
 
 def _copy(args: argparse.Namespace) -> None:
-    given = passphrase(args)
-    to = Destination(args.to.absolute(), args.keep or 0, b"" if args.plain else given)
-    with archive.opened(args.archive, given) as found:
-        _show(take.copy(found, to, args.controller), as_json=args.json)
+    given = _given(args)
+    with storage.opened(args.archive, given) as found:
+        access = replace(given, passphrase=b"") if args.plain else given
+        _show(take.copy(found, args.to, args.keep or 0, access, args.controller), as_json=args.json)
 
 
 def _schedule(_args: argparse.Namespace) -> None:
@@ -137,16 +160,16 @@ def _schedule(_args: argparse.Namespace) -> None:
 
 def _show(written: Written, *, as_json: bool) -> None:
     if as_json:
-        show_json(_facts(written.path, written.manifest) | {"deleted": [str(path) for path in written.deleted]})
+        show_json(_facts(written.address, written.manifest) | {"deleted": written.deleted})
         return
-    say(f"wrote and verified {written.path} ({written.path.stat().st_size / 1e6:.1f} MB)")
+    say(f"wrote and verified {written.address} ({written.size / 1e6:.1f} MB)")
     say(described(written.manifest))
-    for path in written.deleted:
-        say(f"deleted {path}")
+    for address in written.deleted:
+        say(f"deleted {address}")
 
 
-def _facts(path: Path, manifest: Manifest) -> dict[str, object]:
-    return {"archive": str(path), **msgspec.to_builtins(manifest.origin), "documents": manifest.documents()}
+def _facts(address: str, manifest: Manifest) -> dict[str, object]:
+    return {"archive": address, **msgspec.to_builtins(manifest.origin), "documents": manifest.documents()}
 
 
 def described(manifest: Manifest) -> str:

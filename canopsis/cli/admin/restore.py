@@ -7,16 +7,15 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from http import HTTPStatus
-from pathlib import Path
 
 import msgspec
 
 from canopsis.cli.access.audit_trail import entry, operator
-from canopsis.cli.admin.backup import add_passphrase, described, passphrase
+from canopsis.cli.admin.backup import add_secrets, described, passphrase
 from canopsis.cli.admin.migrate import migrate
 from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say
 from canopsis.errors import InputError
-from canopsis.ops.backup import archive, restore, site_files, take
+from canopsis.ops.backup import archive, restore, site_files, storage, take
 from canopsis.ops.backup.manifest import Origin
 from canopsis.store.access import audit
 from canopsis.store.mongo.client import Store
@@ -35,15 +34,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
     author, given, until = operator(), passphrase(args), _time(args.until)
     prefix = own_prefix()
-    secret = given or take.own_passphrase(prefix)
+    access = take.own_access(prefix, given, args.credentials_file)
     with ExitStack() as stack:
-        found = stack.enter_context(archive.opened(args.archive, secret))
+        found = stack.enter_context(storage.opened(args.archive, access))
         db, origin, changes = stack.enter_context(take.database(prefix)), found.manifest.origin, None
         say(described(found.manifest))
         restore.check(db, found.manifest, args.consent)
         if until:
-            saved = restore.save_changes(prefix, db, origin, until, secret)
-            changes = stack.enter_context(archive.opened(saved, secret))
+            saved = restore.save_changes(prefix, db, origin, until, access.passphrase)
+            changes = stack.enter_context(archive.opened(saved, access.passphrase))
             say(f"the changes up to {until.isoformat()} are in {saved}; delete it when the restore is over")
         if args.check:
             say("it can be restored; nothing was changed")
@@ -61,13 +60,13 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     about = "Replace the site's data with a backup. The engines and the web server stop meanwhile."
     parse = parser("canopsis restore", about, EXAMPLES)
-    parse.add_argument("archive", type=Path, metavar="ARCHIVE", help="a file that canopsis backup wrote")
+    parse.add_argument("archive", metavar="ARCHIVE", help="a file, or its sftp:// or s3:// address")
     for option, meaning in (
         (restore.REPLACE, "delete the data that this site has"),
         (restore.OTHER_SITE, "accept a backup of another site"),
     ):
         parse.add_argument(option, dest="consent", action="append_const", const=option, default=[], help=meaning)
-    add_passphrase(parse)
+    add_secrets(parse)
     parse.add_argument("--until", metavar="TIME", help="also repeat the changes up to this time, from the oplog")
     parse.add_argument("--check", action="store_true", help="only check the archive and the site")
     return parse.parse_args(argv)

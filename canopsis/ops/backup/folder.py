@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 import shutil
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -22,6 +23,9 @@ from canopsis.ops.prefix import current_user
 RESERVE = 2 * free_disk.FULL
 """Bytes that a backup leaves free: the servers may write to the same disk."""
 
+NAME = re.compile(r"canopsis-(\w{8})-\d{8}T\d{6}\.\d{3}Z\.tar(?:\.enc)?")
+"""The name of an archive; the group is its site."""
+
 
 @dataclass(frozen=True, slots=True)
 class Destination:
@@ -34,11 +38,12 @@ class Destination:
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """A new archive, and the old ones that were deleted for it."""
+    """The address and the bytes of a new archive, and the old ones that were deleted for it."""
 
-    path: Path
+    address: str
+    size: int
     manifest: Manifest
-    deleted: list[Path]
+    deleted: list[str]
 
 
 def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
@@ -49,7 +54,11 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
             manifest = fill_checked(file, to, fill)
             path = unfinished.rename(to.folder / name_of(manifest.origin, to.passphrase))
         _sync(to.folder)
-        return Written(path, manifest, _prune(to, manifest.origin, path))
+        names = (each.name for each in to.folder.iterdir())
+        old = [to.folder / name for name in outdated(names, manifest.origin, to.keep, path.name)]
+        for each in old:
+            each.unlink(missing_ok=True)
+        return Written(str(path), path.stat().st_size, manifest, list(map(str, old)))
     except OSError as error:
         raise SiteError(f"{current_user()} cannot write a backup to {to.folder}: {error}") from error
 
@@ -65,7 +74,13 @@ def fill_checked(file: IO[bytes], to: Destination, fill: Callable[[Writer], Orig
 def name_of(origin: Origin, passphrase: bytes) -> str:
     """Return the name of an archive."""
     stamp = f"{origin.moment:%Y%m%dT%H%M%S.%f}"[:-3]
-    return f"{_stem(origin)}{stamp}Z.tar{'.enc' if passphrase else ''}"
+    return f"canopsis-{origin.site[:8]}-{stamp}Z.tar{'.enc' if passphrase else ''}"
+
+
+def outdated(names: Iterable[str], origin: Origin, keep: int, new: str) -> list[str]:
+    """Return the oldest archives of this site, so that ``keep`` stay; never the ``new``, whatever the clock said."""
+    own = [name for name in names if name != new and (found := NAME.fullmatch(name)) and found[1] == origin.site[:8]]
+    return sorted(own, reverse=True)[keep - 1 :] if keep else []
 
 
 @contextmanager
@@ -127,16 +142,3 @@ def _sync(folder: Path) -> None:
         os.fsync(descriptor)
     finally:
         os.close(descriptor)
-
-
-def _stem(origin: Origin) -> str:
-    return f"canopsis-{origin.site[:8]}-"
-
-
-def _prune(to: Destination, origin: Origin, new: Path) -> list[Path]:
-    """Delete the oldest archives of this site; never the new one, whatever the clock said."""
-    found = (path for end in ("tar", "tar.enc") for path in to.folder.glob(f"{_stem(origin)}[0-9]*Z.{end}"))
-    old = sorted(set(found) - {new}, reverse=True)[to.keep - 1 :] if to.keep else []
-    for path in old:
-        path.unlink(missing_ok=True)
-    return old

@@ -1,4 +1,4 @@
-"""How the last backups into this host's own folder went. It is in a file, because the database may be what failed."""
+"""How the last backups to this host's own place went. It is in a file, because the database may be what failed."""
 
 from __future__ import annotations
 

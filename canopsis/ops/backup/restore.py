@@ -73,7 +73,7 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
         oplog.read(db, origin.position, until, writer.add_part)
         return later
 
-    return folder.write(to, fill).path
+    return Path(folder.write(to, fill).address)
 
 
 def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: Say) -> list[str]:

@@ -19,11 +19,13 @@ from canopsis.engines.registry import registry
 from canopsis.errors import CanopsisError, ConfigError, SiteError
 from canopsis.ids import new_id
 from canopsis.ops import rabbitmqctl, settings
-from canopsis.ops.backup import backlog, broker, cipher, folder, record, site_files
+from canopsis.ops.backup import backlog, broker, cipher, folder, record, site_files, storage
 from canopsis.ops.backup.archive import Archive, Writer
-from canopsis.ops.backup.folder import Destination, Written
+from canopsis.ops.backup.folder import Written
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.remote.address import is_remote
+from canopsis.ops.backup.storage import Access
 from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
@@ -46,44 +48,54 @@ def database(prefix: Prefix) -> Iterator[client.Store]:
         yield db
 
 
-def own_passphrase(prefix: Prefix) -> bytes:
-    """Return the passphrase that ``etc/backup.conf`` names, empty without one. Raises ConfigError and InputError."""
-    name = files.backup(prefix).passphrase_file
-    return cipher.read_passphrase(prefix.path / name) if name else b""
+def own_access(prefix: Prefix, passphrase: bytes | None, credentials: Path | None) -> Access:
+    """Return what was given; for what is None, what ``etc/backup.conf`` names. Raises ConfigError and InputError."""
+    told = files.backup(prefix)
+    if passphrase is None:
+        passphrase = cipher.read_passphrase(prefix.path / told.passphrase_file) if told.passphrase_file else b""
+    own = prefix.path / told.credentials_file if told.credentials_file else None
+    return Access(passphrase, credentials or own, prefix.path / "var" / "backups")
 
 
-def take(prefix: Prefix, to: Destination) -> Written:
+def own_address(prefix: Prefix) -> str:
+    """Return where this host keeps its archives. Raises ConfigError."""
+    told = files.backup(prefix).folder
+    return told if is_remote(told) else str(prefix.path / told)
+
+
+def take(prefix: Prefix, address: str, keep: int, access: Access) -> Written:
     """Write an archive of the site. Raises CanopsisError."""
     with database(prefix) as db:
-        return folder.write(to, partial(_fill, prefix, db, to.folder, files.backup(prefix).wait))
+        return storage.write(address, keep, access, partial(_fill, prefix, db, Path(address)))
 
 
-def take_as_configured(prefix: Prefix, keep: int | None = None, passphrase: bytes = b"") -> Written:
-    """Write an archive to the host's own folder, and record how that went. Raises CanopsisError."""
+def take_as_configured(
+    prefix: Prefix, keep: int | None = None, passphrase: bytes | None = None, credentials: Path | None = None
+) -> Written:
+    """Write an archive to the host's own place, and record how that went. Raises CanopsisError."""
     try:
-        told = files.backup(prefix)
-        kept = told.keep if keep is None else keep
-        written = take(prefix, Destination(prefix.path / told.folder, kept, passphrase or own_passphrase(prefix)))
+        kept = files.backup(prefix).keep if keep is None else keep
+        written = take(prefix, own_address(prefix), kept, own_access(prefix, passphrase, credentials))
     except CanopsisError as error:
         _note(prefix, replace(record.read(prefix), failure=str(error), failed_at=time.time()))
         raise
     origin = written.manifest.origin
-    _note(prefix, Record(str(written.path), origin.moment.timestamp(), doubt=origin.doubt))
+    _note(prefix, Record(written.address, origin.moment.timestamp(), doubt=origin.doubt))
     return written
 
 
-def copy(source: Archive, to: Destination, controller: Path | None) -> Written:
-    """Write ``source`` again, with the files of the folder ``controller`` or without any. Raises SiteError."""
+def copy(source: Archive, address: str, keep: int, access: Access, controller: Path | None) -> Written:
+    """Write ``source`` again, with the files of the folder ``controller`` or without any. Raises CanopsisError."""
 
     def fill(writer: Writer) -> Origin:
-        for name, data in site_files.read(controller, CONTROLLER, to.folder) if controller else ():
+        for name, data in site_files.read(controller, CONTROLLER, Path(address)) if controller else ():
             writer.add_file(name, data)
         for member, data in source.members():
             if not member.name.startswith(f"{CONTROLLER}/"):
                 writer.add(member, data)
         return source.manifest.origin
 
-    return folder.write(to, fill)
+    return storage.write(address, keep, access, fill)
 
 
 def _note(prefix: Prefix, last: Record) -> None:
@@ -92,11 +104,11 @@ def _note(prefix: Prefix, last: Record) -> None:
         folder.write_private(record.path(prefix), msgspec.json.encode(last))
 
 
-def _fill(prefix: Prefix, db: client.Store, target: Path, wait: float, writer: Writer) -> Origin:
+def _fill(prefix: Prefix, db: client.Store, target: Path, writer: Writer) -> Origin:
     began, schema = datetime.now(UTC), migrations.version(db)
     if not schema:
         raise SiteError("the database is not set up, or a restore has not finished: there is nothing to back up")
-    site, doubt = dump.site_id(db), _await_backlog(prefix, db, wait)
+    site, doubt = dump.site_id(db), _await_backlog(prefix, db, files.backup(prefix).wait)
     for name, data in site_files.read(prefix.path / "etc", "etc", target):
         writer.add_file(name, data)
     moment, position = dump.dump(db, writer.add_part)

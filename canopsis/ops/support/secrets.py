@@ -24,7 +24,8 @@ _WHOLE = ("etc/mongodb.key", "var/lib/rabbitmq/.erlang.cookie")
 """Files that are nothing but a secret."""
 
 _NAMED = re.compile(
-    r"^[\s#;]*[\w.-]*(?:pass(?:word|wd)?|secret|authkey|token|cookie)(?:[ \t]*[=:][ \t]*|[ \t]+(?=\"))(\S.*)$",
+    r"^[\s#;]*[\w.-]*(?:pass(?:word|wd)?|secret|access_key(?:_id)?|authkey|token|cookie)"
+    r"(?:[ \t]*[=:][ \t]*|[ \t]+(?=\"))(\S.*)$",
     re.IGNORECASE | re.MULTILINE,
 )
 """A line that gives a secret, in any of the servers' formats; also in a broken file, or commented out."""
@@ -34,7 +35,7 @@ _LARGEST = 1 << 20
 
 
 def of_files(prefix: Prefix) -> set[str]:
-    """Return the secrets in ``etc/``, Erlang's cookie, and the passphrase of backups."""
+    """Return the secrets in ``etc/``, Erlang's cookie, and the passphrase and keys of backups."""
     found = {line for name in _WHOLE for line in read(prefix.path / name).split()}
     for path in prefix.etc("").rglob("*"):
         text = read(path)
@@ -42,8 +43,11 @@ def of_files(prefix: Prefix) -> set[str]:
         found.update(line for key in _PRIVATE_KEY.findall(text) for line in key.split())
     with suppress(yaml.YAMLError):
         found.update(_texts(yaml.safe_load(read(prefix.etc("secrets.yml")))))
-    if name := files.look(prefix, BACKUP).sections.get("backup", {}).get("passphrase_file"):
+    backup = files.look(prefix, BACKUP).sections.get("backup", {})
+    if name := backup.get("passphrase_file"):
         found.update(read(prefix.path / name).splitlines()[:1])
+    if name := backup.get("credentials_file"):
+        found.update(value.strip() for value in _NAMED.findall(read(prefix.path / name)))
     return found | set(_declared(prefix))
 
 

@@ -21,5 +21,6 @@ engines_stop_seconds: 40
 engines_backup_every: ""
 engines_backup_folder: var/backups
 engines_backup_keep: 7
+engines_backup_credentials_file: ""
 engines_backup_wait: 2m
 engines_backup_passphrase_file: ""

@@ -31,8 +31,10 @@ argument_specs:
         {type: list, elements: dict, description: "Custom types for the collectd gateway, in the format of collectd_types_db."}
       engines_stop_seconds: {type: int, description: "Seconds that draining may take before an engine is killed."}
       engines_backup_every: {type: str, description: "Time between backups on this host, such as `1d`; empty: no schedule."}
-      engines_backup_folder: {type: str, description: "Folder of the backups; a relative path starts at the site's folder."}
-      engines_backup_keep: {type: int, description: "How many backups stay in that folder; 0 keeps all."}
+      engines_backup_folder:
+        {type: str, description: "Where backups go: a folder, which may start at the site's, or an sftp:// or s3:// address."}
+      engines_backup_keep: {type: int, description: "How many backups stay there; 0 keeps all."}
+      engines_backup_credentials_file: {type: str, description: "File on the host with the keys for an sftp:// or s3:// address."}
       engines_backup_wait: {type: str, description: "How long a backup waits for the events that are in the queues."}
       engines_backup_passphrase_file:
         {type: str, description: "File on the host whose first line encrypts the backups; empty: no encryption."}

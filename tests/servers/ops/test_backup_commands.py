@@ -11,6 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 from full_site import DATABASE, PASSWORD, USER, add_user
+from remote_servers import S3Server, SftpServer
 from servers import HOST, drop, eventually, patient
 
 from canopsis.cli.main import main
@@ -154,6 +155,24 @@ def test_the_schedule_backs_up_again_and_again(host):
             eventually(lambda: len(archives(host)) >= 2, 180)
         finally:
             process.kill()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", [S3Server, SftpServer])
+def test_the_schedule_fills_a_remote_place_and_a_restore_reads_from_it(host, data, run, tmp_path, kind):
+    with kind(tmp_path / "server").running() as server:
+        place = f"folder={server.address('site')}\ncredentials_file={server.credentials_file(tmp_path)}"
+        host.write("etc/backup.conf", f"[backup]\nevery=1h\n{place}\n")
+        with host.begin("main", "backup", "schedule") as process:
+            try:
+                eventually(lambda: record.read(host.prefix).archive, 180)
+            finally:
+                process.kill()
+        (archive,), things = json.loads(run("backup", "list", "--json")), content(data)["things"]
+        assert archive == record.read(host.prefix).archive and archives(host) == []
+        drop(data)
+        run("restore", archive)
+    assert content(data)["things"] == things
 
 
 def killed_when(host, condition, *argv):

@@ -4,16 +4,19 @@ import json
 import random
 import tarfile
 from datetime import UTC, datetime
+from pathlib import Path
 
 import msgspec
 import pytest
 
 from canopsis.cli.main import main
-from canopsis.errors import InputError, SiteError
+from canopsis.errors import ConfigError, InputError, SiteError
 from canopsis.ops.backup import archive, broker, cipher, folder, site_files, take
 from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.remote import address
+from canopsis.ops.backup.storage import Access
 from canopsis.ops.prefix import Prefix
 from canopsis.store.backup.oplog import Position
 from canopsis.store.backup.parts import Part
@@ -36,7 +39,7 @@ def write(to, name="etc/secrets.yml", **origin):
         writer.add_part(PART)
         return msgspec.structs.replace(ORIGIN, **origin)
 
-    return folder.write(to, fill).path
+    return Path(folder.write(to, fill).address)
 
 
 def read(path, passphrase=b""):
@@ -115,6 +118,26 @@ def test_retention_spares_other_sites_other_files_and_the_new_archive(tmp_path):
     assert set(tmp_path.iterdir()) == {*others, *made[1:]}
 
 
+@pytest.mark.parametrize(
+    ("given", "text", "mode", "said"),
+    [
+        ("sftp://me:hunter2@127.0.0.1/x", "", 0o600, "keys belong in the credentials file"),
+        ("s3://bucket/x?key=hunter2", "", 0o600, "keys belong in the credentials file"),
+        ('sftp://127.0.0.1/a"b', "", 0o600, "letters, digits"),
+        ("ftp://127.0.0.1/x", "", 0o600, "s3://BUCKET/PREFIX"),
+        ("s3://bucket/x", "[sftp]\n", 0o600, "with a section [s3]"),
+        ("s3://bucket/x", "[s3]\nsecret_access_key=hunter2\n", 0o600, "access_key_id: missing"),
+        ("s3://bucket/x", "[s3]\nsecret_access_key=hunter2\n", 0o644, "chmod 600"),
+    ],
+)
+def test_a_wrong_address_or_file_of_keys_is_refused_without_showing_a_key(tmp_path, given, text, mode, said):
+    lay(tmp_path, {"keys": text.encode()})
+    (tmp_path / "keys").chmod(mode)
+    with pytest.raises((InputError, ConfigError)) as refused:
+        address.place_of(given, tmp_path / "keys")
+    assert said in str(refused.value) and "hunter2" not in str(refused.value)
+
+
 def test_only_one_runs_at_a_time(tmp_path):
     with (
         folder.alone(tmp_path / "lock"),
@@ -128,7 +151,7 @@ def test_a_copy_gains_and_loses_the_files_of_the_controller(tmp_path):
     site = tmp_path / "site"
     lay(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
     with archive.opened(write(Destination(tmp_path)), b"") as found:
-        kept = take.copy(found, Destination(site / "backups"), site).path
+        kept = Path(take.copy(found, str(site / "backups"), 0, Access(b"", None, tmp_path), site).address)
     assert sorted(read(kept)[0]) == ["controller/hosts.yml", "etc/secrets.yml"]
     assert main(["backup", "copy", str(kept), "--to", str(tmp_path / "sent")]) == 0
     assert read(tmp_path / "sent" / kept.name) == ({"etc/secrets.yml": b"a secret"}, [PART])

@@ -31,6 +31,7 @@ FILES = {
     "rabbitmq/rabbitmq.conf": ("default_user = admin\ndefault_pass = {}\n", "5eed5eed5eed"),
     "storage.conf.old": ("#password={}\n", "AnEarlierOne9"),
     "../phrase": ("{}\n", "TheBackupsOwn7"),
+    "../keys": ("[s3]\nsecret_access_key = {}\n", "OfTheBucket7"),
     "amqp.conf.new": ("password = {}\n", ODD),
 }
 TOKENS = ("T0kenInThePath", "T0kenInTheQuery", "T0kenInAHeader", "MailPassw0rd", "OfALostNotifier")
@@ -55,7 +56,7 @@ def make(prefix, api, monkeypatch, tmp_path):
     """Return what makes a bundle with this log, and returns its files."""
     for name, (text, secret) in FILES.items():
         write(prefix, name, text.format(secret))
-    write(prefix, "backup.conf", "[backup]\npassphrase_file = phrase\n")
+    write(prefix, "backup.conf", "[backup]\npassphrase_file = phrase\ncredentials_file = keys\n")
     monkeypatch.setattr(services, "status", lambda _prefix: [])
     monkeypatch.setattr(client, "opened", lambda _settings: nullcontext())
     monkeypatch.setattr(checks, "of_servers", lambda _prefix: [])

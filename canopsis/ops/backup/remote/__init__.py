@@ -1,0 +1,1 @@
+"""Archives on another host or in an S3 bucket."""

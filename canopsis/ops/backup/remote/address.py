@@ -1,0 +1,80 @@
+"""Finds the place that an address names, with its credentials."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from canopsis.errors import ConfigError, InputError
+from canopsis.ops.backup.remote.place import Place
+from canopsis.ops.backup.remote.sftp import Sftp
+from canopsis.ops.backup.settings import S3Credentials, SftpCredentials
+from canopsis.ops.configuration import ini
+from canopsis.ops.configuration.model import File, Section, fields_of, keys_of_options
+from canopsis.ops.prefix import current_user
+
+_PATH = r"(?P<path>(?:/[\w .,=+~-]+)*)/?"
+_SFTP = re.compile(rf"(?P<login>sftp://(?:\w[\w.-]*@)?(?:\w[\w.-]*|\[[0-9a-fA-F:]+\])(?::\d{{1,5}})?){_PATH}")
+_S3 = re.compile(rf"s3://(?P<bucket>[a-z0-9][a-z0-9.-]*){_PATH}")
+_ALLOWED = (
+    "a folder, sftp://USER@HOST:PORT/FOLDER or s3://BUCKET/PREFIX, with letters, digits, spaces and .,=+~-_ in the "
+    "path; keys belong in the credentials file"
+)
+
+_FILE = File(
+    "credentials",
+    "How backups log in to another host or to S3.",
+    (
+        Section("s3", "For s3:// addresses.", keys_of_options(S3Credentials), required=False),
+        Section("sftp", "For sftp:// addresses.", keys_of_options(SftpCredentials), required=False),
+    ),
+)
+
+
+def is_remote(address: str) -> bool:
+    """Tell whether ``address`` is not a path of this host."""
+    return "://" in address
+
+
+def place_of(address: str, credentials: Path | None) -> Place:
+    """Return the place at ``address``. Raises InputError, ConfigError and SiteError."""
+    found = _match(address)
+    sections, url = _read(credentials), address.rstrip("/")
+    if found.re is _SFTP:
+        given = SftpCredentials(**fields_of(SftpCredentials, sections["sftp"])) if sections else SftpCredentials()
+        return Sftp(url, found["login"], f"{found['path']}/", given)
+    if "s3" not in sections:
+        raise ConfigError(f"{url} needs a credentials file with a section [s3]: add --credentials-file FILE")
+    from canopsis.ops.backup.remote.s3 import S3  # noqa: PLC0415 - a large library that few commands need
+
+    return S3(
+        url, found["bucket"], found["path"].lstrip("/"), S3Credentials(**fields_of(S3Credentials, sections["s3"]))
+    )
+
+
+def file_of(address: str, credentials: Path | None) -> tuple[Place, str]:
+    """Return the place and the name of the file at ``address``. Raises as ``place_of``."""
+    if not _match(address)["path"]:
+        raise InputError("archive", address, "an address that ends with the archive's name")
+    folder, _, name = address.rstrip("/").rpartition("/")
+    return place_of(folder, credentials), name
+
+
+def _match(address: str) -> re.Match[str]:
+    if found := _SFTP.fullmatch(address) or _S3.fullmatch(address):
+        return found
+    # What is before an @ or after a ? may be a secret.
+    raise InputError("address", re.sub(r"(?s)\?.*", "?…", re.sub(r"(?s)://.*@", "://…@", address)), _ALLOWED)
+
+
+def _read(path: Path | None) -> dict[str, ini.SectionValues]:
+    if path is None:
+        return {}
+    try:
+        is_open = path.stat().st_mode & 0o007
+    except OSError as error:
+        allowed = f"a file that {current_user()} can read ({error.strerror})"
+        raise InputError("credentials file", str(path), allowed) from error
+    if is_open:
+        raise InputError("credentials file", str(path), "a file that others cannot read; do: chmod 600 FILE")
+    return ini.demand(ini.read(path, _FILE, str(path))).sections

@@ -1,0 +1,90 @@
+"""A prefix in an S3 bucket, of Amazon or any service with its protocol."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from datetime import timedelta
+from pathlib import Path
+from typing import IO, TYPE_CHECKING
+
+from obstore.exceptions import BaseError
+from obstore.store import S3Store
+
+from canopsis.errors import SiteError, bounded
+from canopsis.ops.backup.settings import S3Credentials
+
+if TYPE_CHECKING:
+    from obstore.store import ClientConfig, S3Config
+
+_BLOCK = 8 << 20
+_MOST_PARTS = 9000
+"""S3 takes 10,000 parts of one object."""
+
+_RETRIES = 5
+
+
+class S3:
+    """The objects below ``prefix``. Only the given keys are used: none is looked for on this host or its network."""
+
+    def __init__(self, url: str, bucket: str, prefix: str, credentials: S3Credentials) -> None:
+        self.url = url
+        self._secrets = (credentials.secret_access_key, credentials.access_key_id)
+        config: S3Config = {
+            "access_key_id": credentials.access_key_id,
+            "secret_access_key": credentials.secret_access_key,
+            "region": credentials.region,
+            "endpoint": credentials.endpoint or f"https://s3.{credentials.region}.amazonaws.com",
+        }
+        # One request reads a whole archive, so only silence counts as a failure.
+        client: ClientConfig = {"timeout": "7d", "read_timeout": "5m"}
+        client["allow_http"] = credentials.endpoint.startswith("http://")
+        with self._errors("use"):
+            if credentials.ca_file:
+                client["root_certificate"] = Path(credentials.ca_file).read_bytes()
+            self._store = S3Store(
+                bucket,
+                prefix=prefix or None,
+                config=config,
+                client_options=client,
+                retry_config={"max_retries": _RETRIES, "retry_timeout": timedelta(minutes=3)},
+            )
+
+    def names(self) -> list[str]:
+        """Return the names of the objects."""
+        with self._errors("list"):
+            return [each["path"] for each in self._store.list_with_delimiter()["objects"]]
+
+    def put(self, name: str, file: IO[bytes]) -> str:
+        """Store ``file`` under its name: S3 shows only whole objects, and cannot rename them."""
+        size = file.seek(0, os.SEEK_END)
+        file.seek(0)
+        with self._errors("write to"):
+            self._store.put(name, file, chunk_size=max(_BLOCK, size // _MOST_PARTS), max_concurrency=2)
+        return name
+
+    def publish(self, stored: str, name: str) -> None:
+        """Do nothing: the object has its name."""
+
+    def get(self, name: str, file: IO[bytes]) -> None:
+        """Write the object ``name`` into ``file``."""
+        with self._errors(f"read {name} from"):
+            file.writelines(self._store.get(name).stream(_BLOCK))
+            file.flush()
+
+    def delete(self, name: str) -> None:
+        """Delete an object."""
+        with self._errors(f"delete {name} from"), suppress(FileNotFoundError):
+            self._store.delete(name)
+
+    @contextmanager
+    def _errors(self, what: str) -> Iterator[None]:
+        try:
+            yield
+        except (BaseError, OSError, ValueError) as error:
+            why = " ".join(str(error).partition("Debug source:")[0].split())
+            # A server's answer may repeat the request.
+            why = re.sub("|".join(map(re.escape, self._secrets)), "***", why)
+            raise SiteError(f"cannot {what} {self.url}: {bounded(why)}; check the address and the keys") from None

@@ -1,0 +1,73 @@
+"""A folder of another host, through OpenSSH's ``sftp``: the user's keys, known hosts and SSH settings apply."""
+
+from __future__ import annotations
+
+import socket
+import subprocess
+from pathlib import PurePosixPath
+from typing import IO
+
+from canopsis.errors import SiteError, bounded
+from canopsis.ops.backup.settings import SftpCredentials
+
+_OPTIONS = ("BatchMode=yes", "StrictHostKeyChecking=yes", "ConnectTimeout=20", "ServerAliveInterval=15")
+
+
+class Sftp:
+    """The folder ``path`` of ``login``, which is ``sftp://[USER@]HOST[:PORT]``. Paths hold no quote or backslash."""
+
+    def __init__(self, url: str, login: str, path: str, credentials: SftpCredentials) -> None:
+        self.url = url
+        self._path = PurePosixPath(path.removeprefix("/~/") if path.startswith("/~/") else path)
+        options = list(_OPTIONS)
+        if credentials.key_file:
+            options += (f'IdentityFile="{credentials.key_file}"', "IdentitiesOnly=yes")
+        if credentials.known_hosts_file:
+            options.append(f'UserKnownHostsFile="{credentials.known_hosts_file}"')
+        self._command = ["sftp", "-b", "-", "-oLogLevel=ERROR", *(f"-o{option}" for option in options), login]
+
+    def names(self) -> list[str]:
+        """Return the names of the files."""
+        return self._run("list", f"cd {self._quoted('.')}", "ls -1").splitlines()
+
+    def put(self, name: str, file: IO[bytes]) -> str:  # noqa: ARG002 - as every place
+        """Store ``file`` under this host's hidden name, so the next run takes the place of one that was killed."""
+        stored = f".unfinished-{socket.gethostname()}"
+        folders = [f'-mkdir "{folder}"' for folder in reversed((self._path, *self._path.parents))]
+        # A new file: the sftp of a killed run may still write to the old one.
+        steps = (f"-rm {self._quoted(stored)}", f"put -f /dev/fd/{file.fileno()} {self._quoted(stored)}")
+        self._run("write to", *folders, *steps, file=file)
+        return stored
+
+    def publish(self, stored: str, name: str) -> None:
+        """Give what ``put`` stored its ``name``."""
+        self._run(f"name {name} in", f"rename {self._quoted(stored)} {self._quoted(name)}")
+
+    def get(self, name: str, file: IO[bytes]) -> None:
+        """Write the file ``name`` into ``file``."""
+        self._run(f"read {name} from", f"get {self._quoted(name)} /dev/fd/{file.fileno()}", file=file)
+
+    def delete(self, name: str) -> None:
+        """Delete a file."""
+        try:
+            self._run(f"delete {name} from", f"rm {self._quoted(name)}")
+        except SiteError:
+            if name in self.names():
+                raise
+
+    def _quoted(self, name: str) -> str:
+        return f'"{self._path / name}"' if self._path.is_absolute() else f'"./{self._path / name}"'
+
+    def _run(self, what: str, *steps: str, file: IO[bytes] | None = None) -> str:
+        batch, shared = "".join(f"@{step}\n" for step in steps), [file.fileno()] if file else []
+        try:
+            done = subprocess.run(
+                self._command, input=batch.encode(), capture_output=True, pass_fds=shared, check=False
+            )
+        except OSError as error:
+            raise SiteError(f"sftp cannot run ({error.strerror}): install openssh-client") from error
+        if done.returncode:
+            # Steps that may fail say so too; the last lines are of the one that may not.
+            why = bounded("; ".join(done.stderr.decode(errors="replace").strip().splitlines()[-3:]))
+            raise SiteError(f"cannot {what} {self.url}: {why}; check the address, the key and the known hosts")
+        return done.stdout.decode(errors="replace")

@@ -1,0 +1,103 @@
+"""Writes, reads and lists archives wherever they are: in a folder, on another host or in S3.
+
+An archive for a remote place passes through a file without a name, so a killed run leaves nothing on this host.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO
+
+from canopsis.errors import SiteError
+from canopsis.ops.backup import archive, folder
+from canopsis.ops.backup.archive import Archive, Writer
+from canopsis.ops.backup.folder import Destination, Written
+from canopsis.ops.backup.manifest import Origin
+from canopsis.ops.backup.remote import address as remote
+from canopsis.ops.backup.remote.place import Place
+from canopsis.ops.prefix import current_user
+
+
+@dataclass(frozen=True, slots=True)
+class Access:
+    """What it takes to reach and to read archives. Remote ones pass through the folder ``spool``."""
+
+    passphrase: bytes
+    credentials: Path | None
+    spool: Path
+
+
+def write(address: str, keep: int, access: Access, fill: Callable[[Writer], Origin]) -> Written:
+    """Write the archive that ``fill`` fills, check it there, then delete all but ``keep``. Raises CanopsisError."""
+    if not remote.is_remote(address):
+        return folder.write(Destination(Path(address).absolute(), keep, access.passphrase), fill)
+    place = remote.place_of(address, access.credentials)
+    with _spooled(access.spool) as file:
+        manifest = folder.fill_checked(file, Destination(access.spool, keep, access.passphrase), fill)
+        name, size = folder.name_of(manifest.origin, access.passphrase), file.seek(0, os.SEEK_END)
+        _send(place, name, file)
+    old = folder.outdated(place.names(), manifest.origin, keep, name) if keep else []
+    for each in old:
+        place.delete(each)
+    return Written(f"{place.url}/{name}", size, manifest, [f"{place.url}/{each}" for each in old])
+
+
+def opened(address: str, access: Access) -> AbstractContextManager[Archive]:
+    """Give the archive at ``address``, checked. Raises CanopsisError."""
+    return _fetched(address, access) if remote.is_remote(address) else archive.opened(Path(address), access.passphrase)
+
+
+def listed(address: str, access: Access) -> list[str]:
+    """Return the addresses of the archives at ``address``, by site and then by time. Raises CanopsisError."""
+    if remote.is_remote(address):
+        names = remote.place_of(address, access.credentials).names()
+    else:
+        try:
+            names = [path.name for path in Path(address).iterdir()]
+        except OSError as error:
+            raise SiteError(f"{current_user()} cannot list {address}: {error.strerror}") from error
+    return [f"{address.rstrip('/')}/{name}" for name in sorted(filter(folder.NAME.fullmatch, names))]
+
+
+@contextmanager
+def _fetched(address: str, access: Access) -> Iterator[Archive]:
+    place, name = remote.file_of(address, access.credentials)
+    with _spooled(access.spool) as file:
+        place.get(name, file)
+        yield Archive(address, file, access.passphrase)
+
+
+@contextmanager
+def _spooled(spool: Path) -> Iterator[IO[bytes]]:
+    try:
+        spool.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with tempfile.TemporaryFile(dir=spool) as file:
+            yield file
+    except OSError as error:
+        raise SiteError(f"{current_user()} cannot keep a working copy in {spool}: {error}") from error
+
+
+def _send(place: Place, name: str, file: IO[bytes]) -> None:
+    """Store ``file``, and read it back in its own place: the disk needs room for one archive."""
+    sent, stored = _digest(file), place.put(name, file)
+    file.seek(0)
+    file.truncate()
+    place.get(stored, file)
+    if _digest(file) != sent:
+        place.delete(stored)
+        raise SiteError(f"{place.url} gave back other bytes than it got, so the archive is deleted: check that server")
+    place.publish(stored, name)
+
+
+def _digest(file: IO[bytes]) -> bytes:
+    file.seek(0)
+    digest = hashlib.sha256()
+    while block := file.read(1 << 20):
+        digest.update(block)
+    return digest.digest()
