@@ -2,6 +2,7 @@
 
 Plain Python of the host: `python3 - RUN KEY BATCHES SIZE EVERY ENOUGH AUTHORITIES HOST… < poster.py`. A batch of SIZE
 events is begun EVERY seconds, whether or not earlier ones were taken; the file ENOUGH ends it early.
+Beside that file, `.confirmed` gets the time at which each batch was taken.
 AUTHORITIES is the file of who signs, or - for an API that does not encrypt.
 """
 
@@ -68,9 +69,12 @@ def main() -> None:
     """Post everything, or until it is enough."""
     run, key, batches, size, every, enough, authorities, *hosts = sys.argv[1:]
     pause, began = threading.Event(), time.monotonic()
+    confirmed: dict[int, float] = {}
 
     def send(number: int, due: float) -> tuple[int, float]:
-        return insist(hosts, number, key, authorities, batch(run, number, int(size))), time.monotonic() - due
+        failures = insist(hosts, number, key, authorities, batch(run, number, int(size)))
+        confirmed[number] = time.time()
+        return failures, time.monotonic() - due
 
     sending = []
     with ThreadPoolExecutor(SENDERS) as pool:
@@ -81,6 +85,7 @@ def main() -> None:
                 break
             sending.append(pool.submit(send, number, due))
     taken = [each.result() for each in sending]
+    Path(enough).with_suffix(".confirmed").write_text(json.dumps(confirmed))
     said = {
         "sent": len(taken) * int(size),
         "seconds": round(time.monotonic() - began, 1),

@@ -46,6 +46,11 @@ class Posting:
         """Wait until ``host`` knows each event that was sent, and no more; AssertionError after three minutes."""
         eventually(lambda: ask(host, f"events?connector={self.run}&limit=0")["total"], sent, 180)
 
+    def confirmed_before(self, moment: float) -> set[str]:
+        """Return the ids of the events that were taken before ``moment``, in seconds since 1970; after ``during``."""
+        times = json.loads(self.host.check_output(f"cat /run/{self.run}.confirmed"))
+        return {f"{self.run}.{number}.{i}" for number, at in times.items() if at < moment for i in range(SIZE)}
+
     @property
     def _enough(self) -> str:
         return f"/run/{self.run}.enough"
