@@ -118,7 +118,12 @@
     - name: Restore the database and the broker's definitions
       ansible.builtin.command:
         argv: "{{ restore_command }}"
+      register: restore_done
       changed_when: true
+      # An engine that had to be killed counts as running for half a minute.
+      until: "'engines run on' not in restore_done.stderr"
+      retries: 12
+      delay: 3
       when: inventory_hostname == restore_host
 
     - name: Delete the archive from the host
