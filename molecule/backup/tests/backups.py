@@ -22,11 +22,10 @@ from canopsis.store.mongo.client import opened
 with opened(settings.storage(Prefix(Path("{site.PREFIX}")), "engines")) as db:
     groups = (group for segment in db[event_log.COLLECTION].find() for group in segments.raw_groups(segment))
     events = (event_log.shown(event, group) for group in groups for event in segments.events(group))
-    ours = {{"component": {{"$in": ["hosts", "flow"]}}, "resource": {{"$gt": ""}}}}
     print(json.dumps({{
-        "events": [each["event_id"] for each in events if each["connector"] in ("test", "flow")],
-        "alarms": [f"{{each['_id']}} {{each['state']}}" for each in db.alarms.find(ours | {{"component": "hosts"}})],
-        "entities": [each["_id"] for each in db.entities.find(ours)],
+        "events": [each["_id"] for each in events if each["connector"] in ("test", "flow")],
+        "alarms": [f"{{each['_id']}} {{each['state']}}" for each in db.alarms.find({{"component": "hosts"}})],
+        "entities": [each["_id"] for each in db.entities.find({{"component": {{"$in": ["hosts", "flow"]}}}})],
         "users": [each["_id"] for each in db.users.find()],
     }}))
 """
