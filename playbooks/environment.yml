@@ -7,6 +7,13 @@
   hosts: canopsis
   any_errors_fatal: true
   tasks:
+    - name: Check how far a rotation of secrets has come
+      ansible.builtin.import_role:
+        name: rotate
+        tasks_from: observe
+      when: rotate_plan is not defined
+      tags: [always]
+
     - name: Check whether encryption is switched on or off
       ansible.builtin.import_role:
         name: tls
@@ -23,6 +30,20 @@
     - name: Install the environment
       ansible.builtin.import_role:
         name: environment
+      when: not rotate_installed | default(false)
+      tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
+
+    - name: Write the shared configuration of a rotation's later step
+      ansible.builtin.import_role:
+        name: environment
+        tasks_from: configure
+      when: rotate_installed | default(false)
+      tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
+
+    - name: Give a new host the record of rotations
+      ansible.builtin.import_role:
+        name: rotate
+        tasks_from: configure
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
     - name: Install the certificates

@@ -25,4 +25,6 @@
     - name: Inspect every host before any is changed
       ansible.builtin.import_role:
         name: preflight
+      # Each step of a rotation is a deployment; the hosts were inspected before the first.
+      when: rotate_plan is not defined
       tags: [preflight, always]

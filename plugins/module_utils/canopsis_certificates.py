@@ -34,12 +34,14 @@ class Asked:
     """``window`` is how long before its end a certificate is made anew; ``renew`` makes all anew.
 
     ``blank`` are hosts that have no key: what was made for a host that is gone is not given to another.
+    What begins ``before`` is made anew: unlike ``renew``, that can be asked twice.
     """
 
     now: datetime
     window: timedelta
     renew: bool = False
     blank: frozenset[str] = frozenset()
+    before: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -72,7 +74,7 @@ def _why(leaf: Leaf | None, names: Collection[str], signer: str, asked: Asked) -
         return f"it does not name {', '.join(lacking)}"
     if leaf.ends - asked.window <= asked.now:
         return f"it expires on {leaf.ends:{_DAY}}"
-    return "renewal was requested" if asked.renew else ""
+    return "renewal was requested" if asked.renew or (asked.before and leaf.begins < asked.before) else ""
 
 
 def missing_names(leaf: Leaf, names: Collection[str]) -> list[str]:

@@ -94,7 +94,14 @@ class ReplicaSet:
 
     def admin(self, address: str) -> Any:  # noqa: ANN401 - pymongo may be absent
         """Return the admin database of ``address`` as the administrator."""
-        return self.client(address, self.params["admin_user"], self.params["admin_password"]).admin
+        return self.client(address, self.params["admin_user"], self._admin_password(address)).admin
+
+    def _admin_password(self, address: str) -> str:
+        """Return which of its two passwords the administrator has at ``address``; the wanted one when neither."""
+        wanted, other = self.params["admin_password"], self.params.get("admin_other_password")
+        user = self.params["admin_user"]
+        behind = other and not self.logs_in(address, user, wanted) and self.logs_in(address, user, other)
+        return str(other if behind else wanted)
 
     def logs_in(self, address: str, user: str, password: str) -> bool:
         """Whether ``password`` is that of ``user``."""
@@ -163,7 +170,7 @@ class ReplicaSet:
     def _config(self, address: str) -> tuple[bool, dict[str, Any]]:
         """Return whether the administrator may log in, and the member's configuration as far as it has one."""
         try:
-            if not self.logs_in(address, self.params["admin_user"], self.params["admin_password"]):
+            if not self.logs_in(address, self.params["admin_user"], self._admin_password(address)):
                 return False, {}
             return True, dict(self.admin(address).command("replSetGetConfig")["config"])
         except OperationFailure:
@@ -340,10 +347,19 @@ class ReplicaSet:
 
     # -- users --
 
+    def replace_admin_password(self, *, check_mode: bool) -> list[str]:
+        """Give the administrator the wanted password when it has the other; returns what was done."""
+        user, wanted = self.params["admin_user"], self.params["admin_password"]
+        if self._patiently(lambda: self._admin_password(self.primary()), f"cannot log in as {user}") == wanted:
+            return []
+        if not check_mode:
+            self._through_primary(lambda admin: admin.command("updateUser", user, pwd=wanted), f"cannot change {user}")
+        return [f"set password of user {user}"]
+
     def ensure_admin(self, primary: str, *, check_mode: bool) -> list[str]:
         """Have the administrator. Only the host of the primary, and only while there is no user, can make it."""
-        user, password = self.params["admin_user"], self.params["admin_password"]
-        if self.surely_logs_in(primary, user, password):
+        user, passwords = self.params["admin_user"], map(self.params.get, ("admin_password", "admin_other_password"))
+        if any(self.surely_logs_in(primary, user, password) for password in passwords if password):
             return []
         if primary != self.params["address"]:
             raise RefusedError(
@@ -387,9 +403,9 @@ class ReplicaSet:
             users = {user["name"]: user for user in self.params["users"]}
             for verb, name in self._differing(admin, users):
                 # Noted first: when its answer is lost, the next attempt finds nothing to do.
-                done[f"{verb} user {name}" if verb == "create" else f"set {verb} of user {name}"] = None
+                done[f"{verb} user {name}" if verb in ("create", "delete") else f"set {verb} of user {name}"] = None
                 if not check_mode:
-                    _set_user(admin, verb, users[name])
+                    _set_user(admin, verb, users.get(name, {"name": name, "roles": ()}))
 
         self._through_primary(attempt, "cannot write users to the set")
         return list(done)
@@ -404,13 +420,15 @@ class ReplicaSet:
         steps: list[tuple[str, str]] = plan_accounts(
             [Account(n, tuple(u["roles"])) for n, u in users.items()], present, refused
         )
-        return steps
+        return steps + [("delete", name) for name in self.params.get("absent", ()) if name in known - users.keys()]
 
 
 def _set_user(admin: Any, verb: str, user: dict[str, Any]) -> None:  # noqa: ANN401 - pymongo may be absent
     roles = [dict(zip(("role", "db"), role.split("@", 1), strict=True)) for role in user["roles"]]
     if verb == "create":
         admin.command("createUser", user["name"], pwd=user["password"], roles=roles)
+    elif verb == "delete":
+        admin.command("dropUser", user["name"])
     elif verb == "password":
         admin.command("updateUser", user["name"], pwd=user["password"])
     else:

@@ -52,10 +52,11 @@ def password_matches(stored: str, algorithm: str, password: str) -> bool:
 def plan_users(
     present: Sequence[Mapping[str, Any]], wanted: Sequence[Mapping[str, Any]], absent: Sequence[str]
 ) -> list[Request]:
-    """Return the requests for users. ``wanted``: ``{name, password, tags}``; ``absent`` are deleted when there."""
+    """Return the requests for users. ``wanted``: ``{name, password, tags}``; ``absent`` go, unless wanted."""
     known = {user["name"]: user for user in present}
     requests = [_user(known.get(user["name"]), user) for user in wanted]
-    gone = [Request("DELETE", f"/users/{_part(name)}", f"delete user {name}") for name in absent if name in known]
+    unwanted = known.keys() - {user["name"] for user in wanted}
+    gone = [Request("DELETE", f"/users/{_part(name)}", f"delete user {name}") for name in absent if name in unwanted]
     return [request for request in requests if request] + gone
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import hashlib
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping
@@ -37,7 +38,10 @@ SECRETS: dict[str, dict[str, str]] = {
 """Secrets that a host needs: kind by name, by the groups it is in."""
 
 HEADER = "# The secrets of this site, made by its first deployment. Keep a copy in a safe place.\n---\n"
-_LINE = re.compile(r'^([a-z][a-z0-9_]*): ("(?:[^"\\]|\\.)*")\s*$')
+PREVIOUS = "rotate_previous"
+"""The block of the file with the values that a rotation replaces; ``parse`` names them ``rotate_previous.NAME``."""
+_ROUNDS = 20_000
+_LINE = re.compile(r'^(  )?([a-z][a-z0-9_]*): ("(?:[^"\\]|\\.)*")\s*$')
 
 
 def _password(random: Random) -> str:
@@ -69,19 +73,32 @@ def needed(groups: Iterable[str], amqp_url: str = "", mongodb_url: str = "") -> 
 def parse(text: str) -> dict[str, str]:
     """Return the secrets of a file by name. Raises ValueError naming the line that is none."""
     secrets: dict[str, str] = {}
+    block = ""
     for number, line in enumerate(text.splitlines(), 1):
         if not line.strip() or line.startswith(("#", "---")):
             continue
+        if line.rstrip() == f"{PREVIOUS}:":
+            block = f"{PREVIOUS}."
+            continue
         match = _LINE.match(line)
-        if match is None:
+        if match is None or (match[1] and not block):
             raise ValueError(f'line {number} is refused; allowed: name: "value"')
-        secrets[match[1]] = json.loads(match[2])
+        block = block if match[1] else ""
+        secrets[block + match[2]] = json.loads(match[3])
     return secrets
 
 
 def render(secrets: Mapping[str, str]) -> str:
     """Return the text of a file with ``secrets``; it is YAML."""
-    return HEADER + "".join(f"{name}: {json.dumps(secrets[name])}\n" for name in sorted(secrets))
+    lines = [f"{name}: {json.dumps(secrets[name])}\n" for name in sorted(secrets)]
+    block = [f"  {line.partition('.')[2]}" for line in lines if line.startswith(f"{PREVIOUS}.")]
+    plain = [line for line in lines if not line.startswith(f"{PREVIOUS}.")]
+    return "".join([HEADER, *plain, *([f"{PREVIOUS}:\n", *block] if block else ())])
+
+
+def digest(name: str, *values: str) -> str:
+    """Return what tells values apart on every host, and is slow to guess from."""
+    return hashlib.pbkdf2_hmac("sha256", "\0".join(values).encode(), name.encode(), _ROUNDS).hex()
 
 
 def missing(secrets: Mapping[str, str], wanted: Mapping[str, str]) -> list[str]:

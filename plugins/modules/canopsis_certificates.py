@@ -40,6 +40,7 @@ options:
   ca_days: {description: How long an authority lasts., type: int, default: 3650}
   renewal_days: {description: How long before its end a certificate is made anew., type: int, default: 30}
   renew: {description: Make every certificate anew., type: bool, default: false}
+  renew_before: {description: Make anew what was made before these seconds since the epoch., type: int, default: 0}
   blank: {description: Hosts that have no key yet; one is made anew for each., type: list, elements: str, default: []}
   ca_step: {description: Step of a change of the authority., type: str, default: "", choices: ["", trust, sign, retire]}
   ca_file: {description: Authorities of certificates that are given; empty for ours., type: str, default: ""}
@@ -93,6 +94,7 @@ ARGUMENTS: dict[str, Any] = {
     "ca_days": {"type": "int", "default": 3650},
     "renewal_days": {"type": "int", "default": 30},
     "renew": {"type": "bool", "default": False},
+    "renew_before": {"type": "int", "default": 0},
     "blank": {"type": "list", "elements": "str", "default": []},
     "ca_step": {"type": "str", "default": "", "choices": list(STEPS)},
     "ca_file": {"type": "str", "default": ""},
@@ -361,7 +363,8 @@ class Folder:
 
 def ours(params: dict[str, Any], now: datetime, *, check_mode: bool) -> dict[str, Any]:
     """Have the authority and the certificates of the site. Raises RefusedError or ValueError."""
-    asked = Asked(now, timedelta(params["renewal_days"]), params["renew"], frozenset(params["blank"]))
+    before = datetime.fromtimestamp(params["renew_before"], UTC) - SKEW
+    asked = Asked(now, timedelta(params["renewal_days"]), params["renew"], frozenset(params["blank"]), before)
     folder = Folder(params, now, check_mode=check_mode)
     signer = folder.rotate()
     note = authority_note(signer.certificate.not_valid_after_utc, asked, timedelta(params["days"]))

@@ -38,6 +38,7 @@ options:
   vhost: {description: The virtual host of the site., type: str, required: true}
   admin_user: {description: Name of the administrator., type: str, default: admin}
   admin_password: {description: Its password., type: str, required: true}
+  admin_other_password: {description: A password that it may have instead; it is replaced., type: str, default: ''}
   seed_password: {description: Password that a new broker gives its administrator., type: str, required: true}
   control: {description: The command rabbitmqctl of this site., type: path, required: true}
   users:
@@ -52,7 +53,7 @@ options:
       configure: {description: What it may declare., type: str, default: ^$}
       write: {description: What it may write to., type: str, default: ^$}
       read: {description: What it may read from., type: str, default: ^$}
-  absent: {description: Users that must not be., type: list, elements: str, default: [guest]}
+  absent: {description: Users to delete unless wanted., type: list, elements: str, default: [guest]}
   policies: {description: Policies; others of the virtual host are deleted., type: list, elements: dict, default: []}
   ha_mode:
     description: How queues are kept on several nodes; classic adds the policy that mirrors them.
@@ -97,6 +98,7 @@ ARGUMENTS: dict[str, Any] = {
     "vhost": {"type": "str", "required": True},
     "admin_user": {"type": "str", "default": "admin"},
     "admin_password": {"type": "str", "required": True, "no_log": True},
+    "admin_other_password": {"type": "str", "default": "", "no_log": True},
     "seed_password": {"type": "str", "required": True, "no_log": True},
     "control": {"type": "path", "required": True},
     "users": {"type": "list", "elements": "dict", "default": [], "options": _USER},
@@ -156,16 +158,17 @@ class Broker:
         return status
 
     def ensure_admin(self, *, check_mode: bool) -> list[str]:
-        """Be the administrator: as wanted, as a new broker has it, or by rabbitmqctl."""
+        """Be the administrator: as wanted, as before a rotation, as a new broker has it, or by rabbitmqctl."""
         if self.wait() != UNAUTHORIZED:
             return []
-        self.password = self.params["seed_password"]
-        if self.status() == UNAUTHORIZED:
-            self.password = self.params["admin_password"]
-            if not check_mode:
-                self._reset()
-            return [f"set the password of user {self.params['admin_user']} by rabbitmqctl"]
-        return []
+        for password in filter(None, map(self.params.get, ("admin_other_password", "seed_password"))):
+            self.password = password
+            if self.status() != UNAUTHORIZED:
+                return []
+        self.password = self.params["admin_password"]
+        if not check_mode:
+            self._reset()
+        return [f"set the password of user {self.params['admin_user']} by rabbitmqctl"]
 
     def _reset(self) -> None:
         user = self.params["admin_user"]

@@ -36,6 +36,8 @@ options:
   local: {description: Address host:port of the same member for this host itself., type: str, required: true}
   admin_user: {description: Name of the administrator., type: str, default: admin}
   admin_password: {description: Its password., type: str, required: true}
+  admin_other_password: {description: A password that it may have instead; it is replaced., type: str, default: ""}
+  absent: {description: Users to delete unless wanted., type: list, elements: str, default: []}
   users:
     description: Users there must be.
     type: list
@@ -96,6 +98,8 @@ ARGUMENTS: dict[str, Any] = {
     "local": {"type": "str", "required": True},
     "admin_user": {"type": "str", "default": "admin"},
     "admin_password": {"type": "str", "required": True, "no_log": True},
+    "admin_other_password": {"type": "str", "default": "", "no_log": True},
+    "absent": {"type": "list", "elements": "str", "default": []},
     "users": {"type": "list", "elements": "dict", "default": [], "options": _USER},
     "actors": {"type": "list", "elements": "str", "default": []},
     "expelled": {"type": "list", "elements": "str", "default": []},
@@ -177,6 +181,7 @@ def _act(site: ReplicaSet, wanted: Plan, actors: list[str], *, check_mode: bool)
             site.apply(step)
             lines.append(step.text())
     primary = site.primary()
+    lines += site.replace_admin_password(check_mode=check_mode)
     made = site.ensure_admin(primary, check_mode=check_mode)
     if made and check_mode:
         return [step.text() for step in wanted.steps if step.changes] + _all_users(site.params), wanted.notes

@@ -21,6 +21,7 @@ options:
   role: {description: What it may do., type: str, choices: [admin, operator, reader], required: true}
   login_password: {description: Its password; without one a new user has no login., type: str}
   authkey: {description: Its key., type: str, required: true}
+  previous_authkey: {description: A key that works beside it during a rotation; empty ends it., type: str, default: ''}
   service: {description: The section of storage.conf to use., type: str, default: webserver}
 author: [Canopsis]
 """
@@ -68,12 +69,14 @@ except ImportError as error:
     PROBLEM = f"{error}: run this module with the Python of the package canopsis (ansible_python_interpreter)"
 
 KEY_NAME = "main"
+PREVIOUS_KEY_NAME = "main-previous"
 ARGUMENTS: dict[str, Any] = {
     "prefix": {"type": "path", "required": True},
     "name": {"type": "str", "required": True},
     "role": {"type": "str", "choices": ["admin", "operator", "reader"], "required": True},
     "login_password": {"type": "str", "no_log": True},
     "authkey": {"type": "str", "required": True, "no_log": True},
+    "previous_authkey": {"type": "str", "default": "", "no_log": True},
     "service": {"type": "str", "default": "webserver"},
 }
 
@@ -90,6 +93,10 @@ def run(module: AnsibleModule) -> dict[str, Any]:
             key=params["authkey"],
             key_name=KEY_NAME,
         )
+        if params["previous_authkey"]:
+            new = wanted(new, roles=None, password=None, key=params["previous_authkey"], key_name=PREVIOUS_KEY_NAME)
+        else:
+            new = new.without_key(PREVIOUS_KEY_NAME)
         changed = new != old
         if changed and not module.check_mode:
             Accounts(db, operator()).change(new.name, lambda _old: new)

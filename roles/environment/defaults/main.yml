@@ -39,5 +39,5 @@ environment_web_urls: >-
 # The administrator's only where the site's user can read and write the users of the API anyway, by the password of the database.
 environment_web_authkey: >-
   {{ '' if webserver_admin_authkey is not defined
-     else webserver_admin_authkey if group_names | intersect(['mongodb', 'engines', 'webserver'])
-     else ('commands' ~ webserver_admin_authkey) | hash('sha256') }}
+     else ('webserver_admin_authkey' | canopsis_in_use).value if group_names | intersect(['mongodb', 'engines', 'webserver'])
+     else ('commands' ~ ('webserver_admin_authkey' | canopsis_in_use).value) | hash('sha256') }}

@@ -46,11 +46,12 @@
       webserver: "{{ ([environment_shared] + environment_webserver) | to_json | hash('sha256') }}"
   vars:
     environment_engines: >-
-      {{ [environment_amqp.password | default('') or rabbitmq_engines_password,
-          environment_storage.password | default('') or mongodb_engines_password] if 'engines' in group_names else [] }}
+      {{ [environment_amqp.password | default('') or 'rabbitmq_engines_password' | canopsis_login,
+          environment_storage.password | default('') or 'mongodb_engines_password' | canopsis_login] if 'engines' in group_names else [] }}
     environment_webserver: >-
-      {{ [environment_amqp.password | default('') or rabbitmq_webserver_password,
-          environment_storage.password | default('') or mongodb_webserver_password] if 'webserver' in group_names else [] }}
+      {{ [environment_amqp.password | default('') or 'rabbitmq_webserver_password' | canopsis_login,
+          environment_storage.password | default('') or 'mongodb_webserver_password' | canopsis_login]
+         if 'webserver' in group_names else [] }}
     environment_shared:
       - "{{ environment_amqp.tls | default(false) }}"
       - "{{ environment_storage.tls | default(false) }}"

@@ -8,16 +8,17 @@
     address: "{{ mongodb_address }}:{{ mongodb_port }}"
     local: "{{ mongodb_local }}:{{ mongodb_port }}"
     actors: "{{ ansible_play_hosts | canopsis_members(hostvars, mongodb_port) }}"
-    admin_password: "{{ mongodb_admin_password }}"
-    users:
-      # Who migrates also changes how long documents are kept.
-      - name: engines
-        password: "{{ mongodb_engines_password }}"
-        roles: ["readWrite@{{ mongodb_database }}", "dbAdmin@{{ mongodb_database }}"]
-      - {name: webserver, password: "{{ mongodb_webserver_password }}", roles: ["readWrite@{{ mongodb_database }}"]}
+    admin_password: "{{ ('mongodb_admin_password' | canopsis_in_use).value }}"
+    admin_other_password: "{{ ('mongodb_admin_password' | canopsis_in_use).other }}"
+    users: "{{ mongodb_services | canopsis_accounts('mongodb') }}"
+    absent: "{{ mongodb_services | map(attribute='name') | canopsis_spare_accounts }}"
     tls_ca: "{{ mongodb_tls_ca }}"
     sync_timeout: "{{ mongodb_sync_seconds }}"
   vars:
+    mongodb_services:
+      # Who migrates also changes how long documents are kept.
+      - {name: engines, roles: ["readWrite@{{ mongodb_database }}", "dbAdmin@{{ mongodb_database }}"]}
+      - {name: webserver, roles: ["readWrite@{{ mongodb_database }}"]}
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
   register: mongodb_set
   throttle: 1

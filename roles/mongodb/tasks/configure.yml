@@ -24,12 +24,15 @@
         content: "{{ lookup('ansible.builtin.template', 'mongodb.conf.j2') }}"
       - path: etc/mongodb.key
         mode: "0400"
-        secret_content: "{{ mongodb_keyfile }}"
+        secret_content: "{{ mongodb_both_keys | to_json if mongodb_key.too else mongodb_key.value }}"
       - path: etc/supervisord.d/mongodb.conf
         mode: "0644"
         content: "{{ lookup('ansible.builtin.template', 'program.conf.j2') }}"
   register: mongodb_files
   vars:
+    mongodb_key: "{{ 'mongodb_keyfile' | canopsis_in_use }}"
+    mongodb_both_keys: "{{ [mongodb_key.too, mongodb_key.value] | map('regex_replace', '[^A-Za-z0-9+/=]') | list }}"
+    # A second key shows in it, so that a run that was cut off after this task still owes the restart.
     mongodb_fingerprint: >-
       {{ (lookup('ansible.builtin.template', 'mongodb.conf.j2') ~ environment_releases['mongodb'] | default('')
-          ~ (tls_fingerprints | default({})).server | default('')) | hash('sha256') }}
+          ~ (mongodb_key.value if mongodb_key.too else '') ~ (tls_fingerprints | default({})).server | default('')) | hash('sha256') }}

@@ -6,7 +6,8 @@
     members: "{{ mongodb_members | difference(mongodb_expelled) }}"
     address: "{{ mongodb_address }}:{{ mongodb_port }}"
     local: "{{ mongodb_local }}:{{ mongodb_port }}"
-    admin_password: "{{ mongodb_admin_password }}"
+    admin_password: "{{ ('mongodb_admin_password' | canopsis_in_use).value }}"
+    admin_other_password: "{{ ('mongodb_admin_password' | canopsis_in_use).other }}"
     expelled: "{{ mongodb_expelled }}"
     tls_ca: "{{ mongodb_tls_ca }}"
   vars:

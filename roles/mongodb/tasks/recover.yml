@@ -14,7 +14,8 @@
     members: "{{ mongodb_members }}"
     address: "{{ mongodb_address }}:{{ mongodb_port }}"
     local: "{{ mongodb_local }}:{{ mongodb_port }}"
-    admin_password: "{{ mongodb_admin_password }}"
+    admin_password: "{{ ('mongodb_admin_password' | canopsis_in_use).value }}"
+    admin_other_password: "{{ ('mongodb_admin_password' | canopsis_in_use).other }}"
     recover: true
     tls_ca: "{{ mongodb_tls_ca }}"
   vars:

@@ -6,8 +6,10 @@
     local: "{{ rabbitmq_nodename }}"
     tools: "{{ rabbitmq_prefix }}/opt/rabbitmq-server/current/sbin"
     awaited: "{{ groups['rabbitmq'] | intersect(ansible_play_hosts) | canopsis_nodes(hostvars) }}"
-    users: [admin, guest, engines, webserver, collectd]
+    users: "{{ ['admin', 'guest'] + rabbitmq_services + rabbitmq_services | canopsis_spare_accounts }}"
     reset: "{{ rabbitmq_reset_hosts }}"
+  vars:
+    rabbitmq_services: [engines, webserver, collectd]
   register: rabbitmq_cluster
   run_once: true
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])

@@ -1,4 +1,11 @@
 ---
+- name: Give a broker that runs its new cookie
+  canopsis_cookie:
+    prefix: "{{ rabbitmq_prefix }}"
+    node: "{{ rabbitmq_nodename }}"
+    cookie: "{{ ('rabbitmq_erlang_cookie' | canopsis_in_use).value }}"
+  when: rabbitmq_data.files | length > 0
+
 - name: Write the configuration of RabbitMQ
   canopsis_files:
     root: "{{ rabbitmq_prefix }}"
@@ -18,15 +25,16 @@
         content: "[rabbitmq_management,rabbitmq_prometheus]."
       - path: var/lib/rabbitmq/.erlang.cookie
         mode: "0400"
-        secret_content: "{{ rabbitmq_erlang_cookie }}"
+        secret_content: "{{ rabbitmq_cookie }}"
       - path: etc/supervisord.d/rabbitmq-server.conf
         mode: "0644"
         content: "{{ lookup('ansible.builtin.template', 'program.conf.j2') }}"
   register: rabbitmq_files
   vars:
-    rabbitmq_seed_password: "{{ ('seed' ~ rabbitmq_erlang_cookie) | hash('sha256') }}"
+    rabbitmq_cookie: "{{ ('rabbitmq_erlang_cookie' | canopsis_in_use).value }}"
+    rabbitmq_seed_password: "{{ ('seed' ~ rabbitmq_cookie) | hash('sha256') }}"
     rabbitmq_fingerprint: >-
       {{ (lookup('ansible.builtin.template', 'rabbitmq.conf.j2') ~ lookup('ansible.builtin.template', 'rabbitmq-env.conf.j2')
-          ~ rabbitmq_erlang_cookie ~ environment_releases['rabbitmq-server'] | default('') ~ environment_releases['erlang'] | default('')
+          ~ rabbitmq_cookie ~ environment_releases['rabbitmq-server'] | default('') ~ environment_releases['erlang'] | default('')
           ~ (tls_fingerprints | default({})).server | default(''))
          | hash('sha256') }}

@@ -3,24 +3,25 @@
   canopsis_rabbitmq:
     url: "http://127.0.0.1:{{ rabbitmq_management_port }}"
     vhost: "{{ rabbitmq_vhost }}"
-    admin_password: "{{ rabbitmq_admin_password }}"
-    seed_password: "{{ ('seed' ~ rabbitmq_erlang_cookie) | hash('sha256') }}"
+    admin_password: "{{ ('rabbitmq_admin_password' | canopsis_in_use).value }}"
+    admin_other_password: "{{ ('rabbitmq_admin_password' | canopsis_in_use).other }}"
+    seed_password: "{{ ('seed' ~ ('rabbitmq_erlang_cookie' | canopsis_in_use).value) | hash('sha256') }}"
     control: "{{ rabbitmq_prefix }}/bin/rabbitmqctl"
     ha_mode: "{{ rabbitmq_ha_mode }}"
     nodes: "{{ rabbitmq_nodes | length }}"
     policies: "{{ rabbitmq_policies }}"
-    users:
+    users: "{{ rabbitmq_services | canopsis_accounts('rabbitmq') }}"
+    absent: "{{ ['guest'] + rabbitmq_services | map(attribute='name') | canopsis_spare_accounts }}"
+  vars:
+    rabbitmq_services:
       - name: engines
-        password: "{{ rabbitmq_engines_password }}"
         configure: ^(canopsis\.|Engine_).*
         write: ^(canopsis\.|Engine_|amq\.default).*
         read: ^(canopsis\.|Engine_|amq\.topic).*
       - name: webserver
-        password: "{{ rabbitmq_webserver_password }}"
         # The doors of the chain alone, as DOORS in canopsis/transport/topology.py: never a queue behind the cleaner.
         write: ^(canopsis\.events|amq\.topic)$
       - name: collectd
-        password: "{{ rabbitmq_collectd_password }}"
         write: ^amq\.topic$
   run_once: true
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])

@@ -7,6 +7,7 @@ tls_days: 397
 tls_ca_days: 3650
 tls_renewal_days: 30
 tls_renew: false
+tls_renew_before: 0
 tls_ca_step: ""
 tls_ca_file: ""
 tls_certificate: ""

@@ -11,6 +11,7 @@ argument_specs:
       tls_ca_days: {type: int, description: "Validity of the certificate authority (CA), in days."}
       tls_renewal_days: {type: int, description: "Renew a certificate this many days before it expires."}
       tls_renew: {type: bool, description: "Renew every certificate in this run; pass it with -e."}
+      tls_renew_before: {type: int, description: "Renew certificates made before this Unix time; rotate-secrets sets it."}
       tls_ca_step: {type: str, choices: ["", trust, sign, retire], description: "The step of a CA rotation; pass it with -e."}
       tls_ca_file: {type: str, description: "File on the controller with the CAs of your own certificates; empty: generate a CA."}
       tls_certificate:

@@ -7,6 +7,7 @@
     ca_days: "{{ tls_ca_days }}"
     renewal_days: "{{ tls_renewal_days }}"
     renew: "{{ tls_renew }}"
+    renew_before: "{{ tls_renew_before }}"
     blank: >-
       {{ groups['canopsis'] | map('extract', hostvars) | selectattr('tls_blank', 'defined') | selectattr('tls_blank')
          | map(attribute='inventory_hostname') | list }}

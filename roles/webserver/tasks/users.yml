@@ -4,8 +4,9 @@
     prefix: "{{ webserver_prefix }}"
     name: "{{ webserver_admin_name }}"
     role: admin
-    login_password: "{{ webserver_admin_login_password }}"
-    authkey: "{{ webserver_admin_authkey }}"
+    login_password: "{{ ('webserver_admin_login_password' | canopsis_in_use).value }}"
+    authkey: "{{ ('webserver_admin_authkey' | canopsis_in_use).value }}"
+    previous_authkey: "{{ ('webserver_admin_authkey' | canopsis_in_use).too }}"
     service: webserver
   vars:
     ansible_python_interpreter: "{{ webserver_prefix }}/opt/canopsis/current/bin/python"
@@ -18,8 +19,11 @@
     name: "{{ webserver_commands_name }}"
     role: operator
     authkey: "{{ webserver_commands_authkey }}"
+    previous_authkey: "{{ ('commands' ~ webserver_key.too) | hash('sha256') if webserver_key.too and webserver_derived else '' }}"
     service: webserver
   vars:
+    webserver_key: "{{ 'webserver_admin_authkey' | canopsis_in_use }}"
+    webserver_derived: "{{ webserver_commands_authkey == ('commands' ~ webserver_key.value) | hash('sha256') }}"
     ansible_python_interpreter: "{{ webserver_prefix }}/opt/canopsis/current/bin/python"
   run_once: true
   when:

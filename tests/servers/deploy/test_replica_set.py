@@ -367,3 +367,13 @@ def test_a_refused_login_is_not_an_unreachable_member(site):
     assert (seen.reachable, seen.holds, seen.writable) == (True, False, True)
     spoken.close()
     assert wait.until(lambda: login_refused(ValueError("x: Authentication failed., code 18")), 1.0)
+
+
+def test_a_rotation_changes_the_administrator_and_deletes_the_second_account(site):
+    site.grow(1)
+    site.run()
+    site.admin = CHANGED
+    given = {"admin_other_password": PASSWORD, "absent": ["engines", "webserver"]}
+    assert site.run(check_mode=True, **given) == site.run(**given) == ["set password of user admin"]
+    assert site.run(users=[], absent=["engines", "nobody"]) == ["delete user engines"]
+    assert site.run(users=[], absent=["engines"]) == []

@@ -155,6 +155,14 @@ def test_renewal_when_asked_for(make):
     assert make(renew=True)["certificates"] != first["certificates"]
 
 
+def test_a_rotation_that_is_asked_twice_renews_once(make):
+    first, hour = make(), timedelta(hours=1)
+    since = int((datetime.now(UTC) + hour).timestamp())
+    renewed = make(later=hour, renew_before=since)
+    assert not set(renewed["certificates"].values()) & set(first["certificates"].values())
+    assert not make(later=2 * hour, renew_before=since)["changed"]
+
+
 def test_a_rebuilt_host_gets_another(make, folder):
     make()
     before = texts(folder)

@@ -26,6 +26,7 @@ EXPECTED = {
     "rabbitmq_cluster",
     "user",
     "config",
+    "cookie",
     "source",
     "kernel",
     "smoke",

@@ -72,6 +72,10 @@ def test_users(present, says):
     assert [r.says for r in plan_users(present, [WANTED], ["guest"])] == says
 
 
+def test_a_user_that_is_wanted_is_not_deleted():
+    assert plan_users([user("engines", "right")], [WANTED], ["engines"]) == []
+
+
 def test_no_request_says_a_password():
     for request in plan_users([user("engines", "wrong")], [WANTED], []):
         assert "right" not in request.says + request.path

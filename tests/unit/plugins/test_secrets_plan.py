@@ -115,3 +115,12 @@ def test_values_differ_from_each_other_and_between_sites(module_of, tmp_path):
         module_of("canopsis_secrets").run(Module(tmp_path / site))
         values += parse((tmp_path / site).read_text()).values()
     assert len(set(values)) == 2 * len(NAMES)
+
+
+def test_previous_values_are_a_block_that_ansible_reads_as_one_variable():
+    secrets = {"a": "new", "rotate_previous.a": "old", "z": "other"}
+    assert yaml.safe_load(render(secrets)) == {"a": "new", "z": "other", "rotate_previous": {"a": "old"}}
+    assert parse(render(secrets)) == secrets
+    assert parse('rotate_previous:\n  a: "old"\nz: "other"\n') == {"rotate_previous.a": "old", "z": "other"}
+    with pytest.raises(ValueError, match="line 2 is refused"):
+        parse('z: "other"\n  a: "old"\n')

@@ -1,0 +1,18 @@
+---
+canopsis:
+  vars:
+    canopsis_tls: true
+  children:
+    mongodb:
+      hosts: &hosts
+        site1:
+        site2:
+        site3:
+    rabbitmq:
+      hosts: *hosts
+    engines:
+      hosts: *hosts
+    webserver:
+      hosts: *hosts
+    collectd:
+      hosts: *hosts

@@ -1,0 +1,55 @@
+---
+- name: Refuse a part of the site
+  ansible.builtin.assert:
+    that: rotate_missing | length == 0
+    quiet: true
+    fail_msg: >-
+      Nothing was changed: a rotation needs every host, and {{ rotate_missing | join(', ') }} is left out or not deployed.
+      Run site.yml first, and this without --limit.
+  vars:
+    # A run that goes on may find a blank host in the place of a lost one.
+    rotate_missing: >-
+      {{ groups['canopsis'] | difference(ansible_play_hosts if rotate_state.record.step else
+           ansible_play_hosts | map('extract', hostvars) | selectattr('ansible_facts.canopsis_host.deployed')
+           | map(attribute='inventory_hostname')) }}
+  run_once: true
+
+- name: Plan the rotation
+  ansible.builtin.set_fact:
+    rotate_plan: "{{ rotate_state | canopsis_rotation_plan(rotate_which) }}"
+  vars:
+    rotate_tls: "{{ canopsis_tls | default(false) | bool }}"
+  run_once: true
+
+- name: Refuse what cannot be rotated
+  ansible.builtin.assert:
+    that: rotate_plan.refusal == ''
+    quiet: true
+    fail_msg: "Nothing was changed: {{ rotate_plan.refusal }}."
+  run_once: true
+
+- name: Refuse secrets without a new value
+  ansible.builtin.assert:
+    that: rotate_plan.lacking | length == 0 or rotate_until == 'plan'
+    quiet: true
+    fail_msg: >-
+      Nothing was changed: rotate_previous has none of {{ rotate_plan.lacking | join(', ') }}. Put the present values there and give the
+      secrets new ones, or let canopsis-deploy rotate-secrets do both.
+  run_once: true
+
+# A dry run cannot show a step that builds on one it has not done.
+- name: Choose the steps of this run
+  ansible.builtin.set_fact:
+    rotate_steps: "{{ [] if ansible_check_mode else rotate_plan.steps | select('in', rotate_order[: rotate_last | int]) | list }}"
+  vars:
+    rotate_order: [trust, sign, retire]
+    rotate_last: "{{ (['plan'] + rotate_order).index(rotate_until) }}"
+  run_once: true
+
+- name: Show the plan
+  ansible.builtin.debug:
+    msg: >-
+      {{ 'The rotation is finished: take rotate_previous out of the inventory.' if not rotate_plan.steps
+         else 'Rotates ' ~ rotate_plan.parts | join(', ') ~ '. Steps left: ' ~ rotate_plan.steps | join(', ')
+              ~ '. If a host fails, the run stops and the site goes on: bring the host back, then run the same command again.' }}
+  run_once: true

@@ -1,0 +1,68 @@
+---
+- name: Look for the record of rotations
+  ansible.builtin.stat:
+    path: "{{ rotate_prefix }}/etc/rotation.json"
+    get_checksum: false
+    get_mime: false
+  register: rotate_there
+  vars:
+    # Nothing of the site need be there yet, its user neither.
+    ansible_become: false
+
+- name: Read the record of rotations
+  ansible.builtin.slurp:
+    src: "{{ rotate_prefix }}/etc/rotation.json"
+  register: rotate_read
+  when: rotate_there.stat.exists
+
+- name: Compare the records with the inventory
+  ansible.builtin.set_fact:
+    rotate_seen: "{{ ansible_play_hosts | canopsis_rotation_state(hostvars) }}"
+  run_once: true
+
+- name: Refuse secrets that do not fit the rotation
+  ansible.builtin.assert:
+    that: rotate_seen.refusal == ''
+    quiet: true
+    fail_msg: "Nothing was changed: {{ rotate_seen.refusal }}."
+  run_once: true
+
+- name: Remember how far the rotation has come
+  ansible.builtin.set_fact:
+    rotate_state: "{{ rotate_seen.state }}"
+  run_once: true
+
+# A host that is left out may have the newest record, or a cookie that the others are about to give up.
+- name: Refuse a part of the hosts during a rotation
+  ansible.builtin.assert:
+    that: rotate_left_out | length == 0
+    quiet: true
+    fail_msg: >-
+      Nothing was changed: secrets have two values, and this run leaves out {{ rotate_left_out | join(', ') }}. Run it without --limit
+      until the rotation is finished and rotate_previous is gone. Replace or remove a host that is lost for good.
+  vars:
+    rotate_left_out: "{{ groups['canopsis'] | difference(ansible_play_hosts) }}"
+  run_once: true
+  when: rotate_state.record.step | length > 0 or rotate_state.waiting | length > 0
+
+# With another key the first member that restarts would not be let in again.
+- name: Check the previous key
+  when: "'mongodb_keyfile' in rotate_state.waiting"
+  block:
+    - name: Look at the key of the member
+      ansible.builtin.stat:
+        path: "{{ rotate_prefix }}/etc/mongodb.key"
+      register: rotate_key
+      no_log: true
+      when: "'mongodb' in group_names and ansible_facts['canopsis_host']['deployed'] | default(true)"
+
+    - name: Refuse a previous key that the member does not have
+      ansible.builtin.assert:
+        that: rotate_key.stat.checksum == rotate_old_key | hash('sha1')
+        quiet: true
+        fail_msg: >-
+          Nothing was changed: mongodb_keyfile in rotate_previous is not the key that {{ inventory_hostname }} has.
+          Give the content of {{ rotate_prefix }}/etc/mongodb.key there.
+      vars:
+        rotate_old_key: "{{ ('mongodb_keyfile' | canopsis_in_use).value | trim }}\n"
+      when: rotate_key.stat.exists | default(false)

@@ -1,0 +1,151 @@
+"""A rotation of secrets: its steps, what holds in each, and what is refused."""
+
+from __future__ import annotations
+
+import itertools
+from dataclasses import asdict
+
+import pytest
+from ansible.module_utils import canopsis_rotation as rotation
+from ansible.module_utils.canopsis_rotation import Record, State
+from ansible.module_utils.canopsis_secrets import SECRETS, names_for
+
+KEY, PASSWORD = "mongodb_keyfile", "mongodb_engines_password"
+NEW = {KEY: "new key", PASSWORD: "new password"}
+OLD = {KEY: "old key", PASSWORD: "old password"}
+PARTS = ["database", "keyfile"]
+TIERS = ("mongodb", "rabbitmq", "webserver")
+
+
+def states() -> list[State]:
+    """Return the site before the rotation, in each step, and after it."""
+    found = [rotation.observe([], NEW, OLD)]
+    for step in (*rotation.STEPS, ""):
+        found.append(rotation.advance(found[-1], PARTS, step, 1000.0 * len(found)))
+    return found
+
+
+WAITING, TRUST, SIGN, RETIRE, DONE = states()
+
+
+def test_every_secret_of_a_site_is_in_one_part():
+    assert sorted(rotation.NAMES) == sorted(names_for(SECRETS))
+
+
+def test_the_record_holds_no_value_and_keeps_its_beginning():
+    assert not [value for value in (*NEW.values(), *OLD.values()) if value in str(asdict(SIGN))]
+    assert [state.record.since for state in (TRUST, SIGN, RETIRE)] == [1000] * 3
+    assert State.of(asdict(SIGN)) == SIGN
+
+
+def test_the_newest_record_counts_wherever_it_is():
+    for records in itertools.permutations([TRUST.record, SIGN.record, Record()]):
+        assert rotation.observe(records, NEW, OLD) == SIGN
+
+
+def test_a_step_that_is_repeated_changes_no_record():
+    assert rotation.advance(SIGN, PARTS, "sign", 9999.0) == SIGN
+
+
+def test_members_of_neighbouring_steps_have_a_key_in_common():
+    uses = [rotation.use(KEY, "new", "old", state) for state in states()]
+    keys = [{use.value, use.too} - {""} for use in uses]
+    assert keys == [{"old"}, {"old", "new"}, {"old", "new"}, {"new"}, {"new"}]
+
+
+def test_a_service_can_log_in_while_the_accounts_are_a_step_ahead():
+    accounts: dict[str, str] = {}
+    logins = [("", "old")]
+    for state in states():
+        use = rotation.use(PASSWORD, "new", "old", state)
+        accounts = {"": accounts.get("", "")} | dict.fromkeys(use.accounts, use.value)
+        logins.append((use.suffix, use.value))
+        assert [accounts.get(suffix) for suffix, _ in logins[-2:]] == [password for _, password in logins[-2:]]
+    assert accounts == {"": "new"}
+
+
+def test_a_playbook_that_has_not_read_the_record_may_try_both():
+    use = rotation.use("mongodb_admin_password", "new", "old", None)
+    assert (use.value, use.other) == ("new", "old")
+
+
+@pytest.mark.parametrize(
+    ("which", "steps"),
+    [
+        (["all"], ["trust", "sign", "retire"]),
+        (["keyfile"], ["trust", "retire"]),
+        (["cookie", " certificates"], ["trust"]),
+        (["api", "authority"], ["trust", "sign", "retire"]),
+    ],
+)
+def test_only_the_steps_that_change_something_are_taken(which, steps):
+    assert rotation.plan(State(), rotation.chosen(which, {})).steps == steps
+
+
+def test_all_is_what_the_site_has():
+    absent = rotation.absent_parts(["rabbitmq", "webserver"], tls=False, own_certificates=False)
+    assert rotation.chosen(["all"], absent) == ["broker", "cookie", "api"]
+
+
+@pytest.mark.parametrize(
+    ("which", "absent", "says"),
+    [
+        ("cooky", {}, "which names cooky; allowed: all, or some of database,"),
+        ("keyfile", rotation.absent_parts([], True, False), "the group mongodb has no host"),
+        ("authority", rotation.absent_parts(TIERS, False, False), "canopsis_tls is off"),
+        ("certificates", rotation.absent_parts(TIERS, True, True), "your own certificates"),
+    ],
+)
+def test_what_the_site_has_not_is_refused(which, absent, says):
+    with pytest.raises(ValueError, match=says):
+        rotation.chosen([which], absent)
+
+
+def test_only_parts_without_any_previous_value_lack_one():
+    assert rotation.plan(WAITING, []) == rotation.Plan(PARTS, list(rotation.STEPS), [])
+    assert rotation.plan(WAITING, [*PARTS, "cookie"]).lacking == ["rabbitmq_erlang_cookie"]
+
+
+@pytest.mark.parametrize("asked", [[], PARTS])
+def test_a_run_goes_on_at_the_recorded_step_and_ends_once(asked):
+    assert rotation.plan(SIGN, asked) == rotation.Plan(PARTS, ["sign", "retire"], [])
+    assert rotation.plan(rotation.observe([DONE.record], NEW, OLD), asked) == rotation.Plan()
+
+
+def test_a_previous_value_that_was_left_behind_does_not_come_back():
+    state = rotation.observe(
+        [DONE.record], NEW | {"rabbitmq_erlang_cookie": "b"}, OLD | {"rabbitmq_erlang_cookie": "a"}
+    )
+    assert rotation.plan(state, []).parts == ["cookie"]
+    assert rotation.use(KEY, "new", "old", state).value == "new"
+
+
+@pytest.mark.parametrize(
+    ("state", "asked", "says"),
+    [
+        (State(), [], "name what to rotate"),
+        (SIGN, ["api"], "database,keyfile is under way"),
+        (WAITING, ["database"], "secrets of keyfile have a previous value"),
+        (DONE, ["authority"], "still that of the last rotation"),
+    ],
+)
+def test_another_rotation_than_the_prepared_one_is_refused(state, asked, says):
+    with pytest.raises(ValueError, match=says):
+        rotation.plan(state, asked)
+
+
+@pytest.mark.parametrize(
+    ("record", "new", "old", "says"),
+    [
+        (Record(), NEW, {"keyfile": "x"}, "names keyfile; allowed: mongodb_keyfile"),
+        (Record(), NEW, {KEY: NEW[KEY]}, "mongodb_keyfile a new one"),
+        (Record(), NEW, {KEY: None}, "needs the text"),
+        (SIGN.record, NEW, {}, "began with other values"),
+        (SIGN.record, NEW | {KEY: "third key"}, OLD, "other values of mongodb_keyfile:"),
+        (DONE.record, NEW | {KEY: "third key"}, OLD, "retired already"),
+    ],
+)
+def test_values_that_do_not_fit_are_refused_without_being_shown(record, new, old, says):
+    with pytest.raises(ValueError, match=says) as refused:
+        rotation.observe([record], new, old)
+    assert not [value for value in (*new.values(), *OLD.values()) if value in str(refused.value)]
