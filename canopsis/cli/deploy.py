@@ -7,6 +7,7 @@ import difflib
 import os
 import sys
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import NoReturn
 
@@ -14,7 +15,9 @@ from canopsis.cli.common import DONE, NOT_DONE, USAGE, command, complain, murmur
 from canopsis.deploy.folder import MAKES_ITS_OWN, VARIABLES, init, logs_in_as
 from canopsis.deploy.home import Site, find_home
 from canopsis.deploy.playbooks import Call, Playbook, call, playbooks
-from canopsis.deploy.secrets import Report, Secrets
+from canopsis.deploy.rotation import PLANNING, Rotation
+from canopsis.deploy.rotation import VERB as ROTATE
+from canopsis.deploy.secrets import Report, Secrets, file_of
 from canopsis.deploy.vault import Vault
 
 INIT_EXAMPLES = """
@@ -32,6 +35,7 @@ canopsis-deploy secrets init                    generate missing secrets, keep e
 canopsis-deploy secrets check                   list missing or unknown secrets; exit code 1 if there are any
 canopsis-deploy secrets init --vault-password-file ~/.canopsis-vault
 """
+_ONLY_LOOKS = frozenset({"--syntax-check", "--list-hosts", "--list-tasks", "--list-tags", "--version"})
 _USAGE = "usage: canopsis-deploy VERB [ARGUMENT…]      canopsis-deploy VERB --help shows details"
 
 
@@ -91,9 +95,24 @@ def _play(playbook: Playbook, arguments: Sequence[str]) -> int:
         return DONE
     site = Site.find(Path.cwd())
     site.check(find_home())
+    if playbook.verb == ROTATE and not _ONLY_LOOKS.intersection(arguments):
+        return _rotate(site, playbook, arguments)
     made = call(site, playbook, arguments)
     murmur(str(made))
     return become(made, site.environ())
+
+
+def _rotate(site: Site, playbook: Playbook, arguments: Sequence[str]) -> int:
+    """Run the playbook between the making of new secrets and the forgetting of the old."""
+    parse = argparse.ArgumentParser(prog=f"canopsis-deploy {ROTATE}", add_help=False, allow_abbrev=False)
+    _add_inventory_and_vault(parse)
+    parse.add_argument("--check", "-C", action="store_true")
+    args, _ = parse.parse_known_args(arguments)
+    file = file_of(args.inventory or site.inventory())
+    made = call(site, playbook, arguments)
+    murmur(str(made))
+    planning = call(site, replace(playbook, path=find_home() / PLANNING), arguments)
+    return Rotation(find_home(), _vault(site, args), file, planning, made, murmur).run(check=args.check)
 
 
 def become(made: Call, environ: Mapping[str, str]) -> NoReturn:
@@ -133,9 +152,7 @@ def _init(argv: Sequence[str]) -> int:
 def _secrets(argv: Sequence[str]) -> int:
     args = _parse_secrets(argv)
     site, home = Site.find(Path.cwd()), find_home()
-    options = [word for name in args.vault_id for word in ("--vault-id", name)]
-    options += [word for name in args.vault_password_file for word in ("--vault-password-file", name)]
-    secrets = Secrets(home, Vault(site, tuple(options)), args.inventory or site.inventory())
+    secrets = Secrets(home, _vault(site, args), args.inventory or site.inventory())
     return _check(secrets, as_json=args.json) if args.verb == "check" else _make(secrets, as_json=args.json)
 
 
@@ -143,13 +160,22 @@ def _parse_secrets(argv: Sequence[str]) -> argparse.Namespace:
     about = "Generate or check the secrets of the site in the current folder."
     parse = parser("canopsis-deploy secrets", about, SECRETS_EXAMPLES)
     parse.add_argument("verb", choices=("init", "check"), help="generate missing secrets, or list problems")
-    parse.add_argument("--inventory", "-i", type=Path, metavar="PATH", help="default: the inventory in ansible.cfg")
-    parse.add_argument("--vault-id", action="append", default=[], metavar="ID", help="as for ansible-vault")
-    parse.add_argument(
-        "--vault-password-file", action="append", default=[], metavar="FILE", help="as for ansible-vault"
-    )
+    _add_inventory_and_vault(parse)
     parse.add_argument("--json", action="store_true", help="print JSON")
     return parse.parse_args(argv)
+
+
+def _add_inventory_and_vault(parse: argparse.ArgumentParser) -> None:
+    parse.add_argument("--inventory", "-i", type=Path, metavar="PATH", help="default: the inventory in ansible.cfg")
+    parse.add_argument("--vault-id", action="append", default=[], metavar="ID", help="as for ansible-vault")
+    names = ("--vault-password-file", "--vault-pass-file")
+    parse.add_argument(*names, action="append", default=[], metavar="FILE", help="as for ansible-vault")
+
+
+def _vault(site: Site, args: argparse.Namespace) -> Vault:
+    options = [word for name in args.vault_id for word in ("--vault-id", name)]
+    options += [word for name in args.vault_password_file for word in ("--vault-password-file", name)]
+    return Vault(site, tuple(options))
 
 
 def _make(secrets: Secrets, *, as_json: bool) -> int:

@@ -24,6 +24,7 @@ class Planner(Protocol):
     """``plugins/module_utils/canopsis_secrets.py``, which Ansible's own module uses too."""
 
     def needed(self, groups: Iterable[str], amqp_url: str, mongodb_url: str) -> dict[str, str]: ...
+    def digest(self, name: str, *values: str) -> str: ...
     def parse(self, text: str) -> dict[str, str]: ...
     def render(self, secrets: Mapping[str, str]) -> str: ...
     def complete(
@@ -131,7 +132,7 @@ class Secrets:
     @property
     def file(self) -> Path:
         """Where ``init`` writes them."""
-        return (self.path if self.path.is_dir() else self.path.parent) / SECRETS
+        return file_of(self.path)
 
     def check(self) -> Report:
         """Return the report. Raises SiteError when the inventory or the file cannot be read."""
@@ -139,7 +140,9 @@ class Secrets:
         if not inventory.hosts():
             return Report(self.file, is_vaulted(self.file), own=True)
         planner = load_planner(self.home)
-        unknown = sorted(name for name in self._parse(planner) if name not in specs.options)
+        unknown = sorted(
+            name for name in read(planner, self.vault, self.file) if name.partition(".")[0] not in specs.options
+        )
         return Report(self.file, is_vaulted(self.file), missing(planner, specs, inventory), unknown, is_open(self.file))
 
     def init(self) -> list[str]:
@@ -158,7 +161,9 @@ class Secrets:
             raise SiteError(f"{', '.join(foreign)}: cannot be generated; add it to {self.file} first")
         if names:
             wanted = {name: kinds[name] for name in names}
-            self.vault.write(self.file, planner.render(planner.complete(self._parse(planner), wanted, os.urandom)))
+            self.vault.write(
+                self.file, planner.render(planner.complete(read(planner, self.vault, self.file), wanted, os.urandom))
+            )
         elif is_open(self.file):
             self.file.chmod(MODE)
         return names
@@ -168,11 +173,18 @@ class Secrets:
             raise InputError("--inventory", str(self.path), "an inventory: a file, or a folder with hosts.yml")
         return Inventory.read(self.vault, self.path)
 
-    def _parse(self, planner: Planner) -> dict[str, str]:
-        try:
-            return planner.parse(self.vault.read(self.file))
-        except ValueError as error:
-            raise SiteError(f"{self.file}: {error}") from error
+
+def file_of(inventory: Path) -> Path:
+    """Return the file of secrets that belongs to an inventory."""
+    return (inventory if inventory.is_dir() else inventory.parent) / SECRETS
+
+
+def read(planner: Planner, vault: Vault, file: Path) -> dict[str, str]:
+    """Return the secrets in ``file`` by name. Raises SiteError."""
+    try:
+        return planner.parse(vault.read(file))
+    except ValueError as error:
+        raise SiteError(f"{file}: {error}") from error
 
 
 def missing(planner: Planner, specs: Specs, inventory: Inventory) -> dict[str, list[str]]:
