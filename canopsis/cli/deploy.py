@@ -106,13 +106,12 @@ def _rotate(site: Site, playbook: Playbook, arguments: Sequence[str]) -> int:
     """Run the playbook between the making of new secrets and the forgetting of the old."""
     parse = argparse.ArgumentParser(prog=f"canopsis-deploy {ROTATE}", add_help=False, allow_abbrev=False)
     _add_inventory_and_vault(parse)
-    parse.add_argument("--check", "-C", action="store_true")
     args, _ = parse.parse_known_args(arguments)
     file = file_of(args.inventory or site.inventory())
     made = call(site, playbook, arguments)
     murmur(str(made))
     planning = call(site, replace(playbook, path=find_home() / PLANNING), arguments)
-    return Rotation(find_home(), _vault(site, args), file, planning, made, murmur).run(check=args.check)
+    return Rotation(find_home(), _vault(site, args), file, planning, made, murmur).run()
 
 
 def become(made: Call, environ: Mapping[str, str]) -> NoReturn:

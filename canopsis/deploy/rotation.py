@@ -35,6 +35,7 @@ class Report:
     lacking: Mapping[str, str]
     left: list[str]
     file: str
+    dry: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,11 +49,11 @@ class Rotation:
     call: Call
     say: Callable[[str], None]
 
-    def run(self, *, check: bool) -> int:
-        """Do it, or with ``check`` only plan it; return the exit code of Ansible. Raises SiteError."""
+    def run(self) -> int:
+        """Do it, or in a dry run only plan it; return the exit code of Ansible. Raises SiteError."""
         with _alone(self.vault.site.config):
             code, plan = self._play(self.planning, {"rotate_until": "plan"})
-            if plan is None or check:
+            if plan is None or plan.dry:
                 return code
             file = Path(plan.file or self.file)
             self._make(file, plan.lacking)

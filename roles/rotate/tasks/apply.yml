@@ -2,7 +2,7 @@
 - name: Write the report
   ansible.builtin.copy:
     dest: "{{ rotate_report }}"
-    content: "{{ {'lacking': rotate_plan.lacking, 'left': rotate_left, 'file': rotate_file} | to_json }}"
+    content: "{{ {'lacking': rotate_plan.lacking, 'left': rotate_left, 'file': rotate_file, 'dry': ansible_check_mode} | to_json }}"
     mode: "0600"
   delegate_to: localhost
   run_once: true

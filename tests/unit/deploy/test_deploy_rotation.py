@@ -44,10 +44,10 @@ def vault(file: Path, *options: str) -> Vault:
     return Vault(Site(file.with_name("ansible.cfg")), options)
 
 
-def rotate(file: Path, plan: object, run: object, *options: str, check: bool = False, say=print) -> int:
+def rotate(file: Path, plan: object, run: object, *options: str, say=print) -> int:
     """Run the command with a playbook that reports ``plan``, then ``run``; None is a failure."""
     line = (sys.executable, "-c", PLAYBOOK, json.dumps({"plan": plan, "run": run}))
-    return Rotation(ROOT, vault(file, *options), file, Call(file, line), Call(file, line), say).run(check=check)
+    return Rotation(ROOT, vault(file, *options), file, Call(file, line), Call(file, line), say).run()
 
 
 def test_a_run_that_failed_is_finished_with_the_same_values(file, capsys):
@@ -69,9 +69,9 @@ def test_a_run_that_stops_as_asked_keeps_both_values(file, capsys):
     assert "rotate_previous" not in file.read_text()
 
 
-@pytest.mark.parametrize(("plan", "check", "code"), [(None, False, 4), (BEGIN, True, 0)], ids=["refused", "check"])
-def test_no_value_is_made_for_a_plan_alone(file, plan, check, code):
-    assert rotate(file, plan, END, check=check) == code
+@pytest.mark.parametrize(("plan", "code"), [(None, 4), (BEGIN | {"dry": True}, 0)], ids=["refused", "check"])
+def test_no_value_is_made_for_a_plan_alone(file, plan, code):
+    assert rotate(file, plan, END) == code
     assert PLANNER.parse(file.read_text()) == BEFORE
 
 
@@ -89,7 +89,7 @@ def test_a_file_of_the_operators_own_is_left_alone(file):
 
 def test_a_second_command_is_refused_meanwhile(file):
     with pytest.raises(SiteError, match="another rotate-secrets runs"):
-        rotate(file, BEGIN, END, say=lambda _: rotate(file, GO_ON, END, check=True))
+        rotate(file, BEGIN, END, say=lambda _: rotate(file, GO_ON, END))
 
 
 def test_an_encrypted_file_stays_encrypted(file):
