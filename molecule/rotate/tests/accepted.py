@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import ssl
 import subprocess
 import sys
@@ -41,8 +42,9 @@ def broker(user: str, password: str) -> bool:
 
 def node(cookie: str) -> bool:
     """Return whether the broker's node answers to the cookie."""
-    command = [f"{PREFIX}/bin/rabbitmqctl", "--erlang-cookie", cookie, "eval", "node()."]
-    return subprocess.run(command, capture_output=True, check=False).returncode == 0
+    command = [f"{PREFIX}/bin/rabbitmqctl", "eval", "node()."]
+    environment = os.environ | {"RABBITMQ_ERLANG_COOKIE": cookie}
+    return subprocess.run(command, env=environment, capture_output=True, check=False).returncode == 0
 
 
 def api(path: str, headers: dict[str, str], body: object = None) -> bool:
