@@ -142,33 +142,35 @@ def trust() -> dict[str, str]:
     return {folder: folder for folder in folders if Path(folder).exists()}
 
 
-def pins() -> str:
+def pins(checkout: Path) -> str:
     """Return what changes with anything that says what is in a bundle."""
-    files = [path for path in sorted((ROOT / "packages").rglob("*")) if path.is_file()]
-    files += [ROOT / "requirements" / f"{name}.txt" for name in ("build", "deploy", "runtime")]
+    files = [path for path in sorted((checkout / "packages").rglob("*")) if path.is_file()]
+    files += [checkout / "requirements" / f"{name}.txt" for name in ("build", "deploy", "runtime")]
     return hashlib.sha256(b"".join(path.read_bytes() for path in files)).hexdigest()[:12]
 
 
-def make_bundle(engine: str, image: str, release: str) -> Path:
-    """Return the bundle of packages for ``release``, fetched in a container of the image whenever their pins change."""
-    bundle = Path(os.environ.get("CANOPSIS_TEST_BUNDLE") or CACHE / f"bundle-{release}-{pins()}.tar")
+def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, packages: Sequence[str] = ()) -> Path:
+    """Return the bundle of ``packages``, or the usual ones, for ``release``.
+
+    They are fetched in a container of the image whenever their pins change.
+    """
+    kind = ".".join([release, *([checkout.name] if checkout != ROOT else []), *packages])
+    given = os.environ.get("CANOPSIS_TEST_BUNDLE") if kind == release else ""
+    bundle = Path(given or CACHE / f"bundle-{kind}-{pins(checkout)}.tar")
     if bundle.exists():
         return bundle
     CACHE.mkdir(parents=True, exist_ok=True)
-    for older in CACHE.glob(f"bundle-{release}*.tar"):
+    for older in CACHE.glob(f"bundle-{kind}-*.tar"):
         older.unlink()
     settings = pip_settings() | {name: value for name, value in os.environ.items() if name.startswith("SSL_")}
     mounts = {path: path for path in paths_of(settings.values()) if not path.startswith("/etc/ssl/certs")} | trust()
     command = [engine, "run", "--rm", "--network", "host"]
     command += [word for path in mounts for word in ("--volume", f"{path}:{path}:ro")]
-    command += ["--volume", f"{ROOT}:/source:ro", "--volume", f"{CACHE}:/out"]
+    command += ["--volume", f"{checkout}:/source:ro", "--volume", f"{CACHE}:/out"]
     command += [word for name, value in settings.items() for word in ("--env", f"{name}={value}")]
-    script = (
-        "/source/build-install.sh fetch --prefix /srv/prefix --quiet &&"
-        f" /source/build-install.sh bundle --prefix /srv/prefix --output /out/making-{release}.tar"
-    )
-    run([*command, image, "/bin/sh", "-c", script])
-    (CACHE / f"making-{release}.tar").rename(bundle)
+    options = ["--prefix", "/srv/prefix", "--output", f"/out/making-{kind}.tar"]
+    run([*command, image, "/source/build-install.sh", "bundle", *packages, *options])
+    (CACHE / f"making-{kind}.tar").rename(bundle)
     return bundle
 
 
@@ -257,6 +259,8 @@ def connection(port: int, bundle: Path | None) -> dict[str, Any]:
         "ansible_port": port,
         "ansible_user": "root",
         "ansible_ssh_private_key_file": str(find_key()),
+        # As in ansible.cfg, without compression: that takes half a minute for each copy of the bundle.
+        "ansible_ssh_args": "-o ControlMaster=auto -o ControlPersist=60s -o ServerAliveInterval=10",
         "ansible_ssh_common_args": " ".join(SSH_OPTIONS[:3]),
     }
     return variables | ({"canopsis_bundle": str(bundle)} if bundle else {})

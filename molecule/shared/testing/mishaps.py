@@ -20,7 +20,7 @@ sys.path.insert(0, str(ROOT / "molecule/shared"))
 import hosts as making
 
 INTO_THE_TASK = 0.7
-"""Seconds between a task's heading and the mishap: by then its module works on the host."""
+"""Seconds until the mishap. A heading comes with its task's first result: by then the next one works on a host."""
 
 
 @dataclass(frozen=True)
@@ -65,10 +65,11 @@ def lost(name: str, host: Any) -> Iterator[None]:
         switch_on(name, host)
 
 
-def watch(command: list[str], task: int | str, strike: Callable[[int], None]) -> Run:
+def watch(command: list[str], task: int | str, strike: Callable[[int], None], after: str = "") -> Run:
     """Run a command that prints Ansible's tasks, and call ``strike`` with its process id in one of them.
 
-    ``task`` is its number, from 1, or a part of its heading.
+    ``task`` is its number, from 1, or a part of its heading or of the line that says that it is still running.
+    Tasks up to the heading with ``after`` do not count.
     """
     lines, count, struck = [], 0, ""
     how: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "stdin": subprocess.DEVNULL}
@@ -76,7 +77,11 @@ def watch(command: list[str], task: int | str, strike: Callable[[int], None]) ->
     with subprocess.Popen(command, cwd=ROOT, env=environment, text=True, start_new_session=True, **how) as run:
         for line in run.stdout or ():
             lines.append(line)
-            if not line.startswith("TASK [") or struck:
+            slow = isinstance(task, str) and "still running" in line
+            if not (line.startswith("TASK [") or slow) or struck:
+                continue
+            if after:
+                after = "" if after in line else after
                 continue
             count += 1
             if count == task or (isinstance(task, str) and task in line):

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 from site_hosts import AUTHORITIES, ask, eventually
 
@@ -44,7 +45,17 @@ class Posting:
 
     def becomes_visible(self, host: Any, sent: int) -> None:
         """Wait until ``host`` knows each event that was sent, and no more; AssertionError after three minutes."""
-        eventually(lambda: ask(host, f"events?connector={self.run}&limit=0")["total"], sent, 180)
+        eventually(lambda: self._count(host), sent, 180)
+
+    def _count(self, host: Any) -> int:
+        """The API counts for a second, and says where to go on."""
+        count, after = 0, ""
+        while True:
+            page = ask(host, f"events?connector={self.run}&limit=0{after}")
+            count += page["total"]
+            if not page.get("next"):
+                return count
+            after = f"&after={quote(page['next'], safe='')}"
 
     def confirmed_before(self, moment: float) -> set[str]:
         """Return the ids of the events that were taken before ``moment``, in seconds since 1970; after ``during``."""

@@ -1,0 +1,40 @@
+"""Earlier releases of Canopsis, and the bundles that an upgrade from them needs."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+import plays
+from mishaps import making
+from site_hosts import ROOT
+
+FIRST = "82a1854"
+"""MongoDB 6.0 and RabbitMQ 3.10."""
+WITH_THE_STEP = ("mongodb-7", "mongodb", "rabbitmq-server", "collectd", "canopsis")
+
+
+def checkout(commit: str) -> Path:
+    """Return a folder with the files of ``commit``."""
+    folder: Path = making.CACHE / commit
+    if not folder.exists():
+        part = folder.with_suffix(".part")
+        part.mkdir(parents=True, exist_ok=True)
+        packed = subprocess.run(["git", "-C", str(ROOT), "archive", commit], capture_output=True, check=True)
+        subprocess.run(["tar", "-x", "-C", str(part)], input=packed.stdout, check=True)
+        part.rename(folder)
+    return folder
+
+
+def bundle(release: str, source: Path = ROOT, packages: tuple[str, ...] = ()) -> tuple[str, str]:
+    """Return the options that give hosts of the Debian ``release`` the packages of ``source``."""
+    engine, images = making.settle_engine([release])
+    return "-e", f"canopsis_bundle={making.make_bundle(engine, images[release], release, source, packages)}"
+
+
+def deploy(commit: str) -> None:
+    """Deploy an earlier release by its own playbooks. Raises AssertionError with their output."""
+    source = checkout(commit)
+    line = plays.command("site.yml", *bundle("bookworm", source))
+    done = subprocess.run(line, cwd=source, env=plays.environment(source), capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
