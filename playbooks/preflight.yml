@@ -25,6 +25,11 @@
     - name: Inspect every host before any is changed
       ansible.builtin.import_role:
         name: preflight
-      # Each step of a rotation is a deployment; the hosts were inspected before the first.
-      when: rotate_plan is not defined
+      when: preflight_passed is not defined
+      tags: [preflight, always]
+
+    # A playbook may import several others, and later hosts are no longer as the inventory left them.
+    - name: Inspect only once in a run
+      ansible.builtin.set_fact:
+        preflight_passed: true
       tags: [preflight, always]

@@ -35,7 +35,7 @@ dead-letters for all queues of its node and never comes back. So queues that tak
 outside have no dead-letter exchange there: what its sender let expire is gone, and what kills its
 reader is put aside by the next one."""
 
-_RENEW = "An earlier release made it; docs/backup-and-upgrade.md, Renew a queue, says how to recreate it safely"
+_RENEW = "An earlier release made it; docs/upgrade.md, Renew a queue, says how to recreate it safely"
 """Not done by itself: RabbitMQ deletes a quorum queue whatever is in it, if-empty and if-unused are
 refused, so a message that comes a moment before would be gone."""
 

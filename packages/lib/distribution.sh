@@ -122,7 +122,7 @@ broker_stays() {
     before=$(installed_of rabbitmq-server)
     [[ $before == 3.* && $before != 3.13.* && -d $PREFIX/var/lib/rabbitmq/mnesia ]] || return 1
     fetch_package
-    VERSION=$(recorded "$(sources_file "$NAME")" version)
+    VERSION=$(recorded "$(sources_file "$CONTROL")" version)
     ((${VERSION%%.*} >= $1))
 }
 

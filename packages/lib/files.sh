@@ -80,9 +80,9 @@ sources_complete() {
 fetch_package() {
     local started sources
     started=$(clock)
-    sources=$(sources_file "$NAME")
+    sources=$(sources_file "$CONTROL")
     if [[ ${FROM_FOLDER:-} ]]; then
-        [[ -r $sources ]] || die "$NAME is not in ${FROM_OPTION}; make a bundle with it: ./build-install.sh bundle $NAME"
+        [[ -r $sources ]] || die "$CONTROL is not in ${FROM_OPTION}; make a bundle with it: ./build-install.sh bundle $CONTROL"
         return 0
     fi
     if [[ ${1:-} != fresh && $(recorded "$sources" recipe) == "$RECIPE" ]] && sources_complete "$sources"; then
@@ -99,7 +99,7 @@ fetch_package() {
 # Read the sources of the package: GIVEN_FILES[name]=sha256, VERSION, INPUTS (one digest of all files).
 read_sources() {
     local sources key sum file
-    sources=$(sources_file "$NAME")
+    sources=$(sources_file "$CONTROL")
     GIVEN_FILES=()
     VERSION=$(recorded "$sources" version)
     while read -r key sum file; do

@@ -19,9 +19,9 @@ known_package() {
     [[ $1 != lib && -r $HERE/packages/$1/control ]] || misuse "no package $1; available: ${ALL_PACKAGES[*]}"
 }
 
-# Read a control file. Its functions replace those of the package before.
+# Read a control file. Its functions replace those of the package before. NAME-7 is another series of the package NAME.
 load_package() {
-    NAME='' VERSION='' REQUIRES='' DESCRIPTION='' IN_PLACE=''
+    CONTROL=$1 NAME='' VERSION='' REQUIRES='' DESCRIPTION='' IN_PLACE=''
     recipe_inputs() { :; }
     # shellcheck disable=SC2329  # a control file may leave it as it is
     fetch()   { :; }
@@ -33,7 +33,7 @@ load_package() {
     stays()   { false; }
     # shellcheck source=/dev/null
     . "$HERE/packages/$1/control"
-    [[ $NAME == "$1" ]] || die "packages/$1/control: NAME is '$NAME', not '$1'"
+    [[ $NAME == "$1" || $NAME == "${1%-[0-9]*}" ]] || die "packages/$1/control: NAME is '$NAME', not '$1'"
 }
 
 # RECIPE: everything that decides what the package becomes, but the fetched files.
@@ -82,7 +82,7 @@ is_current() {
     [[ -r $(files_file "$NAME") ]] && intact "$version" && outside_opt | all_there "$PREFIX" || return 1
     [[ $(recorded "$info" held) != yes ]] || return 0
     [[ $(recorded "$info" recipe) == "$RECIPE" ]] || return 1
-    [[ ! ${FROM_FOLDER:-} || ! -r $(sources_file "$NAME") || $(inputs_of "$(sources_file "$NAME")") == "$(recorded "$info" inputs)" ]]
+    [[ ! ${FROM_FOLDER:-} || ! -r $(sources_file "$CONTROL") || $(inputs_of "$(sources_file "$CONTROL")") == "$(recorded "$info" inputs)" ]]
 }
 
 # Build the loaded package from its fetched files into opt/<name>/<version>, unless it stands there whole.
@@ -197,12 +197,12 @@ check_package() {
 # True when the version in use cannot be followed by this one.
 must_stay() {
     [[ $(installed_of "$NAME") ]] && stays || return 1
-    warn "$NAME stays at $(installed_of "$NAME"): $VERSION cannot use the stored data. See docs/backup-and-upgrade.md"
+    warn "$NAME stays at $(installed_of "$NAME"): $VERSION cannot use the stored data. See docs/upgrade.md"
 }
 
 install_package() {
     load_recipe "$1"
-    hold_package "$1"
+    hold_package "$NAME"
     if is_current || must_stay; then
         say "  current   $NAME $(installed_of "$NAME")"
     else
@@ -217,7 +217,7 @@ install_package() {
 # Build what `install` would put in use, and say so whichever run built it.
 prepare_package() {
     load_recipe "$1"
-    hold_package "$1"
+    hold_package "$NAME"
     if ! must_stay; then
         fetch_package
         build_package
@@ -226,14 +226,24 @@ prepare_package() {
     unlock_folder
 }
 
+# Build the newest there is, even where the stored data is not ready for it: an upgrade plans with these lines.
+offer_package() {
+    load_recipe "$1"
+    hold_package "$NAME"
+    fetch_package fresh
+    build_package
+    say "  offered   $CONTROL $RELEASE"
+    unlock_folder
+}
+
 update_package() {
     load_recipe "$1"
-    hold_package "$1"
+    hold_package "$NAME"
     if must_stay; then
         unlock_folder
         return 0
     fi
-    fetch_package fresh
+    if [[ $FETCHED ]]; then fetch_package; else fetch_package fresh; fi
     build_package
     if [[ $(installed_of "$NAME") == "$RELEASE" && $(installed_of "$NAME" held) != yes ]] && is_current; then
         say "  current   $NAME $RELEASE"
@@ -249,7 +259,7 @@ take_back() {
     local back
     load_package "$1"
     [[ $(installed_of "$NAME") ]] || die "$NAME is not installed"
-    hold_package "$1"
+    hold_package "$NAME"
     back=$(installed_of "$NAME" previous)
     [[ $back ]] || die "$NAME: there is no version before $(installed_of "$NAME"); nothing to roll back"
     activate "$back" yes
@@ -261,7 +271,7 @@ remove_package() {
     load_package "$1"
     list=$(files_file "$NAME")
     if [[ ! -r $list && ! -d $PREFIX/opt/$NAME ]]; then say "  absent    $NAME"; return 0; fi
-    hold_package "$1"
+    hold_package "$NAME"
     for other in "${ALL_PACKAGES[@]}"; do
         [[ " ${REMOVING[*]} " != *" $other "* && " $(installed_of "$other" requires) " == *" $NAME "* ]] &&
             die "$other needs $NAME: remove both, or $other first"

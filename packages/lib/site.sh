@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2153  # VERB is of verbs.sh
 # Without a verb: build the environment, deploy the local site, start it, say where it is. And take it away again.
 
 SITE_USER=canopsis
@@ -10,6 +11,7 @@ readonly OF_A_HOME=(.ansible .bash_history .bash_logout .bashrc .profile .ssh)
 build_site() {
     STARTED=$(clock)
     refuse_foreign_folder
+    [[ $VERB != upgrade || -d $(records) ]] || die "$PREFIX holds no site to upgrade: build one with ./build-install.sh"
     if ((EUID == 0)); then build_site_as_root; return; fi
     read_site
     check_host
@@ -21,12 +23,24 @@ build_site() {
     open_log
     say "Canopsis in $PREFIX, ports from $PORT_BASE (log: ${LOG#"$PREFIX"/})"
     write_site port_base "$PORT_BASE"
+    if [[ $VERB == upgrade ]]; then upgrade_site; return; fi
     if [[ -e $PREFIX/opt/canopsis/current ]]; then look_first; fi
     build_environment install
     play site.yml
     "$CONTROLLER/python" "$HERE/packages/lib/variables.py" "$(variables_file)" "${EXTRA_ARGS[@]}"
     wait_healthy
     show_tour
+}
+
+# The playbook builds and switches each package itself, in the order that the stored data needs.
+upgrade_site() {
+    declare -gA JOB_NAME=() JOB_LOG=() JOB_START=()
+    trap 'stop_jobs; sweep_scratch' EXIT
+    start_job install "controller (ansible-core)" controller
+    await_jobs
+    play playbooks/upgrade.yml
+    sed -n '/^TASK \[upgrade : Show the plan/,/^$/s/^        //p' -- "$LOG"
+    wait_healthy
 }
 
 # A folder with anything else in it would change hands (as root) and be deleted by `remove`.
@@ -250,7 +264,7 @@ build_site_as_root() {
         trap 'as_user rm -rf -- "$(given_files)"' EXIT
         hand_over_files
         as_user env CANOPSIS_PREFIX="$PREFIX" CANOPSIS_PORT_BASE="$PORT_BASE" CANOPSIS_BY_ROOT=yes \
-            "$source/build-install.sh" --prefix "$PREFIX" "${from[@]}" -- "${EXTRA_ARGS[@]}"
+            "$source/build-install.sh" ${VERB:+"$VERB"} --prefix "$PREFIX" "${from[@]}" -- "${EXTRA_ARGS[@]}"
     )
     start_at_boot
 }

@@ -5,12 +5,13 @@
 usage() {
     cat <<'TEXT'
 ./build-install.sh [-- ANSIBLE ARGUMENTS]     build this machine's environment, deploy the local site, start it
+./build-install.sh upgrade [-- ANSIBLE ARGUMENTS]   upgrade the local site's servers too; shows its plan first
 ./build-install.sh remove [--yes] [--keep-data]   remove the whole site
 ./build-install.sh VERB [PACKAGE…] [OPTIONS]
   fetch     download the packages' files into PREFIX/var/cache/packages
-  build     fetch, and build opt/NAME/VERSION without using it yet
+  build     fetch, and build opt/NAME/VERSION without using it yet; --newest asks the sources again
   install   build and use; skips packages that are up to date
-  update    install newer versions; --back rolls back the last update
+  update    install newer versions; --fetched takes those fetched already; --back rolls back the last update
   remove    remove exactly the files that were installed
   list      list the installed packages; --json
   bundle    create one archive of everything fetched, for hosts without a network; --output FILE
@@ -19,11 +20,12 @@ Options
   --from DIR     take the files from a bundle (archive or unpacked folder); needs no network
   --quiet        print errors only
 Packages: mongodb erlang rabbitmq-server collectd-libs collectd canopsis, and controller (ansible-core)
+          mongodb-7 is needed only to upgrade a site that has MongoDB 6.0
 TEXT
 }
 
 parse() {
-    VERB='' NAMES=() PREFIX_OPTION='' FROM_OPTION='' JSON='' BACK='' OUTPUT='' YES='' KEEP_DATA='' EXTRA_ARGS=()
+    VERB='' NAMES=() PREFIX_OPTION='' FROM_OPTION='' JSON='' BACK='' NEWEST='' FETCHED='' OUTPUT='' YES='' KEEP_DATA='' EXTRA_ARGS=()
     while (($#)); do
         case $1 in
             --prefix | --from | --output)
@@ -38,6 +40,8 @@ parse() {
             --prefix=* | --from=* | --output=*) set -- "${1%%=*}" "${1#*=}" "${@:2}"; continue ;;
             --json) JSON=yes ;;
             --back) BACK=yes ;;
+            --newest) NEWEST=yes ;;
+            --fetched) FETCHED=yes ;;
             --yes) YES=yes ;;
             --keep-data) KEEP_DATA=yes ;;
             --quiet) QUIET=yes ;;
@@ -92,9 +96,15 @@ each_package() {
 }
 
 verb_fetch()   { open_prefix; in_order "${NAMES[@]:-${ALL_PACKAGES[@]}}"; each_package fetch_one; }
-verb_build()   { open_prefix; in_order "${NAMES[@]:-${PACKAGES[@]}}"; check_packages; each_package prepare_package; }
 verb_install() { open_prefix; in_order "${NAMES[@]:-${PACKAGES[@]}}"; check_packages; each_package install_package; }
 fetch_one()    { load_recipe "$1"; fetch_package; }
+
+verb_build() {
+    open_prefix
+    in_order "${NAMES[@]:-${PACKAGES[@]}}"
+    check_packages
+    if [[ $NEWEST ]]; then APT_FRESH=wanted; each_package offer_package; else each_package prepare_package; fi
+}
 
 verb_update() {
     open_prefix
@@ -152,12 +162,20 @@ verb_list() {
 or_dash()   { printf '%s' "${1:--}"; }
 print_row() { printf '%-16s %-36s %-36s %s\n' "$1" "$(or_dash "$2")" "$(or_dash "$3")" "$4"; }
 
+# True when the package was made of other sources than those here, or for another Python.
+is_outdated() {
+    [[ $(installed_of "$NAME") ]] || return 1
+    load_recipe "$NAME"
+    [[ $(installed_of "$NAME" recipe) != "$RECIPE" ]]
+}
+
 list_json() {
     local key
     printf '{"name":%s,"installed":%s' "$(json_text "$NAME")" "$([[ $(installed_of "$NAME") ]] && echo true || echo false)"
     for key in version previous installed held; do
         printf ',"%s":%s' "${key/#installed/since}" "$(json_text "$(installed_of "$NAME" "$key")")"
     done
+    printf ',"outdated":%s' "$(is_outdated && echo true || echo false)"
     printf ',"requires":%s,"description":%s}' "$(json_text "$REQUIRES")" "$(json_text "$DESCRIPTION")"
 }
 
@@ -180,10 +198,10 @@ main() {
     choose_prefix
     case $VERB in
         fetch | build | install | update)
-            if is_of_another; then by_owner "$VERB" "${NAMES[@]}" ${BACK:+--back}; else "verb_$VERB"; fi
+            if is_of_another; then by_owner "$VERB" "${NAMES[@]}" ${BACK:+--back} ${NEWEST:+--newest} ${FETCHED:+--fetched}; else "verb_$VERB"; fi
             ;;
         remove | list | bundle) "verb_$VERB" ;;
-        '') build_site ;;
+        '' | upgrade) build_site ;;
         *) misuse "unknown verb $VERB" ;;
     esac
 }

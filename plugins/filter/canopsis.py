@@ -233,6 +233,7 @@ def host_findings(hosts: Iterable[str], hostvars: Mapping[str, Any], limits: Map
         clock_seconds=float(limits["clock_seconds"]),
         systems=tuple(limits["systems"]),
         mirrored=limits["ha_mode"] == "classic",
+        upgrading=bool(limits.get("upgrading")),
         addresses={host: canopsis_inventory.address_of(host, hostvars[host]) for host in seen},
         nodes={host: nodes([host], hostvars)[0] for host in seen if host in limits.get("brokers", ())},
         listens={host: _listens(hostvars[host]) for host in seen if host in limits.get("servers", ())},
@@ -263,6 +264,7 @@ def seen_of(seen: Mapping[str, Any], after: float) -> dict[str, Any]:
         "hostname": seen["hostname"],
         "nodes": tuple(seen["nodes"]),
         "known": tuple(seen["known"]),
+        "moving": seen["moving"],
     }
 
 

@@ -21,7 +21,8 @@ class Seen:
     """What one host says. ``names``: addresses by name, as it resolves them; ``broker``: version it has or would get.
 
     ``offset`` is how many seconds its clock is certainly away from the controller's; ``nodes`` are the brokers whose
-    data it holds, ``known`` the hosts that its configuration of a running site names.
+    data it holds, ``known`` the hosts that its configuration of a running site names. ``moving``: its broker takes
+    part in a move to a new cluster that is not finished.
     """
 
     names: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
@@ -31,6 +32,7 @@ class Seen:
     hostname: str = ""
     nodes: tuple[str, ...] = ()
     known: tuple[str, ...] = ()
+    moving: bool = False
 
 
 @dataclass(frozen=True)
@@ -38,12 +40,13 @@ class Limits:
     """What is asked of all hosts. ``systems`` like ``debian 12``; empty: any.
 
     By host: ``addresses`` by which others reach it, ``nodes`` that its broker is to be, ``listens`` the addresses that
-    its servers take connections at.
+    its servers take connections at. An upgrade, and nothing else, goes on with brokers of different releases.
     """
 
     clock_seconds: float = 5.0
     systems: tuple[str, ...] = ()
     mirrored: bool = False
+    upgrading: bool = False
     addresses: Mapping[str, str] = field(default_factory=dict)
     nodes: Mapping[str, str] = field(default_factory=dict)
     listens: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
@@ -160,7 +163,10 @@ def _systems(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
 
 def _brokers(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
     versions = {host: each.broker for host, each in sorted(seen.items()) if each.broker}
-    if len(set(versions.values())) > 1:
+    moving = [] if limits.upgrading else [host for host, each in sorted(seen.items()) if each.moving]
+    for host in moving:
+        yield Finding(host, "RabbitMQ", "an unfinished move to a new cluster", "run the upgrade again", "-")
+    if len(set(versions.values())) > 1 and not (moving or limits.upgrading):
         found = ", ".join(f"{version} on {host}" for host, version in versions.items())
         yield Finding("inventory", "RabbitMQ", found, _one_release(versions), "group rabbitmq")
     for host, version in versions.items():

@@ -273,6 +273,7 @@ def seen(module: AnsibleModule) -> dict[str, Any]:
         "hostname": platform.node(),
         "nodes": nodes(Path(module.params["prefix"])),
         "known": known(Path(module.params["prefix"])),
+        "moving": os.path.isdir(Path(module.params["prefix"]) / "var/lib/rabbitmq/moving"),  # noqa: PTH112 - never raises
     }
 
 

@@ -22,7 +22,7 @@ def demand(tmp_path, package, after, outcome):
     argv = ["bash", "-c", SCRIPT, "-", package, after]
     done = subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout.split()[-1]) == (0, outcome), done.stderr
-    assert ("docs/backup-and-upgrade.md" in done.stderr) is (outcome == "stays")
+    assert ("docs/upgrade.md" in done.stderr) is (outcome == "stays")
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 environment_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
 environment_user: "{{ canopsis_user | default('canopsis') }}"
 environment_manage_user: "{{ ansible_connection | default('ssh') != 'local' }}"
-environment_source: "{{ playbook_dir | dirname if playbook_dir | basename == 'playbooks' else playbook_dir }}"
+environment_source: "{{ playbook_dir | regex_replace('/playbooks(/parts)?$', '') }}"
 environment_archive: >-
   {{ lookup('ansible.builtin.config', 'ANSIBLE_HOME') }}/canopsis-source-{{ (environment_source | hash('sha256'))[:12] }}.tar
 environment_bring: >-
@@ -41,3 +41,5 @@ environment_web_authkey: >-
   {{ '' if webserver_admin_authkey is not defined
      else ('webserver_admin_authkey' | canopsis_in_use).value if group_names | intersect(['mongodb', 'engines', 'webserver'])
      else ('commands' ~ ('webserver_admin_authkey' | canopsis_in_use).value) | hash('sha256') }}
+environment_switched: []
+environment_back: false

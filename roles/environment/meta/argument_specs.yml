@@ -33,3 +33,5 @@ argument_specs:
         {type: list, elements: str, description: "API URLs for the commands, the local web server first; empty: no client.conf."}
       environment_web_authkey:
         {type: str, required: true, no_log: true, description: "API key of the commands; an operator's on broker-only hosts; empty: none."}
+      environment_switched: {type: list, elements: str, description: "Set by upgrade.yml: the packages whose newest build is put in use."}
+      environment_back: {type: bool, description: "Set by upgrade.yml: put their earlier build in use instead."}

@@ -1,34 +1,6 @@
 ---
-- name: Set up the prefix
-  canopsis_files:
-    root: "{{ environment_prefix }}"
-    directories:
-      - {path: etc, mode: "0755"}
-      - {path: etc/supervisord.d, mode: "0755"}
-      - {path: etc/engines, mode: "0755"}
-      - {path: etc/packages, mode: "0755"}
-      - {path: var/lib, mode: "0755"}
-      - {path: var/cache, mode: "0755"}
-      - {path: var/log, mode: "0750"}
-      - {path: var/log/engines, mode: "0750"}
-      - {path: var/run, mode: "0755"}
-      - {path: var/backups, mode: "0750"}
-
-# The host builds from a copy inside the prefix, because its user need not be able to read the checkout.
-- name: Transfer the sources
-  ansible.builtin.include_tasks: sources.yml
-  when: environment_bring | bool
-
-- name: Transfer the bundle
-  ansible.builtin.copy:
-    src: "{{ environment_bundle }}"
-    dest: "{{ environment_from }}"
-    mode: "0644"
-  when: environment_bundle | length > 0
-
-- name: Transfer the site's own packages
-  ansible.builtin.include_tasks: wheels.yml
-  when: environment_own_packages | length > 0
+- name: Transfer what the packages are made of
+  ansible.builtin.import_tasks: transfer.yml
 
 - name: Say what is installed
   ansible.builtin.command:
@@ -43,8 +15,7 @@
 - name: Install the packages
   ansible.builtin.command:
     argv: >-
-      {{ [environment_build, 'install', '--prefix', environment_prefix]
-         + (['--from', environment_from] if environment_from else []) + environment_packages }}
+      {{ [environment_build, 'install'] + environment_options + environment_packages }}
   register: environment_installed
   changed_when: environment_installed.stdout is search('(?m)^  installed ')
 

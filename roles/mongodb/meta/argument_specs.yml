@@ -37,3 +37,4 @@ argument_specs:
   expel: *all
   recover: *all
   restart: *all
+  spare: *all

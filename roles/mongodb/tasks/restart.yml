@@ -1,12 +1,7 @@
 ---
 # In a play with serial: 1, so that one member is away at a time. Does nothing where nothing that runs has changed.
-- name: Wait until every other member is healthy
-  canopsis_members:
-    members: "{{ mongodb_members }}"
-    own: "{{ mongodb_address }}:{{ mongodb_port }}"
-    tls_ca: "{{ mongodb_tls_ca }}"
-  vars:
-    ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
+- name: Wait until the others can do without it
+  ansible.builtin.import_tasks: spare.yml
   when: mongodb_begun.held | default([]) | length > 0
 
 - name: Restart mongod

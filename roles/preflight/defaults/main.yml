@@ -20,4 +20,5 @@ preflight_secrets_generated: "{{ environment_secrets_generate | default(false) }
 preflight_systems: [debian 12, debian 13]
 preflight_clock_seconds: 5
 preflight_even_members: false
+preflight_upgrading: false
 preflight_report: ""

@@ -16,4 +16,5 @@ argument_specs:
       preflight_systems: {type: list, elements: str, description: "Supported operating systems, as name and version; empty: any."}
       preflight_clock_seconds: {type: float, description: "Maximum clock difference from the controller, in seconds."}
       preflight_even_members: {type: bool, description: "Allow a cluster of two members, although it stops when either fails."}
+      preflight_upgrading: {type: bool, description: "Set by upgrade.yml, which alone goes on with brokers of different releases."}
       preflight_report: {type: str, description: A file on the controller that gets all findings as JSON; empty writes none.}

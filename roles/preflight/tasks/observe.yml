@@ -45,6 +45,7 @@
       clock_seconds: "{{ preflight_clock_seconds }}"
       systems: "{{ preflight_systems }}"
       ha_mode: "{{ rabbitmq_ha_mode | default('quorum') }}"
+      upgrading: "{{ preflight_upgrading | bool }}"
       brokers: "{{ groups['rabbitmq'] | default([]) }}"
       servers: "{{ groups['rabbitmq'] | default([]) + groups['mongodb'] | default([]) }}"
   run_once: true

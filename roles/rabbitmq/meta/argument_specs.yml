@@ -43,3 +43,4 @@ argument_specs:
   expel: *all
   restart: *all
   recover: *all
+  spare: *all

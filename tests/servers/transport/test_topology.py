@@ -123,7 +123,7 @@ def test_two_readers_share_the_dead_letters(link):
 
 
 def test_an_older_queue_is_renewed_without_a_loss(rabbitmq, link):
-    """As docs/backup-and-upgrade.md says, under a source that goes on sending."""
+    """As docs/upgrade.md says, under a source that goes on sending."""
     older, (queue,) = link(), [each for each in SITE.queues if each.name == "Engine_collectdgw"]
     channel = older.channel()
     channel.queue_delete(queue.name)
@@ -164,7 +164,7 @@ def test_a_queue_made_otherwise_stays(link, caplog):
     with caplog.at_level(logging.WARNING):
         declare(connection, site_topology({}, ["older"], 1))
     assert "Engine_older.00 stays as it is" in caplog.text
-    assert "docs/backup-and-upgrade.md, Renew a queue" in caplog.text
+    assert "docs/upgrade.md, Renew a queue" in caplog.text
     assert depth(connection, "Engine_older.00") == 0
 
 

@@ -92,7 +92,7 @@ def test_what_is_seen_goes_to_the_filter(capacity, filters, tmp_path):
     assert seen["asked_at"] == 7.0
     fields = filters["canopsis_seen"](seen, seen["clock"])
     assert fields["offset"] == 0.0
-    assert set(fields) == {"names", "offset", "system", "broker", "hostname", "nodes", "known"}
+    assert set(fields) == {"names", "offset", "system", "broker", "hostname", "nodes", "known", "moving"}
     assert fields["hostname"] == platform.node()
 
 

@@ -98,10 +98,10 @@ def test_names_are_addresses_and_hosts_of_node_names(filters):
 
 def test_what_a_host_saw_gets_the_offset_of_its_clock(filters):
     seen = {"names": {"a": ["10.0.0.1"]}, "asked_at": 100.0, "clock": 90.0, "system": "debian 12", "broker": ""}
-    seen |= {"hostname": "a", "nodes": ["rabbit@a"], "known": []}
+    seen |= {"hostname": "a", "nodes": ["rabbit@a"], "known": [], "moving": True}
     assert filters["canopsis_seen"](seen, 101.0) == {
         "names": {"a": ("10.0.0.1",)}, "offset": 10.0, "system": "debian 12", "broker": "",
-        "hostname": "a", "nodes": ("rabbit@a",), "known": (),
+        "hostname": "a", "nodes": ("rabbit@a",), "known": (), "moving": True,
     }  # fmt: skip
 
 

@@ -194,3 +194,9 @@ def test_g7_a_broker_that_would_begin_anew_is_refused(held, refused):
 def test_g7_a_name_in_other_letters_than_the_running_site_has_is_refused(address, known, refused):
     told = check({"n1": Seen(known=known), "n2": Seen(known=known)}, Limits(addresses={"n1": address}))
     assert [(each.host, each.check) for each in told] == ([("inventory", "name")] if refused else [])
+
+
+def test_only_an_upgrade_goes_on_with_brokers_in_the_middle_of_their_move():
+    seen = {"a": Seen(broker="4.0", moving=True), "b": Seen(broker="3.10")}
+    assert [(each.host, each.needed) for each in check(seen, Limits())] == [("a", "run the upgrade again")]
+    assert check(seen, Limits(upgrading=True)) == []

@@ -16,6 +16,8 @@ MODULES = sorted(
     path.stem for path in (Path(__file__).resolve().parents[3] / "plugins" / "modules").glob("canopsis_*.py")
 )
 EXPECTED = {
+    "broker_move",
+    "versions",
     "files",
     "secrets",
     "capacity",

@@ -1,0 +1,246 @@
+"""A site of the first release on Debian 12 arrives at today's servers on Debian 13, while all that can go wrong does.
+
+CANOPSIS_TEST_SEED repeats the random points of an earlier run.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import shutil
+import sys
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import mishaps
+import plays
+import pytest
+import releases
+import site_hosts as site
+from posting import Posting
+
+ALL = ("site1", "site2", "site3")
+UPGRADE, SYSTEM = "playbooks/upgrade.yml", "playbooks/upgrade-system.yml"
+CONFIRMED = ("-e", f"canopsis_confirm_upgrade={site.PREFIX}")
+EVERY = 0.1
+"""500 events a second."""
+LONGEST_REFUSAL = 10
+SEED = int(os.environ.get("CANOPSIS_TEST_SEED") or random.randrange(10**6))  # noqa: S311 - no secret
+COMPATIBILITY = "client.admin.command('getParameter', 1, featureCompatibilityVersion=1)['featureCompatibilityVersion']"
+SUBSCRIBER = f"""{site.PYTHON} - <<'END'
+import amqp, json
+with amqp.Connection("site1", "pager", "pager-password", virtual_host="theirs") as link:
+    channel = link.channel()
+    %s
+END
+"""
+WAITING = 500
+
+
+@dataclass(frozen=True)
+class Story:
+    """The scenario's hosts, with what the tests ask them by."""
+
+    hosts: dict[str, Any]
+    key: str
+    password: str
+    options: tuple[str, ...]
+
+    def under_load(self, run: str, work: Callable[[], object]) -> None:
+        """Do the work under a steady posting: every event arrives, and no post waits long."""
+        posting = Posting(self.hosts["sender"], run, self.key, ALL, EVERY)
+        said = posting.during(work)
+        sys.stdout.write(f"{run}: {said}, seed {SEED}\n")
+        posting.becomes_visible(self.hosts["site1"], said["sent"])
+        assert said["slowest"] <= LONGEST_REFUSAL, said
+
+    def killed(self, playbook: str, bundle: tuple[str, ...], tasks: range) -> None:
+        """Kill five runs, each at a random one of the ``tasks`` after its plan."""
+        for task in sorted(random.Random(SEED).sample(tasks, 5)):  # noqa: S311 - no secret
+            run = mishaps.watch(self._command(playbook, bundle), task, mishaps.kill, after="Show the plan")
+            sys.stdout.write(f"killed in {run.struck or 'no task'}\n")
+            assert run.struck or run.code == 0, run.output
+
+    def loses(self, playbook: str, bundle: tuple[str, ...], name: str, task: str, after: str) -> None:
+        """Cut a host's power in a task. The run stops, and the host comes back."""
+        run = mishaps.watch(self._command(playbook, bundle), task, lambda _: mishaps.switch_off(name), after)
+        assert run.struck, run.output
+        mishaps.switch_on(name, self.hosts[name])
+        assert run.code != 0, run.output
+
+    def finishes(self, playbook: str, bundle: tuple[str, ...], *more: str) -> str:
+        """Return the output of a run to the end."""
+        return plays.succeed(playbook, *bundle, *self.options, *more)
+
+    def _command(self, playbook: str, bundle: tuple[str, ...]) -> list[str]:
+        return plays.command(playbook, *bundle, *self.options)
+
+    def servers(self) -> dict[str, dict[str, str]]:
+        """Return the processes of MongoDB and RabbitMQ on each host."""
+        return {name: site.pids(self.hosts[name], "mongod", "beam.smp") for name in ALL}
+
+    def in_use(self, package: str) -> set[str]:
+        """Return the releases of a package that the hosts use."""
+        return {self.hosts[name].check_output(f"readlink {site.PREFIX}/opt/{package}/current") for name in ALL}
+
+
+@pytest.fixture
+def story(hosts: dict[str, Any], secrets: dict[str, Any], tmp_path: Path) -> Story:
+    """Return the hosts as a story."""
+    options = (*CONFIRMED, "-e", f"backup_folder={tmp_path}/backups")
+    return Story(hosts, secrets["webserver_admin_authkey"], secrets["mongodb_admin_password"], options)
+
+
+@pytest.fixture(scope="module")
+def bookworm() -> tuple[str, ...]:
+    """Return the options for today's packages on Debian 12."""
+    return releases.bundle("bookworm", packages=releases.WITH_THE_STEP)
+
+
+@pytest.fixture(scope="module")
+def trixie() -> tuple[str, ...]:
+    """Return the options for today's packages on Debian 13."""
+    return releases.bundle("trixie")
+
+
+def test_the_first_release_runs(story: Story) -> None:
+    releases.deploy(releases.FIRST)
+    assert {release[:4] for release in story.in_use("mongodb")} == {"6.0."}
+
+
+def test_it_has_alarms_and_a_subscriber_that_is_behind(story: Story) -> None:
+    host = story.hosts["site1"]
+    site.send(host, 20, "before")
+    site.eventually(lambda: site.alarms(host, "before"), 20)
+    for words in (
+        "add_vhost theirs",
+        "add_user pager pager-password",
+        "set_permissions -p theirs pager '.*' '.*' '.*'",
+    ):
+        site.as_user(host, f"{site.PREFIX}/bin/rabbitmqctl {words}")
+    fill = (
+        "channel.queue_declare('pages', durable=True, auto_delete=False, arguments={'x-queue-type': 'quorum'});"
+        " channel.queue_bind('pages', 'amq.topic', '#'); channel.confirm_select();"
+        " [channel.basic_publish_confirm("
+        "amqp.Message(str(n), delivery_mode=2, user_id='pager'), 'amq.topic', f'page.{n}')"
+        f" for n in range({WAITING})]"
+    )
+    host.check_output(SUBSCRIBER % fill)
+
+
+def test_the_plan_comes_first_and_nothing_stops_without_consent(story: Story, bookworm: tuple[str, ...]) -> None:
+    before = story.servers(), story.in_use("canopsis")
+    said = plays.refuse(UPGRADE, *bookworm)
+    for words in ("MongoDB 6.0 to 7.0", "MongoDB 7.0 to 8.0", "from version 1 to", "CANNOT BE UNDONE", CONFIRMED[1]):
+        assert words in said
+    assert (story.servers(), story.in_use("canopsis")) == before
+
+
+def test_e04_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm: tuple[str, ...]) -> None:
+    watermark = f"{site.PREFIX}/bin/rabbitmqctl set_vm_memory_high_watermark"
+    site.service(story.hosts["site3"], "mongodb", "stop")
+    site.as_user(story.hosts["site2"], f"{watermark} 0")
+    before = story.servers()
+    said = plays.refuse(UPGRADE, *bookworm, *CONFIRMED, "-e", "upgrade_wait_seconds=1")
+    assert "site3:27017 is (not reachable/healthy)" in said
+    assert "a memory alarm on rabbit@site2" in said
+    assert story.servers() == before
+    site.as_user(story.hosts["site2"], f"{watermark} 0.3")
+    site.service(story.hosts["site3"], "mongodb", "start")
+
+
+def test_e06_canopsis_and_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
+    def work() -> None:
+        story.killed(UPGRADE, bookworm, range(1, 110))
+        story.loses(UPGRADE, bookworm, "site2", "Put the packages in use", after="Set up the administrator of the API")
+        assert site.database(story.hosts["site1"], story.password, COMPATIBILITY) == {"version": "6.0"}
+        story.finishes(UPGRADE, bookworm)
+
+    story.under_load("database", work)
+    for name in ALL:
+        assert site.database(story.hosts[name], story.password, "client.server_info()['version']").startswith("8.0.")
+        assert site.database(story.hosts[name], story.password, COMPATIBILITY) == {"version": "8.0"}
+
+
+def test_debian(story: Story, bookworm: tuple[str, ...], trixie: tuple[str, ...]) -> None:
+    assert "a bundle for debian 12" in plays.refuse(SYSTEM, *bookworm, *CONFIRMED)
+
+    def work() -> None:
+        story.loses(SYSTEM, trixie, "site1", "Install Debian 13:", after="Show the plan")
+        story.killed(SYSTEM, trixie, range(1, 20))
+        story.finishes(SYSTEM, trixie)
+
+    story.under_load("debian", work)
+    assert {story.hosts[name].system_info.codename for name in ALL} == {"trixie"}
+    assert {release[:5] for release in story.in_use("rabbitmq-server")} == {"3.10."}
+
+
+def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
+    def work() -> None:
+        story.loses(UPGRADE, trixie, "site3", "Note that the old cluster is empty", after="Show the plan")
+        assert "an unfinished move" in plays.refuse("site.yml", *trixie)
+        story.killed(UPGRADE, trixie, range(15, 45))
+        story.finishes(UPGRADE, trixie)
+
+    story.under_load("broker", work)
+    host = story.hosts["site1"]
+    assert {release[:2] for release in story.in_use("rabbitmq-server")} == {"4."}
+    assert set(map(frozenset, site.queues(host).values())) == {frozenset(ALL)}
+    waiting = "iter(lambda: channel.basic_get('pages', True), None)"
+    read = f"print(json.dumps([[m.body, m.delivery_info['routing_key']] for m in {waiting}]))"
+    pages = json.loads(host.check_output(SUBSCRIBER % read))
+    assert list(dict.fromkeys(map(tuple, pages))) == [(str(n), f"page.{n}") for n in range(WAITING)]
+    assert site.alarms(host, "before") == 20
+
+
+def test_e02_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...]) -> None:
+    before = {name: site.fingerprint(story.hosts[name]) for name in ALL}
+    for playbook in (UPGRADE, SYSTEM):
+        said = story.finishes(playbook, trixie)
+        assert "There is nothing to upgrade." in said
+        assert set(plays.changes(said).values()) == {0}
+    assert [site.difference(before[name], site.fingerprint(story.hosts[name])) for name in ALL] == [[]] * 3
+    plays.succeed("playbooks/health.yml")
+
+
+def most_away(story: Story, over: threading.Event, found: dict[str, int]) -> None:
+    """Count, until it is over, the most members of each tier that take no connection at once."""
+    ports = {"mongodb": 27017, "rabbitmq": 5672, "webserver": 8082}
+    probe = "for h in {}; do (exec 3<>/dev/tcp/$h/{}) 2>/dev/null || echo $h; done"
+    while not over.wait(0.5):
+        for tier, port in ports.items():
+            away = story.hosts["sender"].check_output("bash -c %s", probe.format(" ".join(ALL), port)).split()
+            found[tier] = max(found.get(tier, 0), len(away))
+
+
+def test_e01_an_update_of_everything_and_its_way_back(story: Story, trixie: tuple[str, ...], tmp_path: Path) -> None:
+    newer = tmp_path / "newer"
+    shutil.copytree(site.ROOT, newer, symlinks=True, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests"))
+    packages = ("mongodb", "erlang", "rabbitmq-server", "collectd", "canopsis")
+    for package in packages:
+        with (newer / "packages" / package / "control").open("a") as control:
+            control.write("# Another build.\n")
+    source, over, away = ("-e", f"environment_source={newer}"), threading.Event(), dict[str, int]()
+    before = {package: story.in_use(package) for package in packages}
+
+    def work() -> None:
+        threading.Thread(target=most_away, args=(story, over, away), daemon=True).start()
+        try:
+            plays.succeed(UPGRADE, *trixie, *source, "-e", "upgrade_backup=false")
+        finally:
+            over.set()
+
+    story.under_load("update", work)
+    assert away == {"mongodb": 1, "rabbitmq": 1, "webserver": 1}
+    assert not [package for package in packages if story.in_use(package) == before[package]]
+    running = story.servers()
+    story.finishes(UPGRADE, trixie, *source, "-e", "upgrade_back=erlang,rabbitmq-server")
+    assert [package for package in packages if story.in_use(package) == before[package]] == [
+        "erlang",
+        "rabbitmq-server",
+    ]
+    assert story.servers() != running

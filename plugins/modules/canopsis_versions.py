@@ -1,0 +1,222 @@
+#!/usr/bin/python
+"""Tell what the servers of a host run, and raise their data to it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.canopsis_mongodb import ERRORS, RefusedError, ReplicaSet, words
+from ansible.module_utils.canopsis_wait import await_true
+
+DOCUMENTATION = r"""
+---
+module: canopsis_versions
+short_description: Versions and health of a host's servers, for an upgrade
+description:
+  - C(seen) only looks. C(raised) sets MongoDB's feature compatibility version and enables RabbitMQ's stable feature
+    flags, but only while every member runs the same series.
+  - Runs with the Python of the new release of the package canopsis, set by C(ansible_python_interpreter).
+options:
+  prefix: {description: The prefix of the site., type: path, required: true}
+  state: {description: What to do., type: str, choices: [seen, raised], default: seen}
+  database:
+    description: The member of the replica set on this host, if there is one.
+    type: dict
+    suboptions:
+      address: {description: Its address host:port., type: str, required: true}
+      members: {description: Addresses of all members., type: list, elements: str, required: true}
+      admin_password: {description: Password of the administrator., type: str, required: true}
+      tls_ca: {description: File with the trusted CAs; empty for no TLS., type: str, default: ""}
+  broker: {description: Whether this host has a broker., type: bool, default: false}
+  service: {description: The service whose login reads the database's version; empty for none., type: str, default: ""}
+  timeout: {description: Seconds that a server may take to become well., type: float, default: 30}
+author: [Canopsis]
+"""
+
+EXAMPLES = r"""
+- name: Look at the broker
+  canopsis_versions:
+    prefix: /opt/canopsis
+    broker: true
+"""
+
+RETURN = r"""
+seen:
+  description: The fields of a Host of the planner canopsis_upgrade.
+  type: dict
+  returned: for the state seen
+steps:
+  description: What was done.
+  type: list
+  elements: str
+  returned: always
+"""
+
+try:
+    from canopsis.errors import CanopsisError
+    from canopsis.ops import rabbitmqctl, settings
+    from canopsis.ops.prefix import Prefix
+    from canopsis.ops.upgrade.broker_move import FOLDER
+    from canopsis.store.mongo import client, migrations
+
+    PROBLEM = ""
+except ImportError as error:
+    PROBLEM = f"{error}: run this module with the Python of the package canopsis (ansible_python_interpreter)"
+
+_DATABASE = {
+    "address": {"type": "str", "required": True},
+    "members": {"type": "list", "elements": "str", "required": True},
+    "admin_password": {"type": "str", "required": True, "no_log": True},
+    "tls_ca": {"type": "str", "default": ""},
+}
+ARGUMENTS: dict[str, Any] = {
+    "prefix": {"type": "path", "required": True},
+    "state": {"type": "str", "choices": ["seen", "raised"], "default": "seen"},
+    "database": {"type": "dict", "options": _DATABASE},
+    "broker": {"type": "bool", "default": False},
+    "service": {"type": "str", "default": ""},
+    "timeout": {"type": "float", "default": 30},
+}
+FRESH_SECONDS = 86400
+"""The backup of an upgrade that began earlier than this is too old to go on with."""
+FIRST_CONFIRMED = 7
+Seen = dict[str, Any]
+
+
+def when_well(look: Callable[[], Seen], timeout: float) -> Seen:
+    """Return what ``look`` finds once that has no trouble, or after ``timeout`` seconds."""
+    found: Seen = {}
+
+    def well() -> bool:
+        found.update(look())
+        return not found["trouble"]
+
+    await_true(well, timeout, 0.5)
+    return found
+
+
+def member(site: ReplicaSet, address: str) -> Seen:
+    """Return what the member at ``address`` runs, and what is wrong with the set as it sees it."""
+    try:
+        admin = site.admin(address)
+        rows = admin.command("replSetGetStatus")["members"]
+        compatibility = admin.command("getParameter", 1, featureCompatibilityVersion=1)["featureCompatibilityVersion"]
+        running, size = admin.command("buildInfo")["version"], admin.command("listDatabases")["totalSize"]
+    except ERRORS as error:
+        return {"trouble": f"no answer: {words(error).partition(' (configured timeouts')[0]}"[:200]}
+    unwell = [f"{row['name']} is {row['stateStr']}" for row in rows if row["stateStr"] not in ("PRIMARY", "SECONDARY")]
+    leading = [row["optimeDate"] for row in rows if row["stateStr"] == "PRIMARY"]
+    own = [row["optimeDate"] for row in rows if row.get("self")]
+    return {
+        "trouble": ", ".join(unwell) or ("" if leading else "no primary"),
+        "lag": (max(leading) - max(own)).total_seconds() if leading and not unwell else 0.0,
+        "version": running,
+        "compatibility": compatibility["version"],
+        "bytes": int(size),
+    }
+
+
+def broker(prefix: Prefix) -> Seen:
+    """Return the nodes of this host's broker, its queues, the flags to enable and what is wrong."""
+    try:
+        said = rabbitmqctl.cluster_status(prefix)
+        wrong = [f"{node} does not run" for node in said["disk_nodes"] if node not in said["running_nodes"]]
+        queues = [] if wrong else rabbitmqctl.own_queues(prefix)
+    except CanopsisError as error:
+        return {"trouble": str(error), "nodes": [], "queues": [], "flags": [], "series": []}
+    wrong += [f"a {each.get('resource', each['type'])} alarm on {each['node']}" for each in said["alarms"]]
+    wrong += [f"{node} is cut off from others" for node in said["partitions"]]
+    flags = [each for each in said["feature_flags"] if each["stability"] != "experimental"]
+    return {
+        "trouble": ", ".join(wrong),
+        "nodes": said["disk_nodes"],
+        "queues": queues,
+        "flags": [each["name"] for each in flags if each["state"] == "disabled"],
+        "series": sorted({each["rabbitmq_version"].rpartition(".")[0] for each in said["versions"].values()}),
+    }
+
+
+def schema(prefix: Prefix, service: str) -> dict[str, int] | None:
+    """Return the version of the stored data, and the one that this release knows; None without an answer."""
+    try:
+        with client.opened(settings.storage(prefix, service)) as db:
+            return {"stored": migrations.version(db), "known": migrations.VERSION}
+    except (CanopsisError, *ERRORS):
+        return None
+
+
+def seen(params: dict[str, Any], site: ReplicaSet) -> Seen:
+    """Return all that a plan needs of this host."""
+    prefix, timeout = Prefix(Path(params["prefix"])), params["timeout"]
+    mark, moving = prefix.path / "var/lib/upgrading", (prefix.path / FOLDER).is_dir()
+    first = prefix.path / FOLDER / "first"
+    return {
+        "database": params["database"] and when_well(lambda: member(site, site.params["address"]), timeout),
+        "broker": when_well(lambda: broker(prefix), 0 if moving else timeout) if params["broker"] else None,
+        "schema": schema(prefix, params["service"]) if params["service"] else None,
+        "begun": mark.exists() and time.time() - mark.stat().st_mtime < FRESH_SECONDS,
+        "moving": moving,
+        "first": first.read_text().strip() if first.exists() else "",
+        "packed": (prefix.path / FOLDER / "packed").exists(),
+    }
+
+
+def raise_database(site: ReplicaSet, *, check_mode: bool) -> list[str]:
+    """Raise the data to the series that all members run. Raises RefusedError."""
+    found = [when_well(lambda at=at: member(site, at), site.params["timeout"]) for at in site.params["members"]]  # type: ignore[misc]
+    if trouble := ", ".join(sorted({each["trouble"] for each in found} - {""})):
+        raise RefusedError(f"MongoDB's data stays as it is: {trouble}. Bring every member back, and run this again")
+    running = {".".join(each["version"].split(".")[:2]) for each in found}
+    if len(running) > 1 or running == {each["compatibility"] for each in found}:
+        return []
+    series = running.pop()
+    if not check_mode:
+        confirmed = {"confirm": True} if int(series.partition(".")[0]) >= FIRST_CONFIRMED else {}
+        site.admin(site.primary()).command("setFeatureCompatibilityVersion", series, **confirmed)
+    return [f"raise the data of MongoDB to {series}"]
+
+
+def raise_broker(prefix: Prefix, timeout: float, *, check_mode: bool) -> list[str]:
+    """Enable the stable feature flags when all nodes run one series. Raises RefusedError."""
+    found = when_well(lambda: broker(prefix), timeout)
+    if found["trouble"]:
+        raise RefusedError(
+            f"RabbitMQ's feature flags stay as they are: {found['trouble']}. Mend it, and run this again"
+        )
+    flags = found["flags"] if len(found["series"]) == 1 else []
+    for flag in flags if not check_mode else ():
+        rabbitmqctl.enable_feature_flag(prefix, flag)
+    return [f"enable the feature flag {flag}" for flag in flags]
+
+
+def run(params: dict[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
+    """Look or act, and return the result. Raises RefusedError."""
+    with closing(
+        ReplicaSet({"admin_user": "admin", "timeout": params["timeout"], **(params["database"] or {})})
+    ) as site:
+        if params["state"] == "seen":
+            return {"changed": False, "steps": [], "seen": seen(params, site)}
+        steps = raise_database(site, check_mode=check_mode) if params["database"] else []
+    if params["broker"]:
+        steps += raise_broker(Prefix(Path(params["prefix"])), params["timeout"], check_mode=check_mode)
+    return {"changed": bool(steps), "steps": steps}
+
+
+def main() -> None:
+    """Run the module."""
+    module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
+    if PROBLEM:
+        module.fail_json(msg=PROBLEM)
+    try:
+        module.exit_json(**run(module.params, check_mode=module.check_mode))
+    except (RefusedError, CanopsisError, *ERRORS) as error:
+        module.fail_json(msg=words(error))
+
+
+if __name__ == "__main__":
+    main()

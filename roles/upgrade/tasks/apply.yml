@@ -1,0 +1,13 @@
+---
+# Any member will do: it looks at all the others first.
+- name: Raise the data to the series that every member runs
+  canopsis_versions:
+    prefix: "{{ upgrade_prefix }}"
+    state: raised
+    database: "{{ upgrade_database if upgrade_raised == 'mongodb' else omit }}"
+    broker: "{{ upgrade_raised == 'rabbitmq' }}"
+    timeout: "{{ upgrade_wait_seconds }}"
+  vars:
+    ansible_python_interpreter: "{{ upgrade_release }}/bin/python"
+  run_once: true
+  when: not upgrade_plan.back

@@ -1,0 +1,35 @@
+---
+- name: Make the plan
+  ansible.builtin.set_fact:
+    upgrade_plan: >-
+      {{ ansible_play_hosts_all
+         | canopsis_upgrade_plan(hostvars, upgrade_back, rabbitmq_ha_mode | default('quorum') == 'classic', upgrade_backup | bool) }}
+  run_once: true
+
+- name: Refuse an unsafe upgrade
+  ansible.builtin.assert:
+    that: upgrade_plan.findings | length == 0
+    quiet: true
+    fail_msg: |-
+      No server was stopped. Mend this, and run the upgrade again:
+      {{ upgrade_plan.findings | canopsis_findings_table }}
+  run_once: true
+
+- name: Show the plan
+  ansible.builtin.debug:
+    msg: "{{ upgrade_plan.text }}\n"
+  run_once: true
+
+- name: Refuse what cannot be undone without confirmation
+  ansible.builtin.assert:
+    that: not upgrade_plan.final or canopsis_confirm_upgrade | default('') == upgrade_prefix
+    quiet: true
+    fail_msg: |-
+      {{ upgrade_plan.text }}
+      No server was stopped. Only a restore undoes the steps that say so. To go on, pass -e canopsis_confirm_upgrade={{ upgrade_prefix }}
+  run_once: true
+  when: not upgrade_plan_only | bool
+
+- name: Decide whether to go on
+  ansible.builtin.set_fact:
+    upgrade_goes: "{{ not upgrade_plan_only | bool }}"

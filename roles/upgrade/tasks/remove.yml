@@ -1,0 +1,5 @@
+---
+- name: Note that the upgrade is over
+  ansible.builtin.file:
+    path: "{{ upgrade_mark }}"
+    state: absent

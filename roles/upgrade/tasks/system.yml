@@ -1,0 +1,88 @@
+---
+# In a play with serial: 1. A run that comes again finds the site of this host stopped, or unable to start.
+# Ansible goes on to the next host when it has lost the only one of a turn.
+- name: Stop when an earlier host is lost
+  ansible.builtin.assert:
+    that: ansible_play_hosts_all | difference(ansible_play_hosts) | length == 0
+    quiet: true
+    fail_msg: >-
+      {{ ansible_play_hosts_all | difference(ansible_play_hosts) | join(', ') }} stopped answering, so
+      {{ inventory_hostname }} stays as it is. Bring it back, and run this again.
+
+- name: Download Debian 13 while the site runs
+  ansible.builtin.script: debian.sh fetch
+  changed_when: true
+  vars: &as_root
+    ansible_become: true
+    ansible_become_user: root
+
+- name: Transfer the bundle
+  ansible.builtin.import_role:
+    name: environment
+    tasks_from: transfer
+
+- name: Ask which servers run here
+  ansible.builtin.command:
+    argv: ["{{ upgrade_prefix }}/bin/service", "{{ item }}", status]
+  loop: [mongodb, rabbitmq-server]
+  register: upgrade_running
+  changed_when: false
+  failed_when: upgrade_running.rc is not defined
+
+- name: Wait until MongoDB can do without this host
+  ansible.builtin.import_role:
+    name: mongodb
+    tasks_from: spare
+  when: "'mongodb' in group_names and (upgrade_running.results | first).rc == 0"
+
+- name: Wait until RabbitMQ can do without this host
+  ansible.builtin.import_role:
+    name: rabbitmq
+    tasks_from: spare
+  when: "'rabbitmq' in group_names and (upgrade_running.results | last).rc == 0"
+
+- name: Note that this host has begun
+  ansible.builtin.copy:
+    dest: "{{ upgrade_system_mark }}"
+    content: "Debian 12 to 13; upgrade-system.yml finishes it.\n"
+    mode: "0644"
+
+# Its programs would lose their Python. They stop in their order only while that is still there.
+- name: Stop the site of this host
+  ansible.builtin.command:
+    argv: ["{{ upgrade_prefix }}/bin/hypcontrol", stop]
+  register: upgrade_stopped
+  changed_when: true
+  failed_when: upgrade_stopped.rc != 0 and 0 in upgrade_running.results | map(attribute='rc')
+
+- name: Install Debian 13
+  ansible.builtin.script: debian.sh install
+  changed_when: true
+  vars: *as_root
+
+- name: Build the packages for it
+  ansible.builtin.command:
+    argv: "{{ [environment_build, 'update'] + environment_options + environment_packages }}"
+  changed_when: true
+
+- name: Reboot
+  ansible.builtin.reboot:
+    reboot_timeout: "{{ upgrade_reboot_seconds }}"
+    # A container has the boot id of its machine, but a new first process.
+    boot_time_command: cat /proc/sys/kernel/random/boot_id; cut -d' ' -f22 /proc/1/stat
+  vars: *as_root
+
+- name: Wait until the site of this host runs
+  ansible.builtin.command:
+    argv: ["{{ upgrade_prefix }}/bin/hypcontrol", start]
+  register: upgrade_started
+  changed_when: false
+  # systemd may be starting it just now.
+  until: upgrade_started.rc == 0
+  retries: 5
+  delay: 5
+
+- name: Note that this host is done
+  ansible.builtin.file:
+    path: "{{ upgrade_system_mark }}"
+    state: absent

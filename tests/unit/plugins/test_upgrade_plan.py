@@ -1,0 +1,234 @@
+"""What an upgrade does and refuses, by what the hosts run and are offered."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from ansible.module_utils.canopsis_upgrade import Host, System, plan, plan_back, plan_system, text
+
+TODAY = {"mongodb": "8.0.23-a", "erlang": "25.2.3-a", "rabbitmq-server": "3.10.8-1.1-a", "canopsis": "1.0-a"}
+FOUR = {"erlang": "27.3-b", "rabbitmq-server": "4.0.5-6-b"}
+NODES = ["rabbit@a", "rabbit@b", "rabbit@c"]
+
+
+def database(running="8.0.23", data="8.0", **more):
+    return {"trouble": "", "lag": 0.0, "version": running, "compatibility": data, "bytes": 10**6} | more
+
+
+def broker(*queues, **more):
+    rows = [{"name": name, "type": kind, "messages": count} for name, kind, count in queues]
+    return {"trouble": "", "nodes": NODES, "queues": rows, "flags": []} | more
+
+
+def host(name, installed=None, offered=None, **more):
+    given = {"database": database(), "broker": broker(), "schema": {"stored": 10, "known": 10}} | more
+    return Host(name, TODAY | (installed or {}), offered=TODAY | (offered or {}), **given)
+
+
+def three(*arguments, **more):
+    return [host(name, *arguments, **more) for name in "abc"]
+
+
+def refusals(made):
+    return [(each.host, each.check, each.found) for each in made.findings]
+
+
+def test_e02_the_same_versions_need_no_step_and_no_backup():
+    made = plan(three())
+    assert (made.steps, made.backup, made.switch) == ([], False, {"a": [], "b": [], "c": []})
+    assert text(made) == "There is nothing to upgrade."
+
+
+def test_an_update_within_the_series_can_be_taken_back():
+    made = plan(three(offered={"mongodb": "8.0.24-b", "rabbitmq-server": "3.10.8-1.2-b", "canopsis": "1.0-b"}))
+    assert made.switch["a"] == ["canopsis", "mongodb", "rabbitmq-server"]
+    assert text(made).splitlines() == [
+        "1. Back up. About 1 min.",
+        "2. Canopsis 1.0 (another build), host by host. About 2 min.",
+        "   To go back: Deploy the earlier release.",
+        "3. MongoDB 8.0.23 to 8.0.24, host by host. About 2 min.",
+        "   To go back: Add -e upgrade_back=mongodb.",
+        "4. RabbitMQ 3.10.8-1.1 to 3.10.8-1.2, host by host. About 2 min.",
+        "   To go back: Add -e upgrade_back=rabbitmq-server.",
+        "In all, about 7 min.",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("begun", "wanted", "backup"), [(False, True, True), (True, True, False), (False, False, False)]
+)
+def test_a_backup_comes_first_but_only_once(begun, wanted, backup):
+    hosts = [host("a", offered={"canopsis": "2-b"}), host("b", begun=begun)]
+    assert plan(hosts, backup=wanted).backup is backup
+
+
+def test_a_migration_cannot_be_undone_and_a_newer_database_is_refused():
+    assert [step.final for step in plan(three(schema={"stored": 6, "known": 10})).steps] == [False, True]
+    assert refusals(plan(three(schema={"stored": 11, "known": 10}))) == [
+        ("inventory", "Canopsis", "the database has version 11")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("running", "data", "hops", "steps"),
+    [
+        ("666", "6.0", ["mongodb-7", "mongodb"], ["to 7.0, host", "data to 7.0", "to 8.0, host", "data to 8.0"]),
+        ("776", "6.0", ["mongodb-7", "mongodb"], ["to 7.0, host", "data to 7.0", "to 8.0, host", "data to 8.0"]),
+        ("777", "6.0", ["mongodb"], ["data to 7.0", "to 8.0, host", "data to 8.0"]),
+        ("877", "7.0", ["mongodb"], ["to 8.0, host", "data to 8.0"]),
+        ("888", "7.0", [], ["data to 8.0"]),
+    ],
+)
+def test_e06_mongodb_goes_on_from_wherever_it_is_one_series_at_a_time(running, data, hops, steps):
+    hosts = [
+        host(
+            name,
+            {"mongodb": "8.0.23-a" if series == "8" else f"{series}.0.1-a"},
+            {"mongodb-7": "7.0.34-a"},
+            database=database(f"{series}.0.1", data),
+        )
+        for name, series in zip("abc", running, strict=True)
+    ]
+    made = plan(hosts, backup=False)
+    assert (made.hops, made.switch["a"], made.findings) == (hops, [], [])
+    assert all(part in step.text and step.final for part, step in zip(steps, made.steps, strict=True))
+
+
+def own_mongod(running, data, offered):
+    return Host("a", offered={"mongod": offered}, database=database(running, data))
+
+
+@pytest.mark.parametrize(
+    ("hosts", "allowed"),
+    [
+        ([own_mongod("6.0.5", "6.0", "8.0.1")], "6.0 or 7.0"),
+        ([own_mongod("7.0.1", "6.0", "8.0.1")], "7.0 on all"),
+        ([own_mongod("8.0.1", "8.0", "7.0.1")], "8.0 or 9.0"),
+        ([own_mongod("6.0.5", "6.0", "7.0.1"), own_mongod("6.0.5", "6.0", "6.0.5")], "6.0 or 7.0"),
+        (three({"mongodb": "6.0.5-a"}, database=database("6.0.5", "6.0")), "6.0 or 7.0"),
+    ],
+)
+def test_e03_mongodb_skips_no_series_and_never_goes_back(hosts, allowed):
+    (finding,) = plan(hosts).findings
+    assert finding.needed.startswith(allowed)
+
+
+def test_an_operators_own_mongod_takes_its_hop_without_a_package():
+    made = plan([own_mongod("6.0.5", "6.0", "7.0.1")], backup=False)
+    assert (made.hops, len(made.steps), made.findings) == ([], 2, [])
+
+
+@pytest.mark.parametrize(
+    ("state", "found"),
+    [
+        ({"database": {"trouble": "no primary"}}, ("a", "MongoDB", "no primary")),
+        ({"database": database(lag=42.0)}, ("a", "MongoDB", "42 s behind the primary")),
+        ({"broker": broker(trouble="a disk alarm on rabbit@a")}, ("a", "RabbitMQ", "a disk alarm on rabbit@a")),
+        (
+            {"broker": broker(("Engine_x", "quorum", 10_001), ("theirs", "quorum", 5))},
+            ("a", "RabbitMQ", "10001 messages wait for the engines"),
+        ),
+    ],
+)
+def test_e04_a_site_that_is_unwell_is_refused(state, found):
+    made = plan([host("a", offered={"canopsis": "2-b"}, **state), host("b")])
+    assert (refusals(made), made.steps) == ([found], [])
+
+
+@pytest.mark.parametrize(
+    ("now", "offered", "allowed"),
+    [("4.0.5", "3.13.7", "4.0 or 4.1 or 4.2"), ("4.1.0", "4.3.0", "4.1 or 4.2"), ("3.10.8", "3.12.1", "3.10 or 3.11")],
+)
+def test_e03_rabbitmq_takes_only_the_hops_of_its_makers(now, offered, allowed):
+    (finding,) = plan(three({"rabbitmq-server": f"{now}-a"}, {"rabbitmq-server": f"{offered}-b"})).findings
+    assert finding.needed == f"{allowed}: its makers allow no other hop"
+
+
+def test_an_allowed_hop_rolls_and_enables_the_flags_last():
+    made = plan(three({"rabbitmq-server": "3.13.7-a"}, FOUR), backup=False)
+    assert (made.move, made.switch["c"]) == (False, ["erlang", "rabbitmq-server"])
+    assert "feature flags" in made.steps[-1].text
+    assert all(step.final for step in made.steps)
+
+
+@pytest.mark.parametrize(
+    ("hosts", "mirrored", "note"),
+    [
+        ([host("a", offered=FOUR), host("b")], False, "4.0 is not offered on b yet"),
+        (three(offered=FOUR), True, "needs rabbitmq_ha_mode: quorum"),
+    ],
+)
+def test_rabbitmq_stays_with_its_erlang_until_all_can_follow(hosts, mirrored, note):
+    made = plan(hosts, mirrored=mirrored)
+    assert (made.move, made.switch["a"], made.findings) == (False, [], [])
+    assert note in text(made)
+
+
+def move(hosts):
+    made = plan(hosts)
+    assert (made.move, made.findings, made.switch["a"]) == (True, [], [])
+    return made.first, made.keeper, "".join(made.old)
+
+
+def test_a_broker_without_a_classic_queue_begins_the_new_cluster():
+    a, b, c = three(offered=FOUR)
+    assert move([a, b, c]) == ("a", "b", "abc")
+    assert move([replace(a, broker=broker(("theirs", "classic", 0))), b, c]) == ("b", "a", "abc")
+    assert move([a]) == ("", "a", "a")
+
+
+def test_a_move_goes_on_from_wherever_it_is():
+    a, b, c = three(offered=FOUR, moving=True, first="b", database=database(lag=173.0))
+    away = broker(trouble="no answer", nodes=[])
+    new = replace(b, installed=TODAY | FOUR)
+    assert move([a, replace(b, broker=away), c]) == ("b", "a", "abc")
+    assert move([a, new, c]) == ("b", "a", "ac")
+    assert move([replace(a, packed=True, broker=away), new, c]) == ("", "", "ac")
+    assert move([replace(each, installed=TODAY | FOUR) for each in (a, b, c)]) == ("", "", "")
+    assert refusals(plan([a, new, replace(c, broker=away)])) == [("c", "RabbitMQ", "no answer")]
+
+
+@pytest.mark.parametrize(
+    ("kind", "found"), [("stream", "the streams q"), ("classic", "classic queues: q on a; q on b; q on c")]
+)
+def test_a_move_refuses_what_it_would_lose(kind, found):
+    assert refusals(plan(three(offered=FOUR, broker=broker(("q", kind, 0)))))[0][2] == found
+
+
+def test_going_back_passes_over_hosts_that_are_back_and_minds_no_member_that_is_down():
+    a, b, c = three(previous={"mongodb": "8.0.22-z"}, database={"trouble": "no answer"})
+    made = plan_back([replace(a, held=["mongodb"]), b, c], ["mongodb"])
+    assert (made.switch, made.findings) == ({"a": [], "b": ["mongodb"], "c": ["mongodb"]}, [])
+    assert "8.0.23 to 8.0.22" in text(made)
+
+
+@pytest.mark.parametrize(
+    ("package", "previous", "found"),
+    [
+        ("mongodb", "7.0.34-z", "7.0.34 cannot use what 8.0.23 stored"),
+        ("erlang", "", "no release before 25.2.3-a"),
+        ("canopsis", "0.9-z", "canopsis"),
+    ],
+)
+def test_going_back_is_refused_where_there_is_no_way(package, previous, found):
+    assert [each.found for each in plan_back([host("a", previous={package: previous})], [package]).findings] == [found]
+
+
+def test_debian_takes_the_unfinished_host_first_and_passes_over_those_that_are_done():
+    hosts = [System("a", "debian 12"), System("b", "debian 13"), System("c", "debian 13", begun=True, deployed=False)]
+    made = plan_system(hosts)
+    assert (made.old, made.findings) == (["c", "a"], [])
+
+
+@pytest.mark.parametrize(
+    ("given", "found"),
+    [
+        ({"local": True}, "the controller itself"),
+        ({"system": "ubuntu 24.04"}, "ubuntu 24.04"),
+        ({"outdated": True}, "another release than the controller's"),
+        ({"bundle": {"debian 12"}}, "a bundle for debian 12"),
+    ],
+)
+def test_debian_is_refused_where_the_site_could_not_start_again(given, found):
+    assert [each.found for each in plan_system([replace(System("a", "debian 12"), **given)]).findings] == [found]
