@@ -48,10 +48,10 @@ class Posting:
         eventually(lambda: self._count(host), sent, 180)
 
     def _count(self, host: Any) -> int:
-        """The API counts for a second, and says where to go on."""
+        """The API counts for a second, and says where to go on. Its own resolves bear the connector too."""
         count, after = 0, ""
         while True:
-            page = ask(host, f"events?connector={self.run}&limit=0{after}")
+            page = ask(host, f"events?connector={self.run}&event_type=check&limit=0{after}")
             count += page["total"]
             if not page.get("next"):
                 return count
