@@ -282,7 +282,7 @@ def bytes_of(body: bytes | str) -> bytes:
 def rights_of(user: str) -> dict[str, str]:
     """Return the rights that a site gives a user of the broker."""
     (task,) = yaml.safe_load(_USERS.read_text())
-    (rights,) = [each for each in task["canopsis_rabbitmq"]["users"] if each["name"] == user]
+    (rights,) = [each for each in task["vars"]["rabbitmq_services"] if each["name"] == user]
     return {name: rights.get(name, "^$") for name in ("configure", "write", "read")}
 
 

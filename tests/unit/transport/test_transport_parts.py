@@ -260,8 +260,8 @@ def test_every_host_is_named_when_none_answers():
 def test_d8_the_web_server_may_write_to_the_doors_alone():
     file = Path(__file__).parents[3] / "roles" / "rabbitmq" / "tasks" / "users.yml"
     (task,) = yaml.safe_load(file.read_text())
-    (rights,) = [user for user in task["canopsis_rabbitmq"]["users"] if user["name"] == "webserver"]
+    (rights,) = [user for user in task["vars"]["rabbitmq_services"] if user["name"] == "webserver"]
     others = [ALERTS, DEAD, "amq.default", "amq.direct", "canopsis.eventsX", "canopsisXevents"]
     others += [queue_name("cleaner_events"), queue_name("alarm", 0)]
     assert [name for name in (*DOORS, *others) if re.search(rights["write"], name)] == list(DOORS)
-    assert rights.keys() == {"name", "password", "write"}
+    assert rights.keys() == {"name", "write"}
