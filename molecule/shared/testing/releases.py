@@ -36,5 +36,7 @@ def deploy(commit: str) -> None:
     """Deploy an earlier release by its own playbooks. Raises AssertionError with their output."""
     source = checkout(commit)
     line = plays.command("site.yml", *bundle("bookworm", source))
-    done = subprocess.run(line, cwd=source, env=plays.environment(source), capture_output=True, text=True, check=False)
+    # The scenario's variables name it.
+    environment = plays.environment(source) | {"ANSIBLE_BECOME_PLUGINS": str(ROOT / "plugins/become")}
+    done = subprocess.run(line, cwd=source, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -4,7 +4,7 @@ ansible_python_interpreter: "{{ '/usr/bin/python3' if ('' | canopsis_site_user) 
 # The servers run as an ordinary user, never as root.
 ansible_become: "{{ ('' | canopsis_site_user) == '' }}"
 ansible_become_user: "{{ 'canopsis' | canopsis_site_user }}"
-ansible_become_method: ansible.builtin.su
+ansible_become_method: canopsis_runuser
 
 canopsis_user: "{{ 'canopsis' | canopsis_site_user }}"
 canopsis_prefix: >-
