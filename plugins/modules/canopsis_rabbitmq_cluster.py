@@ -50,7 +50,7 @@ options:
     type: str
     choices: [joined, seen]
     default: joined
-  timeout: {description: Seconds to wait for a node., type: float, default: 90}
+  timeout: {description: Seconds to wait for a node., type: float, default: 240}
 author: [Canopsis]
 """
 
@@ -93,7 +93,7 @@ ARGUMENTS: dict[str, Any] = {
     "lost": _NAMES,
     "data": {"type": "path", "default": ""},
     "state": {"type": "str", "choices": ["joined", "seen"], "default": "joined"},
-    "timeout": {"type": "float", "default": 90},
+    "timeout": {"type": "float", "default": 240},
 }
 COMMAND_SECONDS = 180.0
 PAUSE = 0.2
