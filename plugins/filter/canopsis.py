@@ -338,7 +338,9 @@ def _json(result: Mapping[str, Any]) -> Any:  # noqa: ANN401 - whatever was said
 
 def doctor_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return what is wrong with the site, from what playbooks/doctor.yml registered of each host."""
-    found: list[dict[str, Any]] = canopsis_doctor.merged({h: hostvars[h].get("doctor_answer", {}) for h in hosts})
+    addresses = {host: canopsis_inventory.address_of(host, hostvars[host]) for host in hosts}
+    answers = {host: hostvars[host].get("doctor_answer", {}) for host in addresses}
+    found: list[dict[str, Any]] = canopsis_doctor.merged(answers, addresses)
     return found
 
 

@@ -2,7 +2,12 @@
 
 import json
 
-from ansible.module_utils.canopsis_doctor import merged, text
+from ansible.module_utils import canopsis_doctor
+from ansible.module_utils.canopsis_doctor import text
+
+
+def merged(answers):
+    return canopsis_doctor.merged(answers, {host: f"{host}.example" for host in answers})
 
 
 def answer(*findings):
@@ -47,4 +52,18 @@ def test_hosts_without_an_answer_lead():
         ("host b", "cannot be reached: No route to host"),
         ("host c", "cannot run canopsis doctor: error: doctor: no such command"),
         ("the API", "is away"),
+    ]
+
+
+def test_a_server_that_others_miss_follows_from_what_its_own_host_says():
+    web = ("degraded", "web server https://b.example:8082", "refused", "")
+    missed = [("degraded", f"mongodb on {host}.example:27017", "does not answer", "") for host in "bc"]
+    stopped = ("degraded", "webserver", "is STOPPED", "service webserver start")
+    found = merged(
+        {"a": answer(web, *missed), "b": answer(stopped, web), "c": {"unreachable": True, "msg": "No route"}}
+    )
+    assert [(each["where"], each["effects"]) for each in found] == [
+        ("host c", ["mongodb on c.example:27017: does not answer"]),
+        ("webserver", ["web server https://b.example:8082: refused"]),
+        ("mongodb on b.example:27017", []),
     ]
