@@ -35,6 +35,8 @@
       check_mode: false
       # Whatever the answer is, it only ranks the host.
       failed_when: backup_status.rc is not defined
+      # Else even a lost host that is ignored would end the run.
+      any_errors_fatal: false
 
     # First those whose own programs run, then those with a broker for the definitions.
     - name: Rank the host
@@ -88,15 +90,8 @@
             dest: "{{ backup_here }}/archive"
             flat: true
           register: backup_fetched
-          when: backup_taken is reachable
           vars:
             ansible_become: "{{ ansible_user | default('root') != 'root' and ansible_connection | default('ssh') != 'local' }}"
-
-        - name: Stop when the host is lost
-          ansible.builtin.assert:
-            that: backup_taken is reachable and backup_fetched is reachable
-            quiet: true
-            fail_msg: "{{ backup_lost }}"
 
         - name: Add the inventory's folder, and verify the archive
           ansible.builtin.command:
@@ -128,9 +123,16 @@
           delegate_to: localhost
           vars: *controller
 
+        - name: Say that the host is lost
+          ansible.builtin.assert:
+            that: backup_taken | default({}) is reachable and backup_fetched | default({}) is reachable
+            quiet: true
+            fail_msg: "{{ backup_lost }}"
+
     # On every host: an interrupted run may have chosen another.
     - name: Delete the host's working copy
       ansible.builtin.file:
         path: "{{ backup_there }}"
         state: absent
+      any_errors_fatal: false
       when: backup_rank is defined and not ansible_check_mode

@@ -23,9 +23,9 @@ with opened(settings.storage(Prefix(Path("{site.PREFIX}")), "engines")) as db:
     groups = (group for segment in db[event_log.COLLECTION].find() for group in segments.raw_groups(segment))
     events = (event_log.shown(event, group) for group in groups for event in segments.events(group))
     print(json.dumps({{
-        "events": [each["_id"] for each in events if each["connector"] in ("test", "flow")],
+        "events": [each["_id"] for each in events if each["connector"].startswith(("test", "flow"))],
         "alarms": [f"{{each['_id']}} {{each['state']}}" for each in db.alarms.find({{"component": "hosts"}})],
-        "entities": [each["_id"] for each in db.entities.find({{"component": {{"$in": ["hosts", "flow"]}}}})],
+        "entities": [each["_id"] for each in db.entities.find({{"component": {{"$regex": "^(hosts|flow)"}}}})],
         "users": [each["_id"] for each in db.users.find()],
     }}))
 """

@@ -7,6 +7,7 @@ import os
 import random
 import stat
 import sys
+import time
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -56,7 +57,7 @@ def missing(host: Any) -> set[str]:
 def test_the_host_that_backs_up_is_lost_at_500_events_a_second_and_another_does_it(
     hosts: dict[str, Any], secrets: dict[str, Any]
 ) -> None:
-    posting = Posting(hosts["site3"], "flow", secrets["webserver_admin_authkey"], ALL, 0.1)
+    posting = Posting(hosts["site3"], f"flow-{int(time.time())}", secrets["webserver_admin_authkey"], ALL, 0.1)
 
     def back_up() -> None:
         run = mishaps.lose_during(*FLOW.backing_up(), task="Take the backup", name="site1")

@@ -34,6 +34,7 @@ class Posting:
         An endless posting ends with the work, another when it is through. Raises AssertionError when no host takes a
         batch within a minute.
         """
+        self.host.check_output(f"rm -f {self._enough}")
         with ThreadPoolExecutor(1) as pool:
             posting = pool.submit(self._post)
             try:
