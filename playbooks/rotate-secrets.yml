@@ -35,7 +35,7 @@
   tasks:
     - name: Check that no host has dropped out
       ansible.builtin.import_role:
-        name: rotate
+        name: preflight
         tasks_from: health
 
     - name: End the rotation

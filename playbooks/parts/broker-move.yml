@@ -4,14 +4,10 @@
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    # Ansible leaves out a host that an earlier play lost; its step would count as done.
-    - name: Stop when a broker's host is lost
-      ansible.builtin.assert:
-        that: groups['rabbitmq'] | difference(ansible_play_hosts) | length == 0
-        quiet: true
-        fail_msg: >-
-          {{ groups['rabbitmq'] | difference(ansible_play_hosts) | join(', ') }} stopped answering, so the brokers stay as they
-          are. Bring it back, and run the upgrade again.
+    - name: Check that no host has dropped out
+      ansible.builtin.import_role:
+        name: preflight
+        tasks_from: health
 
     - name: Keep the old cluster's definitions on every host
       ansible.builtin.import_role:

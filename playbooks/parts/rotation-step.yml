@@ -7,7 +7,7 @@
   tasks:
     - name: Check that no host has dropped out
       ansible.builtin.import_role:
-        name: rotate
+        name: preflight
         tasks_from: health
 
     - name: Go to the step
@@ -61,7 +61,7 @@
   tasks:
     - name: Check that no host has dropped out
       ansible.builtin.import_role:
-        name: rotate
+        name: preflight
         tasks_from: health
 
     - name: Tell every host

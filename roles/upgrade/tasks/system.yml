@@ -1,13 +1,9 @@
 ---
 # In a play with serial: 1. A run that comes again finds the site of this host stopped, or unable to start.
-# Ansible goes on to the next host when it has lost the only one of a turn.
-- name: Stop when an earlier host is lost
-  ansible.builtin.assert:
-    that: ansible_play_hosts_all | difference(ansible_play_hosts) | length == 0
-    quiet: true
-    fail_msg: >-
-      {{ ansible_play_hosts_all | difference(ansible_play_hosts) | join(', ') }} stopped answering, so
-      {{ inventory_hostname }} stays as it is. Bring it back, and run this again.
+- name: Check that no host has dropped out
+  ansible.builtin.import_role:
+    name: preflight
+    tasks_from: health
 
 - name: Download Debian 13 while the site runs
   ansible.builtin.script: debian.sh fetch
