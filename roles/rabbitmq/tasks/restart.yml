@@ -10,6 +10,8 @@
     programs: [rabbitmq-server]
     drifted: "{{ rabbitmq_files is changed }}"
     written: "{{ rabbitmq_files.paths }}"
+    # It replays the log of its queues first: minutes on a busy host.
+    timeout: 600
   vars:
     ansible_python_interpreter: "{{ rabbitmq_prefix }}/opt/canopsis/current/bin/python"
   when: rabbitmq_begun.held | default([]) | length > 0
