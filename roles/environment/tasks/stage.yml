@@ -7,9 +7,10 @@
   changed_when: false
   check_mode: false
 
+# With low priority: the site runs meanwhile.
 - name: Build the newest packages beside those in use
   ansible.builtin.command:
-    argv: "{{ [environment_build, 'build', '--newest'] + environment_options + environment_step + environment_packages }}"
+    argv: "{{ ['nice', environment_build, 'build', '--newest'] + environment_options + environment_step + environment_packages }}"
   register: environment_staged
   changed_when: environment_staged.stdout is search('(?m)^  built ')
   vars:
