@@ -25,14 +25,14 @@ SENDERS = 100
 
 
 def batch(run: str, number: int, size: int) -> list[dict[str, object]]:
-    """Return events of ``size`` resources, whose state changes from batch to batch."""
+    """Return events of ``size`` resources. A tenth of them has another state than in the batch before."""
     fixed = {"connector": run, "connector_name": "poster", "event_type": "check", "source_type": "resource"}
     return [
         {
             **fixed,
             "component": run,
             "resource": f"r{i}",
-            "state": (number + i) % 2 * 2,
+            "state": (number + i) // 10 % 2 * 2,
             "event_id": f"{run}.{number}.{i}",
         }
         for i in range(size)

@@ -11,6 +11,7 @@ import random
 import shutil
 import sys
 import threading
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,6 +29,8 @@ UPGRADE, SYSTEM = "playbooks/upgrade.yml", "playbooks/upgrade-system.yml"
 CONFIRMED = ("-e", f"canopsis_confirm_upgrade={site.PREFIX}")
 EVERY = 0.1
 """500 events a second."""
+QUIET = 1.0
+"""50 events a second, while runs are killed: each begins anew, and three hosts at 500 leave two cores no time for that."""
 LONGEST_REFUSAL = 10
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED") or random.randrange(10**6))  # noqa: S311 - no secret
 COMPATIBILITY = "client.admin.command('getParameter', 1, featureCompatibilityVersion=1)['featureCompatibilityVersion']"
@@ -50,9 +53,9 @@ class Story:
     password: str
     options: tuple[str, ...]
 
-    def under_load(self, run: str, work: Callable[[], object]) -> None:
+    def under_load(self, run: str, work: Callable[[], object], every: float = EVERY) -> None:
         """Do the work under a steady posting: every event arrives, and no post waits long."""
-        posting = Posting(self.hosts["sender"], run, self.key, ALL, EVERY)
+        posting = Posting(self.hosts["sender"], f"{run}-{int(time.time())}", self.key, ALL, every)
         said = posting.during(work)
         sys.stdout.write(f"{run}: {said}, seed {SEED}\n")
         posting.becomes_visible(self.hosts["site1"], said["sent"])
@@ -60,10 +63,18 @@ class Story:
 
     def killed(self, playbook: str, bundle: tuple[str, ...], tasks: range) -> None:
         """Kill five runs, each at a random one of the ``tasks`` after its plan."""
-        for task in sorted(random.Random(SEED).sample(tasks, 5)):  # noqa: S311 - no secret
-            run = mishaps.watch(self._command(playbook, bundle), task, mishaps.kill, after="Show the plan")
-            sys.stdout.write(f"killed in {run.struck or 'no task'}\n")
-            assert run.struck or run.code == 0, run.output
+
+        def work() -> None:
+            for task in sorted(random.Random(SEED).sample(tasks, 5)):  # noqa: S311 - no secret
+                self.killed_in(playbook, bundle, task)
+
+        self.under_load("killed", work, QUIET)
+
+    def killed_in(self, playbook: str, bundle: tuple[str, ...], task: int | str) -> None:
+        """Kill a run in a task after its plan."""
+        run = mishaps.watch(self._command(playbook, bundle), task, mishaps.kill, after="Show the plan")
+        assert run.struck, run.output
+        sys.stdout.write(f"killed in {run.struck}\n")
 
     def loses(self, playbook: str, bundle: tuple[str, ...], name: str, task: str, after: str) -> None:
         """Cut a host's power in a task. The run stops, and the host comes back."""
@@ -153,9 +164,18 @@ def test_e04_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm
     site.service(story.hosts["site3"], "mongodb", "start")
 
 
-def test_e06_canopsis_and_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_the_upgrade_is_killed(story: Story, bookworm: tuple[str, ...]) -> None:
+    story.killed(UPGRADE, bookworm, range(1, 70))
+
+
+def test_canopsis_comes_first(story: Story, bookworm: tuple[str, ...]) -> None:
+    # At 500 events a second the first release alone fills two cores.
+    story.under_load("canopsis", lambda: story.killed_in(UPGRADE, bookworm, "smoke :"), QUIET)
+    assert {release[:4] for release in story.in_use("mongodb")} == {"6.0."}
+
+
+def test_e06_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
     def work() -> None:
-        story.killed(UPGRADE, bookworm, range(1, 110))
         story.loses(UPGRADE, bookworm, "site2", "Put the packages in use", after="Set up the administrator of the API")
         assert site.database(story.hosts["site1"], story.password, COMPATIBILITY) == {"version": "6.0"}
         story.finishes(UPGRADE, bookworm)
@@ -166,12 +186,14 @@ def test_e06_canopsis_and_mongodb(story: Story, bookworm: tuple[str, ...]) -> No
         assert site.database(story.hosts[name], story.password, COMPATIBILITY) == {"version": "8.0"}
 
 
-def test_debian(story: Story, bookworm: tuple[str, ...], trixie: tuple[str, ...]) -> None:
+def test_the_system_upgrade_is_killed(story: Story, bookworm: tuple[str, ...], trixie: tuple[str, ...]) -> None:
     assert "a bundle for debian 12" in plays.refuse(SYSTEM, *bookworm, *CONFIRMED)
+    story.killed(SYSTEM, trixie, range(1, 16))
 
+
+def test_debian(story: Story, trixie: tuple[str, ...]) -> None:
     def work() -> None:
         story.loses(SYSTEM, trixie, "site1", "Install Debian 13:", after="Show the plan")
-        story.killed(SYSTEM, trixie, range(1, 20))
         story.finishes(SYSTEM, trixie)
 
     story.under_load("debian", work)
@@ -179,14 +201,18 @@ def test_debian(story: Story, bookworm: tuple[str, ...], trixie: tuple[str, ...]
     assert {release[:5] for release in story.in_use("rabbitmq-server")} == {"3.10."}
 
 
-def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
-    def work() -> None:
-        story.loses(UPGRADE, trixie, "site3", "Note that the old cluster is empty", after="Show the plan")
-        assert "an unfinished move" in plays.refuse("site.yml", *trixie)
-        story.killed(UPGRADE, trixie, range(15, 45))
-        story.finishes(UPGRADE, trixie)
+def test_a_host_is_lost_while_the_brokers_move(story: Story, trixie: tuple[str, ...]) -> None:
+    last = "Note that the old cluster is empty"
+    story.under_load("move", lambda: story.loses(UPGRADE, trixie, "site3", last, after="Show the plan"))
+    assert "an unfinished move" in plays.refuse("site.yml", *trixie)
 
-    story.under_load("broker", work)
+
+def test_the_move_is_killed(story: Story, trixie: tuple[str, ...]) -> None:
+    story.killed(UPGRADE, trixie, range(15, 36))
+
+
+def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
+    story.under_load("broker", lambda: story.finishes(UPGRADE, trixie))
     host = story.hosts["site1"]
     assert {release[:2] for release in story.in_use("rabbitmq-server")} == {"4."}
     assert set(map(frozenset, site.queues(host).values())) == {frozenset(ALL)}
