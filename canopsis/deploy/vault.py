@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import stat
-import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from canopsis.deploy.home import Site, ask
 from canopsis.errors import SiteError
+from canopsis.whole_files import write_whole
 
 MAGIC = "$ANSIBLE_VAULT;"
 MODE = 0o600
@@ -77,16 +76,4 @@ def is_open(path: Path) -> bool:
 def replace(path: Path, text: str) -> None:
     """Put ``text`` in the place of ``path``, whole or not at all, readable by its owner only."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
-    try:
-        with os.fdopen(handle, "w", encoding="utf-8") as file:
-            if os.geteuid() == 0 and path.exists():
-                # Root deploys a local site whose user reads the file.
-                os.fchown(handle, path.stat().st_uid, path.stat().st_gid)
-            file.write(text)
-            file.flush()
-            os.fsync(file.fileno())
-        Path(name).replace(path)
-    except OSError:
-        Path(name).unlink(missing_ok=True)
-        raise
+    write_whole(path, text.encode())

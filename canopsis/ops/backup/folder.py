@@ -19,6 +19,7 @@ from canopsis.ops import free_disk
 from canopsis.ops.backup.archive import Archive, Writer
 from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.prefix import current_user
+from canopsis.whole_files import sync_folder
 
 RESERVE = 2 * free_disk.FULL
 """Bytes that a backup leaves free: the servers may write to the same disk."""
@@ -53,7 +54,7 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
         with _unfinished(to.folder) as (unfinished, file):
             manifest = fill_checked(file, to, fill)
             path = unfinished.rename(to.folder / name_of(manifest.origin, to.passphrase))
-        _sync(to.folder)
+        sync_folder(to.folder)
         names = (each.name for each in to.folder.iterdir())
         old = [to.folder / name for name in outdated(names, manifest.origin, to.keep, path.name)]
         for each in old:
@@ -134,11 +135,3 @@ def _settle(file: IO[bytes]) -> None:
     file.flush()
     os.fsync(file.fileno())
     os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-
-
-def _sync(folder: Path) -> None:
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

@@ -22,6 +22,7 @@ import msgspec
 
 from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.client.sending import Event, Result, Sender, completed
+from canopsis.whole_files import sync_folder
 
 TURN = 30.0
 """Seconds that a job waits for the jobs before it; then it leaves its events to a later one."""
@@ -107,7 +108,7 @@ class Spool:
                 part.rename(path)
             finally:
                 part.unlink(missing_ok=True)
-            _sync(self._folder)
+            sync_folder(self._folder)
             yield path
 
     def _resend(self, path: Path, deadline: float) -> int:
@@ -155,11 +156,3 @@ def _lock(file: BinaryIO, deadline: float) -> None:
         waiting.join(deadline - time.monotonic())
         if waiting.is_alive():
             raise SiteAwayError(f"another job is still sending {file.name}") from None
-
-
-def _sync(folder: Path) -> None:
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

@@ -23,11 +23,12 @@ from typing import Any
 from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import broker
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.upgrade.spool import Batch, Spool, write_whole
+from canopsis.ops.upgrade.spool import Batch, Spool
 from canopsis.ops.wait import until
 from canopsis.transport import topology, verbatim
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
+from canopsis.whole_files import write_whole
 
 FOLDER = "var/lib/rabbitmq/moving"
 _MOVER = "canopsis-moving"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,6 +9,7 @@ from pathlib import Path
 import msgspec
 
 from canopsis.transport.verbatim import Verbatim
+from canopsis.whole_files import write_whole
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,18 +41,3 @@ class Spool:
 
     def _files(self) -> list[Path]:
         return sorted(self._folder.glob("*.batch"))
-
-
-def write_whole(path: Path, content: bytes) -> None:
-    """Write a private file that is whole or not there after a power cut."""
-    part = path.with_suffix(".part")
-    with os.fdopen(os.open(part, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
-    part.replace(path)
-    folder = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(folder)
-    finally:
-        os.close(folder)
