@@ -10,4 +10,4 @@ from canopsis.store.mongo import migrations
 
 def is_upgrading(ctx: Context) -> bool:
     """Tell whether an older engine runs: it would refuse new types of events, and all that travel with them."""
-    return any(each.get("schema", 0) < migrations.VERSION for each in ctx.ask(leases.instances, LIFE_SECONDS))
+    return bool(ctx.ask(leases.hosts_before, migrations.VERSION, LIFE_SECONDS))

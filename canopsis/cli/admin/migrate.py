@@ -15,11 +15,12 @@ from canopsis.errors import StoreError
 from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.store.access import audit
+from canopsis.store.coordination import leases
 from canopsis.store.mongo import client, migrations
 
 EXAMPLES = """
 canopsis migrate           update collections, indexes, retention and documents; a second run changes nothing
-canopsis migrate --json    {"changed": false, "version": 1, "changes": []}
+canopsis migrate --json    {"changed": false, "version": 1, "changes": [], "older_engines": []}
 """
 
 _LOG = logging.getLogger(__name__)
@@ -36,10 +37,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     prefix = own_prefix()
     with client.opened(settings.storage(prefix, "engines")) as db:
         changes = migrate(db, prefix, author)
+        older = leases.hosts_before(db, migrations.VERSION, leases.ALIVE_SECONDS)
     if args.json:
-        show_json({"changed": bool(changes), "version": migrations.VERSION, "changes": changes})
+        show_json({"changed": bool(changes), "version": migrations.VERSION, "changes": changes, "older_engines": older})
     else:
         say("\n".join([*changes, "changed"]) if changes else f"unchanged (version {migrations.VERSION})")
+        if older:
+            say(f"engines of an earlier release run on {', '.join(older)}: stop them all before you start new ones")
     return DONE
 
 

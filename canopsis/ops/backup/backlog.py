@@ -23,15 +23,12 @@ from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import queue_name
 
-ALIVE_SECONDS = 30.0
-"""An engine process that was silent for longer does not run."""
-
 _AGAIN_SECONDS = 10.0
 
 
 def obstacle(db: Store) -> str:
     """Return why no mark can pass; nothing when one can. Raises StoreError."""
-    running = leases.instances(db, ALIVE_SECONDS)
+    running = leases.instances(db, leases.ALIVE_SECONDS)
     if not running:
         return "no engine runs"
     # One that is starting has told nothing of itself yet.

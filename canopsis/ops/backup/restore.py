@@ -16,7 +16,6 @@ from canopsis.errors import InputError, SiteError
 from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import broker, folder, site_files
 from canopsis.ops.backup.archive import Archive, Writer, opened
-from canopsis.ops.backup.backlog import ALIVE_SECONDS
 from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.host import programs, services
@@ -102,7 +101,7 @@ def _writers(prefix: Prefix) -> list[str]:
 
 
 def _refuse_other_hosts(db: Store) -> None:
-    hosts = {str(found["host"]) for found in leases.instances(db, ALIVE_SECONDS)} - {socket.gethostname()}
+    hosts = {str(found["host"]) for found in leases.instances(db, leases.ALIVE_SECONDS)} - {socket.gethostname()}
     if hosts:
         raise SiteError(f"engines run on {', '.join(sorted(hosts))}: stop them and the web servers there first")
 

@@ -15,6 +15,9 @@ STARTS_KEPT = 20
 
 INDEXES = ()
 
+ALIVE_SECONDS = 30.0
+"""An engine process that was silent for longer does not run."""
+
 
 def instance_id(process: str, host: str, number: int) -> str:
     """Return the id of an instance's document."""
@@ -66,6 +69,11 @@ def withdraw(db: Store, process: str, host: str, number: int) -> None:
 def instances(db: Store, max_age: float, process: str | None = None) -> list[Document]:
     """Return the instances seen within ``max_age`` seconds, by id, each with its ``age``. Raises StoreError."""
     return [found for found in all_instances(db, process) if found["age"] <= max_age and not found.get("ended")]
+
+
+def hosts_before(db: Store, schema: int, max_age: float) -> list[str]:
+    """Return the hosts whose ``instances`` are of a release before the database version ``schema``."""
+    return sorted({found["host"] for found in instances(db, max_age) if found.get("schema", 0) < schema})
 
 
 def all_instances(db: Store, process: str | None = None) -> list[Document]:

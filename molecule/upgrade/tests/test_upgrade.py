@@ -30,7 +30,7 @@ CONFIRMED = ("-e", f"canopsis_confirm_upgrade={site.PREFIX}")
 EVERY = 0.1
 """500 events a second."""
 QUIET = 1.0
-"""50 events a second, while runs are killed: each begins anew, and three hosts at 500 leave two cores no time for that."""
+"""50 events a second, while runs are killed: each begins anew, which two cores cannot do beside 500."""
 LONGEST_REFUSAL = 10
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED") or random.randrange(10**6))  # noqa: S311 - no secret
 COMPATIBILITY = "client.admin.command('getParameter', 1, featureCompatibilityVersion=1)['featureCompatibilityVersion']"
@@ -172,6 +172,7 @@ def test_canopsis_comes_first(story: Story, bookworm: tuple[str, ...]) -> None:
     # At 500 events a second the first release alone fills two cores.
     story.under_load("canopsis", lambda: story.killed_in(UPGRADE, bookworm, "smoke :"), QUIET)
     assert {release[:4] for release in story.in_use("mongodb")} == {"6.0."}
+    assert site.ask(story.hosts["site1"], "dead-letters?limit=0")["total"] == 0
 
 
 def test_e06_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:

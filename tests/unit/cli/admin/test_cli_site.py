@@ -17,6 +17,7 @@ from canopsis.ops.configuration.model import FILES
 from canopsis.ops.host import services
 from canopsis.ops.host.services import State
 from canopsis.runtime import process
+from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
 
 KEY = "k" * 20
@@ -274,6 +275,21 @@ class TestEngine:
 
 
 class TestMigrate:
+    @pytest.fixture(autouse=True)
+    def engines(self, monkeypatch):
+        running = [{"host": "new", "schema": migrations.VERSION}]
+        monkeypatch.setattr(leases, "instances", lambda _db, _age: running)
+        return running
+
+    @pytest.mark.usefixtures("database")
+    def test_engines_of_earlier_releases_are_named(self, engines, monkeypatch, capsys):
+        engines += [{"host": "first"}, {"host": "second", "schema": migrations.VERSION - 1}]
+        monkeypatch.setattr(migrations, "ensure", lambda _db, _retention: [])
+        assert migrate.main(["--json"]) == 0
+        assert json.loads(capsys.readouterr().out)["older_engines"] == ["first", "second"]
+        assert migrate.main([]) == 0
+        assert "earlier release run on first, second: stop them all" in capsys.readouterr().out
+
     def test_changes_are_told(self, database, monkeypatch, capsys):
         told: list[Any] = []
 
@@ -293,7 +309,12 @@ class TestMigrate:
         assert migrate.main([]) == 0
         assert capsys.readouterr().out == f"unchanged (version {migrations.VERSION})\n"
         assert migrate.main(["--json"]) == 0
-        assert json.loads(capsys.readouterr().out) == {"changed": False, "version": migrations.VERSION, "changes": []}
+        assert json.loads(capsys.readouterr().out) == {
+            "changed": False,
+            "version": migrations.VERSION,
+            "changes": [],
+            "older_engines": [],
+        }
 
     def test_a_database_that_is_away(self, database, monkeypatch, capsys):
         assert database == {}
