@@ -97,6 +97,8 @@ def test_a_refusal_stops_nothing(hosts: dict[str, Any], secret: str) -> None:
     add_to_version(1)
     plays.succeed(*NEWER.backing_up())
     add_to_version(-1)
+    # No later time can be restored across a change of the version.
+    plays.succeed(*QUIET.backing_up())
     before = [site.pids(host, "engine run") for host in hosts.values()]
     assert "install that release or a newer one" in plays.refuse(*NEWER.restoring())
     assert "canopsis_confirm_restore" in plays.refuse(*QUIET.restoring("canopsis_confirm_restore=yes"))

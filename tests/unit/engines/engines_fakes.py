@@ -46,7 +46,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     notifications.told: "told_alarms",
     news.unread: "unread_news",
     tickets.unannounced: "new_tickets",
-    leases.instances: "instances",
+    leases.hosts_before: "hosts_before",
     alarms.for_grouping: "grouped_alarms",
 }
 """What answers for each function of the store that engines ask."""
@@ -165,7 +165,7 @@ class FakeContext:
     def unread_news(self, *_arguments: Any) -> tuple[list[Any], list[Any]]:
         return [], []
 
-    def instances(self, _age: float) -> list[Document]:
+    def hosts_before(self, _schema: int, _age: float) -> list[str]:
         return []
 
     def grouped_alarms(self, *_arguments: Any) -> list[Document]:
