@@ -41,7 +41,7 @@ def process(folder: Path, prefix: str) -> tuple[str, str] | None:
     except (FileNotFoundError, ProcessLookupError):
         return None
     mine = f"{prefix}/" in command and int(folder.name) != os.getpid()
-    return (f"{folder.name} {command[:80]}", status[19]) if mine else None
+    return (f"{folder.name} {command[:160]}", status[19]) if mine else None
 
 
 def processes(prefix: str) -> dict[str, str]:
