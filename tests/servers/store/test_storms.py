@@ -255,12 +255,11 @@ def test_a_new_rule_groups_what_is_open_and_a_deleted_one_lets_go(site):
 
 
 def test_nothing_is_grouped_while_an_older_engine_runs(site):
-    old = {"_id": "instance:worker", "schema": migrations.VERSION - 1}
-    site.db[leases.COLLECTION].update_one(old, {"$currentDate": {"seen": True}}, upsert=True)
+    leases.announce(site.db, "worker", "old", 0, {"schema": migrations.VERSION - 1})
     site.restart()
     site.checks(2, ["web", "web/http"])
     site.run(1)
     assert site.lines() == {"web": 0, "web/http": 0}
-    site.db[leases.COLLECTION].delete_one(old)
+    leases.withdraw(site.db, "worker", "old", 0)
     site.run(1)
     assert site.lines() == {"web": 1}
