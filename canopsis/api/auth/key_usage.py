@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import partial
 from http import HTTPStatus
 
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import Parts
+from canopsis.api.backend.errand import Errand
 from canopsis.api.http.audit import entry_of
 from canopsis.api.http.error_responses import Seldom
 from canopsis.errors import StoreError
@@ -33,8 +35,8 @@ class KeyUses:
     def used(self, key: AuthKey) -> None:
         """Keep that a key was used."""
         if self._used.allows(key.sha256):
-            with suppress(StoreError):
-                self._ask(users.note_key, key.sha256, self._now())
+            with suppress(StoreError, TimeoutError):
+                Errand(partial(self._ask, users.note_key, key.sha256, self._now())).result()
 
     def refused(self, request: Request, user: User, key: AuthKey, reason: str) -> None:
         """Have in the audit trail that a key of ``user`` was refused."""

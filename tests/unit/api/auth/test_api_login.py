@@ -24,7 +24,7 @@ from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.auth.throttle import Throttle
 from canopsis.api.login_settings import HeaderSettings
 from canopsis.errors import InputError, RequestError, StoreError
-from canopsis.store.access.users import User
+from canopsis.store.access.users import User, note_key
 
 PASSWORD = "correct horse"
 HASH = PasswordHasher(time_cost=1, memory_cost=8, parallelism=1).hash(PASSWORD)
@@ -490,6 +490,30 @@ class TestLookups:
         with pytest.raises(StoreError):
             lookups.get("ann")
 
+    def test_a_known_one_does_not_wait_for_a_silent_database_and_follows_its_late_answer(self, monkeypatch):
+        monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.01)
+        clock, asked, speaks = [0.0], [], threading.Event()
+
+        def lookup(key):
+            asked.append(key)
+            return "in" if len(asked) == 1 else speaks.wait(30) and "out"
+
+        lookups = Lookups(lookup, lambda: clock[0])
+        lookups.get("ann")
+        clock[0] = FRESH + 1
+        assert [lookups.get("ann") for _ in range(5)] == ["in"] * 5
+        speaks.set()
+        for thread in threading.enumerate():
+            if thread.name.startswith("errand"):
+                thread.join()
+        assert (lookups.get("ann"), asked) == ("out", ["ann", "ann"])
+
+    def test_who_takes_no_old_answer_waits_for_a_slow_database(self, monkeypatch):
+        monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.0)
+        answers = iter(("old", "new"))
+        lookups = Lookups(lambda _key: threading.Event().wait(0.05) or next(answers))
+        assert [lookups.get("ann", 0.0), lookups.get("ann", 0.0)] == ["old", "new"]
+
     def test_an_unknown_one_is_not_taken_for_nobody(self):
         lookups, clock, _, away = self.make()
         lookups.get("nobody")
@@ -503,6 +527,16 @@ class TestLookups:
         for number in range(10):
             lookups.get(str(number))
         assert len(lookups._known) <= 3
+
+
+def test_a_request_does_not_wait_until_the_use_of_its_key_is_noted(monkeypatch):
+    monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.01)
+    api, speaks, noted = Api(), threading.Event(), threading.Event()
+    api.database.answers[note_key] = lambda *_use: (speaks.wait(30), noted.set())
+    assert api.get("/api/v1/me").status_code == 200
+    assert not noted.is_set()
+    speaks.set()
+    assert noted.wait(30)
 
 
 class TestPasswords:
