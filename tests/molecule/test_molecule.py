@@ -14,7 +14,7 @@ HAS_IMAGE = os.geteuid() == 0 or "CANOPSIS_TEST_IMAGE" in os.environ
 
 
 @pytest.mark.long
-@pytest.mark.timeout(3600)
+@pytest.mark.timeout(4 * 3600)  # upgrade takes hours on two cores
 @pytest.mark.skipif(not HAS_IMAGE, reason="only root builds an image of a host, or CANOPSIS_TEST_IMAGE names one")
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_scenario(request, name):
