@@ -115,6 +115,7 @@ def under_load(hosts: dict[str, Any], run: str, every: float, work: Callable[[],
     sys.stdout.write(f"{run}: {said}, queries refused for {asking.result()} s, load {os.getloadavg()}\n")
     assert asking.result() < 60
     posting.becomes_visible(hosts["site2"], said["sent"])
+    assert said["slowest"] <= 10, said
 
 
 def test_a_part_that_there_is_not_is_refused_before_a_value_is_made() -> None:
