@@ -87,6 +87,13 @@ class Story:
         """Return the output of a run to the end."""
         return plays.succeed(playbook, *bundle, *self.options, *more)
 
+    def refuses_mongod(self, bundle: tuple[str, ...], version: str) -> str:
+        """Return the refusal of an operator's own mongod, of which the plan only asks the version."""
+        mongod = "/usr/local/bin/their-mongod"
+        for name in ALL:
+            self.hosts[name].check_output(f"echo '#!/bin/echo db version v{version}' >{mongod} && chmod 755 {mongod}")
+        return plays.refuse(UPGRADE, *bundle, *CONFIRMED, "-e", f"mongodb_source=system mongodb_binary={mongod}")
+
     def _command(self, playbook: str, bundle: tuple[str, ...]) -> list[str]:
         return plays.command(playbook, *bundle, *self.options)
 
@@ -149,6 +156,12 @@ def test_the_plan_comes_first_and_nothing_stops_without_consent(story: Story, bo
     for words in ("MongoDB 6.0 to 7.0", "MongoDB 7.0 to 8.0", "from version 1 to", "CANNOT BE UNDONE", CONFIRMED[1]):
         assert words in said
     assert (story.servers(), story.in_use("canopsis")) == before
+
+
+def test_e03_mongodb_skips_no_series(story: Story, bookworm: tuple[str, ...]) -> None:
+    before = story.servers()
+    assert "6.0 or 7.0 on all" in story.refuses_mongod(bookworm, "8.0.1")
+    assert story.servers() == before
 
 
 def test_e04_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm: tuple[str, ...]) -> None:
@@ -222,6 +235,13 @@ def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
     pages = json.loads(host.check_output(SUBSCRIBER % read))
     assert list(dict.fromkeys(map(tuple, pages))) == [(str(n), f"page.{n}") for n in range(WAITING)]
     assert site.alarms(host, "before") == 20
+
+
+def test_e03_no_server_goes_back_a_series(story: Story, trixie: tuple[str, ...]) -> None:
+    before = story.servers()
+    assert "8.0 or 9.0 on all" in story.refuses_mongod(trixie, "7.0.1")
+    assert "cannot use what 4." in plays.refuse(UPGRADE, *trixie, "-e", "upgrade_back=rabbitmq-server")
+    assert story.servers() == before
 
 
 def test_e02_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...]) -> None:
