@@ -28,7 +28,7 @@ BACKLOG, BACKLOG_FOR = 1000, 60.0
 """So many messages that have not become fewer for so many seconds are a backlog."""
 
 BEHIND = 2.0
-"""Seconds that events wait before large posts are slowed down. Messages tell their time to the second."""
+"""Seconds that events wait before large posts and upkeep give way. Messages tell their time to the second."""
 
 WAITED = 30.0
 """Seconds that an event may wait: a message holds one event or thousands, so the length of a queue tells little."""

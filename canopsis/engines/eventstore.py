@@ -12,6 +12,7 @@ from canopsis.core.events.event import Event
 from canopsis.engines import event_log_upkeep
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
+from canopsis.store.coordination import leases
 from canopsis.store.history import event_log
 
 
@@ -30,7 +31,10 @@ class EventStore(Engine):
     def beat(self, now: float, ctx: Context) -> Effects:
         """Put the log into shape, a part at a time. Raises StoreError."""
         moving = event_log_upkeep.move(ctx)
-        return moving if moving.more else event_log_upkeep.merge(now, ctx)
+        effects = moving if moving.more else event_log_upkeep.merge(now, ctx)
+        # New events need the same database, and this can wait for the next beat.
+        effects.more = effects.more and not ctx.ask(leases.is_behind)
+        return effects
 
 
 def _new(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> list[Event]:

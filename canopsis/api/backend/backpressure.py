@@ -11,7 +11,6 @@ import time
 from canopsis.api.auth.cache import Lookups
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.body import SMALL_POST
-from canopsis.core.health import BEHIND
 from canopsis.errors import StoreError
 from canopsis.store.coordination import leases
 
@@ -23,7 +22,6 @@ LONGEST = 6.0
 
 _MOST_WAITING = 16
 _LOOK_SECONDS = 0.2
-_SEEN_SECONDS = 5.0
 _SPARED_SECONDS = 60.0
 """A database that did not answer is not asked again for so long: each question would cost a post its time-out."""
 
@@ -52,8 +50,7 @@ class Backpressure:
         if time.monotonic() < self._spared_until:
             return False
         try:
-            instances = self._database.ask(leases.instances, _SEEN_SECONDS)
+            return self._database.ask(leases.is_behind)
         except StoreError:
             self._spared_until = time.monotonic() + _SPARED_SECONDS
             return False
-        return any(each.get("state") == "running" and each.get("waited", 0) >= BEHIND for each in instances)

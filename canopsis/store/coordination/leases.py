@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from pymongo.errors import DuplicateKeyError
 
+from canopsis.core.health import BEHIND
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
 COLLECTION = "leases"
 
 CHAIN = "chain"
+
+_TOLD_SECONDS = 5.0
+"""What an instance said of its events' wait holds for so long."""
 
 STARTS_KEPT = 20
 
@@ -74,6 +78,12 @@ def instances(db: Store, max_age: float, process: str | None = None) -> list[Doc
 def hosts_before(db: Store, schema: int, max_age: float) -> list[str]:
     """Return the hosts whose ``instances`` are of a release before the database version ``schema``."""
     return sorted({found["host"] for found in instances(db, max_age) if found.get("schema", 0) < schema})
+
+
+def is_behind(db: Store) -> bool:
+    """Return whether events wait for a running instance. Raises StoreError."""
+    living = instances(db, _TOLD_SECONDS)
+    return any(each.get("state") == "running" and each.get("waited", 0) >= BEHIND for each in living)
 
 
 def all_instances(db: Store, process: str | None = None) -> list[Document]:

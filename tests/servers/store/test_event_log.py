@@ -17,6 +17,7 @@ from canopsis.errors import InputError
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Effects
 from canopsis.store import metrics
+from canopsis.store.coordination import leases
 from canopsis.store.history import event_log, events, legacy_log, segments
 from canopsis.store.history.events import EventQuery
 from canopsis.store.mongo.client import Store
@@ -295,6 +296,16 @@ def test_no_answer_changes_while_hours_are_compacted_and_merged(series):
     assert series.metrics_hourly.count_documents({}) == 3 * 4
     assert series.event_log.count_documents({}) == 3
     assert series.event_log.count_documents({"v": {"$ne": b""}}) == 0, "values are kept once"
+
+
+def test_merging_pauses_while_new_events_wait(series, monkeypatch):
+    monkeypatch.setattr("canopsis.engines.event_log_upkeep.SEGMENTS_AT_ONCE", 10)
+    leases.announce(series, "worker", "a", 1, {"state": "running", "waited": 9.0})
+    beat(series, EventStore(), NOW + 2500)
+    assert series.event_log.count_documents({}) == 120 - 9
+    leases.announce(series, "worker", "a", 1, {"state": "running", "waited": 0.0})
+    beat(series, EventStore(), NOW + 2500)
+    assert series.event_log.count_documents({}) == 12
 
 
 def test_late_points_join_their_hour(series):

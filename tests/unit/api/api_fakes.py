@@ -140,6 +140,7 @@ class FakeDatabase:
             forecasts.put: lambda _host, _limits: None,
             leases.all_instances: lambda: self.living,
             leases.instances: lambda _age: self.living,
+            leases.is_behind: lambda: False,
             leases.chain: lambda: self.noted,
             migrations.version: lambda: self.version,
             users.get: self.users.get,

@@ -47,6 +47,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     news.unread: "unread_news",
     tickets.unannounced: "new_tickets",
     leases.hosts_before: "hosts_before",
+    leases.is_behind: "is_behind",
     alarms.for_grouping: "grouped_alarms",
 }
 """What answers for each function of the store that engines ask."""
@@ -164,6 +165,9 @@ class FakeContext:
 
     def unread_news(self, *_arguments: Any) -> tuple[list[Any], list[Any]]:
         return [], []
+
+    def is_behind(self) -> bool:
+        return False
 
     def hosts_before(self, _schema: int, _age: float) -> list[str]:
         return []

@@ -82,18 +82,19 @@ BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "
     ],
     ids=["until they keep up", "never a small post", "not in an outage", "not without a database"],
 )
-def test_f1_a_bulk_load_waits_for_the_engines(size, said, asked):
+def test_f1_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
     left = list(said)
 
-    def ask(*_):
+    def instances(*_):
         if found := left.pop(0):
             return [found]
         raise StoreError("away")
 
-    backpressure.Backpressure(SimpleNamespace(ask=ask)).wait(size)
+    monkeypatch.setattr("canopsis.store.coordination.leases.instances", instances)
+    backpressure.Backpressure(SimpleNamespace(ask=lambda question: question(None))).wait(size)
     assert len(said) - len(left) == asked
 
 
 @pytest.mark.timeout(30)
 def test_f1_engines_that_stay_behind_refuse_nobody():
-    assert backpressure.Backpressure(SimpleNamespace(ask=lambda *_: [BEHIND])).wait(SMALL_POST + 1) is None
+    assert backpressure.Backpressure(SimpleNamespace(ask=lambda *_: True)).wait(SMALL_POST + 1) is None
