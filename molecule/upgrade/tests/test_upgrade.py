@@ -27,6 +27,7 @@ from posting import Posting
 ALL = ("site1", "site2", "site3")
 UPGRADE, SYSTEM = "playbooks/upgrade.yml", "playbooks/upgrade-system.yml"
 CONFIRMED = ("-e", f"canopsis_confirm_upgrade={site.PREFIX}")
+PLAN = "Show the plan"
 EVERY = 0.1
 """500 events a second."""
 QUIET = 1.0
@@ -61,18 +62,18 @@ class Story:
         posting.becomes_visible(self.hosts["site1"], said["sent"])
         assert said["slowest"] <= LONGEST_REFUSAL, said
 
-    def killed(self, playbook: str, bundle: tuple[str, ...], tasks: range) -> None:
-        """Kill five runs, each at a random one of the ``tasks`` after its plan."""
+    def killed(self, playbook: str, bundle: tuple[str, ...], tasks: range, after: str = PLAN) -> None:
+        """Kill five runs, each at a random one of the ``tasks`` that follow the task ``after``."""
 
         def work() -> None:
             for task in sorted(random.Random(SEED).sample(tasks, 5)):  # noqa: S311 - no secret
-                self.killed_in(playbook, bundle, task)
+                self.killed_in(playbook, bundle, task, after)
 
         self.under_load("killed", work, QUIET)
 
-    def killed_in(self, playbook: str, bundle: tuple[str, ...], task: int | str) -> None:
-        """Kill a run in a task after its plan."""
-        run = mishaps.watch(self._command(playbook, bundle), task, mishaps.kill, after="Show the plan")
+    def killed_in(self, playbook: str, bundle: tuple[str, ...], task: int | str, after: str = PLAN) -> None:
+        """Kill a run in a task that follows the task ``after``."""
+        run = mishaps.watch(self._command(playbook, bundle), task, mishaps.kill, after)
         assert run.struck, run.output
         sys.stdout.write(f"killed in {run.struck}\n")
 
@@ -207,7 +208,7 @@ def test_the_system_upgrade_is_killed(story: Story, bookworm: tuple[str, ...], t
 
 def test_debian(story: Story, trixie: tuple[str, ...]) -> None:
     def work() -> None:
-        story.loses(SYSTEM, trixie, "site1", "Install Debian 13:", after="Show the plan")
+        story.loses(SYSTEM, trixie, "site1", "Install Debian 13:", after=PLAN)
         story.finishes(SYSTEM, trixie)
 
     story.under_load("debian", work)
@@ -217,12 +218,13 @@ def test_debian(story: Story, trixie: tuple[str, ...]) -> None:
 
 def test_a_host_is_lost_while_the_brokers_move(story: Story, trixie: tuple[str, ...]) -> None:
     last = "Note that the old cluster is empty"
-    story.under_load("move", lambda: story.loses(UPGRADE, trixie, "site3", last, after="Show the plan"))
+    story.under_load("move", lambda: story.loses(UPGRADE, trixie, "site3", last, after=PLAN))
     assert "an unfinished move" in plays.refuse("site.yml", *trixie)
 
 
 def test_the_move_is_killed(story: Story, trixie: tuple[str, ...]) -> None:
-    story.killed(UPGRADE, trixie, range(15, 36))
+    # What is done is not shown again: a later run has fewer tasks.
+    story.killed(UPGRADE, trixie, range(1, 13), after="Refuse to go on without a host")
 
 
 def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
