@@ -79,7 +79,7 @@ def test_f1_systemd_starts_a_site_that_root_built(boot):
         "--quiet enable --now canopsis.service",
         "--quiet is-enabled canopsis.service",
     ]
-    assert "ExecStart=/opt/canopsis/bin/hypcontrol start\n" in boot.unit().read_text()
+    assert "ExecStart=-/opt/canopsis/bin/hypcontrol start\n" in boot.unit().read_text()
 
 
 def test_f1_the_unit_is_that_of_the_role(boot):

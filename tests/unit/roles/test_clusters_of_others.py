@@ -171,7 +171,7 @@ def test_collectd_has_every_broker(given, lines):
 def test_the_unit_runs_as_the_user_of_the_site():
     given = {**OWN, "canopsis_prefix": "/srv/site", "canopsis_user": "watcher", "supervisor_open_files": 65536}
     text = written("supervisor", "canopsis.service.j2", given)
-    for line in ("User=watcher", "ExecStart=/srv/site/bin/hypcontrol start", "ExecStop=/srv/site/bin/hypcontrol stop"):
+    for line in ("User=watcher", "ExecStart=-/srv/site/bin/hypcontrol start", "ExecStop=/srv/site/bin/hypcontrol stop"):
         assert line in text.splitlines()
     assert "LimitNOFILE=65536" in text
 
