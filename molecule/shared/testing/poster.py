@@ -10,12 +10,14 @@ from __future__ import annotations
 
 import http.client
 import json
+import socket
 import ssl
 import sys
 import threading
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 LONGEST = 60
@@ -65,9 +67,26 @@ def insist(hosts: list[str], number: int, key: str, authorities: str, events: li
     raise OSError(f"batch {number} was never taken")
 
 
+def remember_addresses(hosts: list[str]) -> None:
+    """Look names up beside the posts. Podman forgets a host without power, and then keeps every question waiting."""
+    known: dict[object, str] = {}
+    ask = socket.getaddrinfo
+
+    def follow(host: str) -> None:
+        while True:
+            with suppress(OSError):
+                known[host] = socket.gethostbyname(host)
+            threading.Event().wait(2)
+
+    for host in hosts:
+        threading.Thread(target=follow, args=(host,), daemon=True).start()
+    socket.getaddrinfo = lambda host, *more, **named: ask(known.get(host, host), *more, **named)
+
+
 def main() -> None:
     """Post everything, or until it is enough."""
     run, key, batches, size, every, enough, authorities, *hosts = sys.argv[1:]
+    remember_addresses(hosts)
     pause, began = threading.Event(), time.monotonic()
     confirmed: dict[int, float] = {}
 
