@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import mishaps
 import plays
@@ -255,7 +256,29 @@ def test_e02_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...])
         assert "There is nothing to upgrade." in said
         assert set(plays.changes(said).values()) == {0}
     assert [site.difference(before[name], site.fingerprint(story.hosts[name])) for name in ALL] == [[]] * 3
+
+
+def test_the_site_is_healthy(story: Story) -> None:
+    host = story.hosts["site1"]
+    # The site rightly misses the senders of the earlier tests.
+    for source in site.ask(host, "entities?type=connector")["data"]:
+        if source["_id"].endswith("/poster"):
+            path = f"/api/v1/entities/{quote(source['_id'], safe='')}"
+            site.as_user(host, f"{site.PREFIX}/bin/canopsis api DELETE {path}")
+    site.eventually(lambda: site.status(host), (0, {}), 180)
     plays.succeed("playbooks/health.yml")
+
+
+def test_the_host_of_the_primary_is_lost(story: Story) -> None:
+    states = site.members(story.hosts["site1"], story.password)
+    name = next(name for name in ALL if states[f"{name}:27017"] == "PRIMARY")
+
+    def work() -> None:
+        threading.Event().wait(10)
+        with mishaps.lost(name, story.hosts[name]):
+            threading.Event().wait(25)
+
+    story.under_load("primary", work)
 
 
 def most_away(story: Story, over: threading.Event, found: dict[str, int]) -> None:
