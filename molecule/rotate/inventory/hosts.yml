@@ -5,9 +5,10 @@ canopsis:
   children:
     mongodb:
       hosts: &hosts
-        site1:
-        site2:
-        site3:
+        # The scenario stores a million events, whose hourly merge overflows the tiny cache of other test hosts.
+        site1: &roomy {mongodb_cache_max_gb: 2}
+        site2: *roomy
+        site3: *roomy
     rabbitmq:
       hosts: *hosts
     engines:
