@@ -300,6 +300,7 @@ def test_no_answer_changes_while_hours_are_compacted_and_merged(series):
 
 def test_merging_pauses_while_new_events_wait(series, monkeypatch):
     monkeypatch.setattr("canopsis.engines.event_log_upkeep.SEGMENTS_AT_ONCE", 10)
+    monkeypatch.setattr(leases, "_TOLD_SECONDS", 600.0)
     leases.announce(series, "worker", "a", 1, {"state": "running", "waited": 9.0})
     beat(series, EventStore(), NOW + 2500)
     assert series.event_log.count_documents({}) == 120 - 9

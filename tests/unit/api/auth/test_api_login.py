@@ -508,6 +508,21 @@ class TestLookups:
                 thread.join()
         assert (lookups.get("ann"), asked) == ("out", ["ann", "ann"])
 
+    def test_an_answer_that_took_long_does_not_undo_a_younger_one(self):
+        clock = [0.0]
+
+        def lookup(key):
+            if clock[0]:
+                return "revoked"
+            clock[0] = 1.0
+            lookups.get(key, 0.0)
+            return "valid"
+
+        lookups = Lookups(lookup, lambda: clock[0])
+        lookups.get("ann")
+        clock[0] = 1.5
+        assert lookups.get("ann") == "revoked"
+
     def test_who_takes_no_old_answer_waits_for_a_slow_database(self, monkeypatch):
         monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.0)
         answers = iter(("old", "new"))
