@@ -42,6 +42,9 @@ start_at_boot() {
     fi
     if [[ $new ]]; then
         systemctl --quiet enable --now "$name" || die "the site runs, but systemd could not take it over; see journalctl -u $name"
+        # The unit stays active when a program fails to start.
+        as_user "$PREFIX/bin/hypcontrol" status >/dev/null ||
+            warn "systemd took the site over, but not all of it runs; see $PREFIX/bin/hypcontrol status and journalctl -u $name"
     fi
     if systemctl --quiet is-enabled "$name"; then
         say "systemd starts the site at boot; to turn this off: systemctl disable $name"

@@ -19,6 +19,12 @@ case "$*" in
   *is-enabled*) [ ! -e "{folder}/off" ] ;;
 esac
 """
+RUNUSER = """#!/bin/sh
+case "$*" in
+  *"/bin/hypcontrol status") [ ! -e "{folder}/down" ] ;;
+  *) exit 2 ;;
+esac
+"""
 CRONTAB = """#!/bin/sh
 case "$1" in
   -l) cat "{folder}/crontab" 2>/dev/null ;;
@@ -66,7 +72,7 @@ class Boot:
 def boot(tmp_path):
     for name in ("bin", "systemd", "units"):
         (tmp_path / name).mkdir()
-    for name, text in (("systemctl", SYSTEMCTL), ("crontab", CRONTAB)):
+    for name, text in (("systemctl", SYSTEMCTL), ("runuser", RUNUSER), ("crontab", CRONTAB)):
         (tmp_path / "bin" / name).write_text(text.format(folder=tmp_path))
         (tmp_path / "bin" / name).chmod(0o755)
     return Boot(tmp_path)
@@ -121,6 +127,13 @@ def test_f1_a_systemd_that_fails_is_told(boot):
     done = boot.run("start_at_boot")
     assert done.returncode == 1
     assert "systemd could not take it over; see journalctl -u canopsis.service" in done.stderr
+
+
+def test_f1_a_program_that_does_not_run_under_systemd_is_told(boot):
+    (boot.folder / "down").touch()
+    done = boot.run("start_at_boot")
+    assert done.returncode == 0
+    assert "not all of it runs; see /opt/canopsis/bin/hypcontrol status" in done.stderr
 
 
 def test_f1_each_folder_has_a_unit_of_its_own(boot):
