@@ -24,7 +24,7 @@ PORTS = (8082, 5672, 27017)
 PLAYBOOK = "playbooks/rotate-secrets.yml"
 MAIN = "import sys; from canopsis.cli.deploy import main; sys.exit(main())"
 OLD = "/var/tmp/authority-before.pem"  # noqa: S108  on a test host
-BEFORE, STEP = 30, 75
+BEFORE, STEP = 40, 75
 """The command shows about so many tasks before its first step, and at least so many in each."""
 
 
