@@ -15,6 +15,7 @@ import kombu
 from amqp.exceptions import AMQPError
 
 from canopsis.errors import TransportError
+from canopsis.transport import failover
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.wire import WireTransport
 
@@ -138,6 +139,7 @@ class Connection:
 
     def drop(self) -> None:
         """Close the socket at once: what was sent and not confirmed is unknown."""
+        failover.failed((self._link.hostname, self._link.port))
         self._closed.set()
         self._wire.collect()
 
@@ -182,16 +184,17 @@ class Connection:
 
 
 def connect(settings: AmqpSettings, name: str = "canopsis") -> Connection:
-    """Connect to the first broker that answers, in random order; ``name`` is shown by the broker.
+    """Connect to the first broker that answers; ``name`` is shown by the broker.
 
     Raises TransportError naming each host and why it would not.
     """
     failures = []
-    for host, port in random.sample(settings.hosts, len(settings.hosts)):
+    for host, port in failover.in_order(settings.hosts):
         try:
             with broker_errors(f"{host}:{port}{settings.trusting}"):
                 return Connection(_open(settings, host, port, name), settings)
         except TransportError as error:
+            failover.failed((host, port))
             failures.append(str(error))
     raise TransportError("no broker answers: " + "; ".join(failures))
 

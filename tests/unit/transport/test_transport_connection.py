@@ -11,7 +11,8 @@ import pytest
 from amqp.exceptions import NotFound
 
 from canopsis.errors import TransportError
-from canopsis.transport.connection import Connection
+from canopsis.transport import failover
+from canopsis.transport.connection import Connection, connect
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.wire import BufferedTcp
 
@@ -54,6 +55,8 @@ class Wire:
 
 class Link:
     """kombu's connection."""
+
+    hostname, port = "lost", 5672
 
     def __init__(self, wire: Wire):
         self.connection = wire
@@ -139,6 +142,48 @@ def test_a_lost_socket_closes_the_connection(held):
     with pytest.raises(TransportError, match="lost the broker"):
         held.connection.serve(1.0)
     assert not held.connection.is_open
+
+
+@pytest.fixture
+def tries(monkeypatch):
+    """Return a function that connects 60 times and returns the brokers that were tried; "mute" never answers."""
+    tried = []
+
+    def open_link(_settings, host, _port, _name):
+        tried.append(host)
+        if host == "mute":
+            raise TimeoutError
+        return Link(Wire(0.0))
+
+    def connect_often(*hosts):
+        tried.clear()
+        for _ in range(60):
+            link = connect(AmqpSettings(hosts=tuple((host, 5672) for host in hosts)))
+            link.close()
+            link.wire.far.close()
+        return tried
+
+    monkeypatch.setattr(failover, "_suspect_until", {})
+    monkeypatch.setattr("canopsis.transport.connection._open", open_link)
+    return connect_often
+
+
+def test_the_broker_that_was_lost_is_tried_last(held, tries):
+    assert set(tries("lost", "a", "b")) == {"lost", "a", "b"}
+    held.wire.far.close()
+    with pytest.raises(TransportError):
+        held.connection.serve(1.0)
+    assert set(tries("lost", "a", "b")) == {"a", "b"}
+    assert set(tries("lost", "mute")) == {"lost", "mute"}
+
+
+def test_a_broker_that_does_not_answer_costs_one_timeout(tries):
+    assert tries("mute", "a").count("mute") == 1
+
+
+def test_a_broker_that_failed_long_ago_gets_its_share_again(tries, monkeypatch):
+    monkeypatch.setattr(failover, "SUSPECT", 0.0)
+    assert tries("mute", "a").count("mute") > 1
 
 
 @pytest.mark.parametrize("call", ["serve", "channel", "write"])
