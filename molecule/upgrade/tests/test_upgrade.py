@@ -221,7 +221,7 @@ def test_a_host_is_lost_while_the_brokers_move(story: Story, trixie: tuple[str, 
     last = "Note that the old cluster is empty"
     story.under_load("move", lambda: story.loses(UPGRADE, trixie, "site3", last, after=PLAN))
     # Its broker cannot come up before the others.
-    assert site.pids(story.hosts["site3"], "mongod")
+    assert story.hosts["site3"].run("pgrep -x mongod").rc == 0
     assert "an unfinished move" in plays.refuse("site.yml", *trixie)
 
 
