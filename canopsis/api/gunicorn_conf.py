@@ -4,6 +4,7 @@
 files stand in the command of ``etc/supervisord.d/webserver.conf``.
 """
 
+from importlib import import_module as _import_module
 from typing import Any as _Any
 
 from canopsis.api.server.limits import THREADS as _THREADS
@@ -23,6 +24,14 @@ limit_request_field_size = 8190
 max_requests = 0
 logger_class = "canopsis.api.server.access_log.AccessLogger"
 control_socket_disable = True
+
+
+def on_starting(server: _Any) -> None:  # noqa: ANN401 - gunicorn's
+    """Load the code before the port opens: a sender that is refused asks another host, one that is taken must wait.
+
+    Not ``preload_app``: each worker reads the configuration and makes its own clients.
+    """
+    _import_module(server.app.app_uri.partition(":")[0])
 
 
 def post_fork(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn's

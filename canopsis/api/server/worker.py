@@ -104,6 +104,22 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         self.pending_conns.append(conn)
         self.poller.register(sock, EVENT_READ, partial(self.on_pending_socket_readable, conn))
 
+    def set_accept_enabled(self, enabled: bool) -> None:
+        """Take new connections, or none. A process that ends lets go of the port at once.
+
+        Else the kernel goes on taking connections until the last answer is sent, and then cuts them.
+        """
+        super().set_accept_enabled(enabled)
+        if enabled or self.alive:
+            return
+        while self.sockets:
+            listener = self.sockets.pop()
+            for _ in range(self.worker_connections - self.nr_conns):
+                if not select.select([listener], [], [], 0)[0]:
+                    break
+                self.accept(listener)
+            listener.close()
+
     def enqueue_req(self, conn: Connection) -> None:
         """Give a connection to a thread."""
         self._busy.add(conn)

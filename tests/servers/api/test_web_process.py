@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import errno
 import http.client
 import json
 import os
 import signal
 import socket
+import subprocess
+import sys
 import threading
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from servers import HOST, eventually
+from servers import HOST, eventually, free_port
 from web import WORKERS, Web, key_of
 
 EVENTS = "/api/v1/events"
@@ -150,3 +153,36 @@ def test_a_request_under_way_is_finished_before_the_end(web, tap):
         assert raw.recv(4096).startswith(b"HTTP/1.1 202")
     assert [each["event_id"] for each in tap.events()] == ["last"]
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
+
+
+def is_refused(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == errno.ECONNREFUSED
+
+
+def test_a_server_that_ends_refuses_new_senders_and_answers_the_one_that_waits(tmp_path, rabbitmq, mongodb, site_db):
+    assert site_db.name
+    ask = b"GET /api/v1/healthz HTTP/1.1\r\nHost: x\r\n"
+    with Web(tmp_path, options=("--workers", "1")).running(rabbitmq, mongodb) as web, ExitStack() as stack:
+        [worker] = workers(web)
+        os.kill(worker, signal.SIGSTOP)
+        waiting = [stack.enter_context(socket.create_connection((HOST, web.port), timeout=20)) for _ in range(5)]
+        for each in waiting:
+            each.sendall(ask)
+        web.process.send_signal(signal.SIGTERM)
+        eventually(lambda: "ShdPnd:\t0000000000004000" in Path(f"/proc/{worker}/status").read_text())
+        os.kill(worker, signal.SIGCONT)
+        eventually(lambda: is_refused(web.port))
+        for each in waiting:
+            each.sendall(b"\r\n")
+            assert each.recv(4096).startswith(b"HTTP/1.1 200")
+
+
+def test_the_port_opens_when_the_code_is_loaded(tmp_path):
+    port = free_port()
+    probing = f"import socket\nprint('connect:', socket.socket().connect_ex({(HOST, port)}))\nraise SystemExit(3)"
+    (tmp_path / "probing.py").write_text(probing)
+    command = [sys.executable, "-m", "gunicorn", "-c", "python:canopsis.api.gunicorn_conf", "-b", f"{HOST}:{port}"]
+    command += ["--pythonpath", str(tmp_path), "probing:application"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    assert f"connect: {errno.ECONNREFUSED}" in done.stdout
