@@ -16,9 +16,11 @@ import sys
 import threading
 import time
 import urllib.request
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
+from urllib.error import HTTPError, URLError
 
 LONGEST = 60
 PATIENCE = 5
@@ -52,15 +54,23 @@ def post(host: str, key: str, authorities: str, events: list[dict[str, object]])
         answer.read()
 
 
-def insist(hosts: list[str], number: int, key: str, authorities: str, events: list[dict[str, object]]) -> int:
-    """Post until a host has taken the events; return how often none did. Raises as `post` after LONGEST seconds."""
-    pause, end = threading.Event(), time.monotonic() + LONGEST
-    for failures in range(LONGEST * 2):
+def kind_of(error: Exception) -> str:
+    """Return the status of an answer, or the name of what happened instead of one."""
+    if isinstance(error, HTTPError):
+        return str(error.code)
+    return type(error.reason if isinstance(error, URLError) else error).__name__
+
+
+def insist(hosts: list[str], number: int, key: str, authorities: str, events: list[dict[str, object]]) -> list[str]:
+    """Post until a host has taken the events; return how each failed. Raises as `post` after LONGEST seconds."""
+    pause, end, failures = threading.Event(), time.monotonic() + LONGEST, list[str]()
+    for attempt in range(LONGEST * 2):
         try:
-            post(hosts[(number + failures) % len(hosts)], key, authorities, events)
-        except (OSError, http.client.HTTPException):
+            post(hosts[(number + attempt) % len(hosts)], key, authorities, events)
+        except (OSError, http.client.HTTPException) as error:
             if time.monotonic() > end:
                 raise
+            failures.append(kind_of(error))
             pause.wait(0.5)
         else:
             return failures
@@ -90,7 +100,7 @@ def main() -> None:
     pause, began = threading.Event(), time.monotonic()
     confirmed: dict[int, float] = {}
 
-    def send(number: int, due: float) -> tuple[int, float]:
+    def send(number: int, due: float) -> tuple[list[str], float]:
         failures = insist(hosts, number, key, authorities, batch(run, number, int(size)))
         confirmed[number] = time.time()
         return failures, time.monotonic() - due
@@ -108,7 +118,7 @@ def main() -> None:
     said = {
         "sent": len(taken) * int(size),
         "seconds": round(time.monotonic() - began, 1),
-        "failures": sum(failures for failures, _ in taken),
+        "failures": Counter(kind for failures, _ in taken for kind in failures),
         "slowest": round(max((waited for _, waited in taken), default=0.0), 2),
     }
     sys.stdout.write(json.dumps(said))

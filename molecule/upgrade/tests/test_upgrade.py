@@ -55,13 +55,14 @@ class Story:
     password: str
     options: tuple[str, ...]
 
-    def under_load(self, run: str, work: Callable[[], object], every: float = EVERY) -> None:
-        """Do the work under a steady posting: every event arrives, and no post waits long."""
+    def under_load(self, run: str, work: Callable[[], object], every: float = EVERY) -> set[str]:
+        """Do the work under a steady posting: every event arrives, and no post waits long. Return how posts failed."""
         posting = Posting(self.hosts["sender"], f"{run}-{int(time.time())}", self.key, ALL, every)
         said = posting.during(work)
         sys.stdout.write(f"{run}: {said}, seed {SEED}\n")
         posting.becomes_visible(self.hosts["site1"], said["sent"])
         assert said["slowest"] <= LONGEST_REFUSAL, said
+        return set(said["failures"])
 
     def killed(self, playbook: str, bundle: tuple[str, ...], tasks: range, after: str = PLAN) -> None:
         """Kill five runs, each at a random one of the ``tasks`` that follow the task ``after``."""
@@ -308,7 +309,8 @@ def test_e01_an_update_of_everything_and_its_way_back(story: Story, trixie: tupl
         finally:
             over.set()
 
-    story.under_load("update", work)
+    # A web server that restarts takes no connection, and the sender asks the next. No other failure may happen.
+    assert story.under_load("update", work) <= {"ConnectionRefusedError"}
     assert away == {"mongodb": 1, "rabbitmq": 1, "webserver": 1}
     assert not [package for package in packages if story.in_use(package) == before[package]]
     running = story.servers()
