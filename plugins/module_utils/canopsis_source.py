@@ -49,8 +49,10 @@ def files_of(source: Path, parts: Iterable[str] = PARTS) -> dict[str, Path]:
 def pack(source: Path) -> bytes:
     """Return the archive, the same of a checkout and of an installed wheel.
 
-    Only names, contents and the right to execute decide its bytes.
+    Only names, contents and the right to execute decide its bytes. Raises ValueError for another folder.
     """
+    if not (source / PARTS[0]).is_file():
+        raise ValueError(f"{source} has no {PARTS[0]}; set environment_source to a checkout of Canopsis, or unset it")
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w", format=tarfile.PAX_FORMAT) as archive:
         for name, path in files_of(source).items():

@@ -30,6 +30,12 @@ def test_only_its_parts_are_packed(tmp_path):
     assert list(files_of(source)) == ["build-install.sh", "canopsis/__init__.py", "packages/lib/a.sh"]
 
 
+@pytest.mark.parametrize("folder", ["missing", "packages"])
+def test_a_folder_that_is_no_checkout_is_refused(tmp_path, folder):
+    with pytest.raises(ValueError, match=f"{folder} has no build-install.sh; set environment_source to a checkout"):
+        pack(checkout(tmp_path) / folder)
+
+
 def test_the_same_files_give_the_same_bytes(tmp_path):
     one, two = checkout(tmp_path / "one"), checkout(tmp_path / "two")
     os.utime(two / "build-install.sh", (1, 1))
