@@ -131,5 +131,6 @@ def test_d5_logs_are_not_for_everybody(site):
 
 def test_e5_the_users_of_the_site_may_change_how_long_events_are_kept(site):
     with site.database() as db:
-        assert migrations.ensure(db, Retention(events=86_400)) == ["index event_log.time_to_live keeps 86400 s"]
+        changes = migrations.ensure(db, Retention(events=86_400), shorten_retention=True)
+        assert changes == ["index event_log.time_to_live keeps 86400 s"]
         assert migrations.ensure(db) == [f"index event_log.time_to_live keeps {Retention().events} s"]

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from pymongo import ASCENDING, IndexModel
+from pymongo import IndexModel
 
 from canopsis.errors import SiteError, StoreError
 from canopsis.store import (
@@ -31,6 +31,7 @@ from canopsis.store.coordination import fences, forecasts, idempotency_keys, lea
 from canopsis.store.history import event_log
 from canopsis.store.inventory import comments, staging
 from canopsis.store.maintenance import calendar_versions
+from canopsis.store.mongo import expiry
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
@@ -42,7 +43,6 @@ RESTORE = "restore"
 
 _LOCK = "migration"
 _LEASE_SECONDS = 30.0
-_TTL = "time_to_live"
 
 Migration = Callable[[Store], None]
 
@@ -99,16 +99,25 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
 VERSION = STEPS[-1][0] if STEPS else 1
 
 
-def ensure(db: Store, retention: Retention | None = None, wait: float = 300.0) -> list[str]:
+def ensure(
+    db: Store, retention: Retention | None = None, wait: float = 300.0, *, shorten_retention: bool = False
+) -> list[str]:
     """Bring the database to this release's shape; return what was changed, nothing the second time.
+
+    A shorter retention deletes data, so it is applied only with ``shorten_retention``. Otherwise the
+    database keeps its longer one, and ``expiry.pending_cuts`` reports what would be deleted.
 
     One process at a time: others wait up to ``wait`` seconds. A process that dies in the middle
     holds the others up for 30 s at most. Raises SiteError when the database belongs to a newer
     release, StoreError.
     """
+    retention = retention or Retention()
     with _lock(db, wait), store_errors("migrating"):
         _check_version(db)
-        changes = _ensure_collections(db, retention or Retention())
+        ttl_seconds = expiry.configured_seconds(retention)
+        if not shorten_retention:
+            ttl_seconds |= expiry.longer_in_database(db, retention)
+        changes = _ensure_collections(db, ttl_seconds)
         changes += _run_steps(db)
         return changes + rules.mark_unusable(db)
 
@@ -144,7 +153,7 @@ def _run_steps(db: Store) -> list[str]:
     return changes
 
 
-def _ensure_collections(db: Store, retention: Retention) -> list[str]:
+def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
     changes = []
     there = set(db.list_collection_names())
     for name, indexes in COLLECTIONS.items():
@@ -152,22 +161,10 @@ def _ensure_collections(db: Store, retention: Retention) -> list[str]:
             db.create_collection(name)
             changes.append(f"collection {name}")
         existing = db[name].index_information()
-        for index in (*indexes, *_expiry(name, retention)):
+        ttl_indexes = [expiry.ttl_index(name, ttl_seconds[name])] if name in ttl_seconds else []
+        for index in (*indexes, *ttl_indexes):
             changes += _ensure_index(db, name, index.document, existing)
     return changes
-
-
-def _expiry(collection: str, retention: Retention) -> list[IndexModel]:
-    kept = {
-        event_log.COLLECTION: ("at", retention.events),
-        metrics.HOURLY: ("at", retention.metrics_hourly),
-        dead_letters.COLLECTION: ("received", retention.dead_letters),
-        audit.COLLECTION: ("at", retention.audit),
-    }
-    if collection not in kept:
-        return []
-    field, seconds = kept[collection]
-    return [IndexModel([(field, ASCENDING)], name=_TTL, expireAfterSeconds=seconds)]
 
 
 def _ensure_index(db: Store, collection: str, wanted: Document, existing: Mapping[str, Any]) -> list[str]:

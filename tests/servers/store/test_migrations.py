@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from logged import log, made
@@ -15,7 +15,8 @@ from canopsis.errors import SiteError, StoreError
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
-from canopsis.store.mongo.settings import Retention
+from canopsis.store.mongo.expiry import UNLIMITED, pending_cuts
+from canopsis.store.mongo.settings import DAY, Retention
 
 NEXT = migrations.VERSION + 1
 """The version of a release to come."""
@@ -61,9 +62,37 @@ def test_times_to_live(db):
 
 def test_a_time_to_live_can_be_changed(db):
     migrations.ensure(db)
-    assert migrations.ensure(db, Retention(events=60)) == ["index event_log.time_to_live keeps 60 s"]
+    changes = migrations.ensure(db, Retention(events=60), shorten_retention=True)
+    assert changes == ["index event_log.time_to_live keeps 60 s"]
     assert expiry(db, "event_log") == 60
     assert migrations.ensure(db, Retention(events=60)) == []
+
+
+def days_ago(days: int) -> datetime:
+    return datetime.now(UTC) - timedelta(days=days)
+
+
+def test_retention_is_not_shortened_without_consent(db):
+    migrations.ensure(db, Retention(events=60 * DAY))
+    db.event_log.insert_many([{"at": days_ago(days)} for days in (1, 40, 50)])
+
+    assert migrations.ensure(db, Retention(audit=500 * DAY)) == [f"index audit.time_to_live keeps {500 * DAY} s"]
+
+    assert expiry(db, "event_log") == 60 * DAY
+    assert [str(cut) for cut in pending_cuts(db, Retention(audit=500 * DAY))] == [
+        "shortening the retention of events from 60d to 30d deletes 2 documents of event_log now"
+    ]
+
+
+def test_a_missing_ttl_index_does_not_delete_old_documents_without_consent(db):
+    db.dead_letters.insert_one({"received": days_ago(40)})
+    migrations.ensure(db)
+    assert expiry(db, "dead_letters") == UNLIMITED
+    assert [(cut.setting, cut.documents) for cut in pending_cuts(db, Retention())] == [("dead_letters", 1)]
+
+    migrations.ensure(db, shorten_retention=True)
+    assert expiry(db, "dead_letters") == 30 * DAY
+    assert pending_cuts(db, Retention()) == []
 
 
 def test_documents_over_their_time_go(db):

@@ -1,0 +1,115 @@
+"""The TTL indexes that enforce ``[retention]``, and what a shorter retention would delete."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+from pymongo import ASCENDING, IndexModel, timeout
+
+from canopsis.store import dead_letters, metrics
+from canopsis.store.access import audit
+from canopsis.store.history import event_log
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.settings import DAY, Retention
+
+INDEX = "time_to_live"
+
+UNLIMITED = 2**31 - 1
+"""The longest TTL that MongoDB accepts: 68 years."""
+
+_COUNT_TIMEOUT = 300
+
+
+@dataclass(frozen=True, slots=True)
+class ExpiringCollection:
+    """A collection whose retention is configurable."""
+
+    setting: str
+    """The key under ``[retention]``, which is also the field of ``Retention``."""
+    date_field: str
+
+
+COLLECTIONS = {
+    event_log.COLLECTION: ExpiringCollection("events", "at"),
+    metrics.HOURLY: ExpiringCollection("metrics_hourly", "at"),
+    dead_letters.COLLECTION: ExpiringCollection("dead_letters", "received"),
+    audit.COLLECTION: ExpiringCollection("audit", "at"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class RetentionCut:
+    """A configured retention that is shorter than the one in force in the database."""
+
+    setting: str
+    """The key under ``[retention]``."""
+    collection: str
+    current_seconds: int
+    configured_seconds: int
+    documents: int
+    """How many documents the configured retention would delete at once."""
+
+    def __str__(self) -> str:
+        """Describe the cut for an operator."""
+        current, configured = format_seconds(self.current_seconds), format_seconds(self.configured_seconds)
+        documents = "1 document" if self.documents == 1 else f"{self.documents} documents"
+        return (
+            f"shortening the retention of {self.setting} from {current} to {configured} "
+            f"deletes {documents} of {self.collection} now"
+        )
+
+
+def format_seconds(seconds: int) -> str:
+    """Return a retention as it is written in ``storage.conf``, such as ``60d``."""
+    if seconds == UNLIMITED:
+        return "unlimited"
+    for unit, length in (("d", DAY), ("h", 3600), ("m", 60)):
+        if seconds % length == 0:
+            return f"{seconds // length}{unit}"
+    return f"{seconds}s"
+
+
+def configured_seconds(retention: Retention) -> dict[str, int]:
+    """Return the retention of each collection."""
+    return {name: getattr(retention, collection.setting) for name, collection in COLLECTIONS.items()}
+
+
+def ttl_index(collection: str, seconds: int) -> IndexModel:
+    """Return the index that deletes the documents of ``collection`` after ``seconds``."""
+    return IndexModel([(COLLECTIONS[collection].date_field, ASCENDING)], name=INDEX, expireAfterSeconds=seconds)
+
+
+def longer_in_database(db: Store, retention: Retention) -> dict[str, int]:
+    """Return the retention in force for each collection that keeps documents longer than ``retention``."""
+    longer = {}
+    for name, configured in configured_seconds(retention).items():
+        current = db[name].index_information().get(INDEX, {}).get("expireAfterSeconds")
+        # Without its index a collection keeps everything, so creating the index can delete documents too.
+        if current is None and _count_older(db, name, configured):
+            current = UNLIMITED
+        if current is not None and current > configured:
+            longer[name] = int(current)
+    return longer
+
+
+def pending_cuts(db: Store, retention: Retention) -> list[RetentionCut]:
+    """Return what applying ``retention`` would shorten and delete. Changes nothing. Raises StoreError."""
+    configured = configured_seconds(retention)
+    with store_errors("comparing the retention"):
+        return [
+            RetentionCut(
+                setting=COLLECTIONS[name].setting,
+                collection=name,
+                current_seconds=current,
+                configured_seconds=configured[name],
+                documents=_count_older(db, name, configured[name]),
+            )
+            for name, current in longer_in_database(db, retention).items()
+        ]
+
+
+def _count_older(db: Store, collection: str, seconds: int) -> int:
+    oldest_kept = datetime.now(UTC) - timedelta(seconds=seconds)
+    with timeout(_COUNT_TIMEOUT):
+        return db[collection].count_documents({COLLECTIONS[collection].date_field: {"$lt": oldest_kept}})
