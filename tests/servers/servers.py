@@ -12,7 +12,7 @@ import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Self
@@ -365,6 +365,34 @@ class MongoDB(Server):
             drop(empty)
             yield empty
             drop(empty)
+
+
+class Member(MongoDB):
+    """A member of a replica set that ``replica_set`` initiates."""
+
+    def answers(self) -> bool:
+        return listening(self.port)
+
+    def client(self) -> pymongo.MongoClient:
+        """Return a client of this member alone."""
+        return pymongo.MongoClient(HOST, self.port, directConnection=True)
+
+
+@contextmanager
+def replica_set(folder: Path) -> Iterator[list[Member]]:
+    """Run a replica set of three voting members. The first is always the primary."""
+    with ExitStack() as stack:
+        members = [stack.enter_context(Member(folder / f"member{n}", cache_gb=0.25).running()) for n in range(3)]
+        listed = [{"_id": n, "host": f"{HOST}:{each.port}", "priority": int(n == 0)} for n, each in enumerate(members)]
+        admin = stack.enter_context(members[0].client()).admin
+        admin.command("replSetInitiate", {"_id": "canopsis", "members": listed})
+
+        def states() -> list[str]:
+            return [each["stateStr"] for each in admin.command("replSetGetStatus")["members"]]
+
+        eventually(lambda: states() == ["PRIMARY", "SECONDARY", "SECONDARY"], START_SECONDS)
+        eventually(lambda: admin.command("hello")["isWritablePrimary"])
+        yield members
 
 
 def drop(db: Store):

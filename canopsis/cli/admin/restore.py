@@ -45,6 +45,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             saved = restore.save_changes(prefix, db, origin, until, access.passphrase)
             changes = stack.enter_context(archive.opened(saved, access.passphrase))
             say(f"the changes up to {until.isoformat()} are in {saved}; delete it when the restore is over")
+        restore.check_can_finish(db, found)
         if args.check:
             say("it can be restored; nothing was changed")
             return DONE

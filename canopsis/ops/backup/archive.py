@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import os
 import tarfile
 import time
 from collections.abc import Callable, Iterator
@@ -80,6 +81,11 @@ class Archive:
         self._file = file
         self._passphrase = passphrase
         self.manifest = self._verify()
+
+    @property
+    def size(self) -> int:
+        """The size of the archive in bytes."""
+        return os.fstat(self._file.fileno()).st_size
 
     def members(self) -> Iterator[tuple[Member, bytes]]:
         """Yield the members in their order, each checked again."""

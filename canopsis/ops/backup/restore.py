@@ -53,6 +53,18 @@ def check(db: Store, manifest: Manifest, consent: Collection[str]) -> None:
         raise SiteError(f"{why}. Nothing was changed; to go on, add {' '.join(lacking)}")
 
 
+def check_can_finish(db: Store, archive: Archive) -> None:
+    """Raise SiteError if the database could not complete the restore. Deletes nothing."""
+    load.rehearse(db)
+    # The archive is compressed and has no indexes, so its size is a lower bound.
+    available = load.available_bytes(db)
+    if available is not None and available < archive.size:
+        raise SiteError(
+            f"the backup needs at least {archive.size / 1e6:.0f} MB, and MongoDB's disk has room for "
+            f"{available / 1e6:.0f} MB. Nothing was deleted; free or add space, then run the restore again"
+        )
+
+
 def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, passphrase: bytes) -> Path:
     """Return a file with the changes from the backup up to ``until``. Raises CanopsisError.
 

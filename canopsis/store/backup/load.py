@@ -13,17 +13,19 @@ from bson import decode
 from pymongo import timeout
 from pymongo.errors import BulkWriteError, OperationFailure
 
-from canopsis.errors import SiteError
+from canopsis.errors import SiteError, StoreError
 from canopsis.store.backup import oplog
 from canopsis.store.backup.parts import Part
 from canopsis.store.coordination import fences, leases
+from canopsis.store.mongo import indexes
 from canopsis.store.mongo.client import Store, refusal_of, store_errors
 from canopsis.store.mongo.migrations import META, RESTORE
 from canopsis.store.mongo.operations import Document
 
 _NEXT_META = "meta_restored"
 _DUPLICATE = 11000
-_INDEX_SECONDS = 86400
+_REHEARSAL = "restore_rehearsal"
+_REHEARSAL_SECONDS = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,15 +46,50 @@ def look(db: Store) -> Target:
     return Target(meta.get("site", {}).get("id", ""), has_data, meta.get(RESTORE, {}).get("backup", ""))
 
 
+def available_bytes(db: Store) -> int | None:
+    """Return the room for a restore on the primary's disk: free space, plus the data it deletes.
+
+    Returns None if MongoDB does not report it, as for a database that does not exist. Raises StoreError.
+    """
+    with store_errors("measuring the database"):
+        stats = db.command("dbStats")
+    if stats.get("fsTotalSize", 0) <= 0:
+        return None
+    return int(stats["fsTotalSize"] - stats["fsUsedSize"] + stats["totalSize"])
+
+
+def rehearse(db: Store) -> None:
+    """Raise SiteError unless the replica set can commit a write and an index build, as a restore needs it to.
+
+    It uses the collection of leases, which backups and ``--until`` ignore.
+    """
+    collection = db[leases.COLLECTION]
+    try:
+        with store_errors("test write"), timeout(_REHEARSAL_SECONDS):
+            # An index on an empty collection is built without the other members.
+            collection.replace_one({"_id": _REHEARSAL}, {}, upsert=True)
+            indexes.build(db, collection.name, [{"name": _REHEARSAL, "key": {_REHEARSAL: 1}}])
+            collection.drop_index(_REHEARSAL)
+            collection.delete_one({"_id": _REHEARSAL})
+    except (StoreError, OperationFailure) as error:
+        raise SiteError(
+            "the restore could not finish, so nothing was deleted. Check that a majority of the MongoDB members "
+            f"run, replicate and have free disk space, then run it again. Cause: {error}"
+        ) from error
+
+
 def load(db: Store, backup: str, parts: Iterable[Part]) -> None:
     """Make the database what ``parts`` say. It may be interrupted and run again. Raises StoreError and SiteError."""
     try:
         with store_errors("restoring the database"):
             _empty(db, backup)
-            indexes: dict[str, list[Document]] = {}
+            archived_indexes: dict[str, list[Document]] = {}
             for part in parts:
-                _apply(db, part, indexes)
-            _index(db, indexes)
+                _apply(db, part, archived_indexes)
+            # Indexes come last, because only the complete copy is sure to satisfy a unique index.
+            for name, wanted in archived_indexes.items():
+                if wanted:
+                    indexes.build(db, name, wanted)
             db[_NEXT_META].rename(META, dropTarget=True)
     except OperationFailure as error:
         raise SiteError(f"the database refuses the restore: {refusal_of(error)}") from error
@@ -70,13 +107,13 @@ def _empty(db: Store, backup: str) -> None:
             db.drop_collection(name)
 
 
-def _apply(db: Store, part: Part, indexes: dict[str, list[Document]]) -> None:
+def _apply(db: Store, part: Part, archived_indexes: dict[str, list[Document]]) -> None:
     name = _NEXT_META if part.collection == META else part.collection
     if part.kind == "shape":
         shape: Document = decode(part.data)
         if not db.list_collection_names(filter={"name": name}):
             db.command("create", name, **shape["options"])
-        indexes[name] = shape["indexes"]
+        archived_indexes[name] = shape["indexes"]
     elif part.kind == "delete":
         db[name].delete_many({"_id": {"$in": [key["_id"] for key in part.documents()]}})
     elif part.kind == "change":
@@ -93,11 +130,3 @@ def _insert(db: Store, name: str, part: Part) -> None:
         # A document that changed before its page was read comes twice.
         if error.details["writeConcernErrors"] or any(e["code"] != _DUPLICATE for e in error.details["writeErrors"]):
             raise
-
-
-def _index(db: Store, indexes: dict[str, list[Document]]) -> None:
-    """Last, because only the whole copy is sure to satisfy a unique index."""
-    for name, wanted in indexes.items():
-        if wanted:
-            with timeout(_INDEX_SECONDS):
-                db.command("createIndexes", name, indexes=wanted, writeConcern={"w": "majority"})

@@ -31,7 +31,7 @@ from canopsis.store.coordination import fences, forecasts, idempotency_keys, lea
 from canopsis.store.history import event_log
 from canopsis.store.inventory import comments, staging
 from canopsis.store.maintenance import calendar_versions
-from canopsis.store.mongo import expiry
+from canopsis.store.mongo import expiry, indexes
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
@@ -156,13 +156,13 @@ def _run_steps(db: Store) -> list[str]:
 def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
     changes = []
     there = set(db.list_collection_names())
-    for name, indexes in COLLECTIONS.items():
+    for name, declared in COLLECTIONS.items():
         if name not in there:
             db.create_collection(name)
             changes.append(f"collection {name}")
         existing = db[name].index_information()
         ttl_indexes = [expiry.ttl_index(name, ttl_seconds[name])] if name in ttl_seconds else []
-        for index in (*indexes, *ttl_indexes):
+        for index in (*declared, *ttl_indexes):
             changes += _ensure_index(db, name, index.document, existing)
     return changes
 
@@ -175,17 +175,13 @@ def _ensure_index(db: Store, collection: str, wanted: Document, existing: Mappin
         db[collection].drop_index(name)
         found = None
     if found is None:
-        db[collection].create_indexes([IndexModel(list(wanted["key"].items()), **_options(wanted))])
+        indexes.build(db, collection, [wanted])
         return [label]
     seconds = wanted.get("expireAfterSeconds")
     if found.get("expireAfterSeconds") != seconds:
         db.command("collMod", collection, index={"name": name, "expireAfterSeconds": seconds})
         return [f"{label} keeps {seconds} s"]
     return []
-
-
-def _options(wanted: Document) -> Document:
-    return {name: value for name, value in wanted.items() if name != "key"}
 
 
 @contextmanager

@@ -121,6 +121,23 @@ def test_an_interrupted_restore_to_a_later_time_is_run_again_with_the_same_end(h
         assert left(hosts) == []
 
 
+def test_a_restore_finishes_while_one_database_member_is_down(hosts: dict[str, Any], secret: str) -> None:
+    plays.succeed(*QUIET.backing_up())
+    before = digests(hosts["site2"])
+    open_alarms(hosts["site2"], 10, "later")
+    current_primary = primary(hosts, secret)
+    secondary = next(hosts[name] for name in ALL if hosts[name] is not current_primary)
+    site.service(secondary, "mongodb", "stop")
+    try:
+        plays.succeed(*QUIET.restoring())
+        assert digests(current_primary) == before
+    finally:
+        site.service(secondary, "mongodb", "start")
+    site.eventually(
+        lambda: sorted(site.members(secondary, secret).values()), ["PRIMARY", "SECONDARY", "SECONDARY"], 180
+    )
+
+
 def test_g03_a_dropped_database_and_virtual_host_come_back(hosts: dict[str, Any], secret: str) -> None:
     site.as_user(hosts["site1"], f"{CONTROL} set_permissions -p canopsis nagios '' canopsis.events ''")
     plays.succeed(*QUIET.backing_up())

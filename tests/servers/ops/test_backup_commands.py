@@ -17,7 +17,7 @@ from servers import HOST, drop, eventually, patient
 from canopsis.cli.main import main
 from canopsis.ops.backup import record
 from canopsis.ops.wait import until
-from canopsis.store.backup import oplog
+from canopsis.store.backup import load, oplog
 from canopsis.store.backup.oplog import write_of
 from canopsis.store.backup.parts import RAW
 from canopsis.store.coordination import leases
@@ -110,6 +110,14 @@ def test_a_refused_restore_changes_nothing(host, data, run):
     assert content(data) == before
     data.meta.delete_one({"_id": "site"})
     assert "to go on, add --other-site\n" in run("restore", archive, "--replace", code=1)
+
+
+def test_a_restore_that_cannot_fit_on_the_disk_deletes_nothing(data, run, monkeypatch):
+    archive, before = backup(run), content(data)
+    assert load.available_bytes(data) > archive.stat().st_size
+    monkeypatch.setattr(load, "available_bytes", lambda _db: archive.stat().st_size - 1)
+    assert "Nothing was deleted; free or add space" in run("restore", archive, "--replace", code=1)
+    assert content(data) == before
 
 
 def test_a_later_time_comes_from_the_oplog_once_and_then_from_what_was_saved(host, data, run, monkeypatch):

@@ -1,0 +1,23 @@
+"""Index builds that finish while a member of the replica set is down."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from pymongo import timeout
+
+from canopsis.store.mongo.client import Store
+
+_BUILD_TIMEOUT = 86400.0
+"""Seconds that a build may take: it reads the entire collection."""
+
+
+def build(db: Store, collection: str, indexes: Sequence[Mapping[str, object]]) -> None:
+    """Build ``indexes``, given as ``listIndexes`` returns them, and wait for a majority of the members."""
+    # The long timeout would also apply to the search for a primary, so find one with the client's own first.
+    db.client.admin.command("ping")
+    with timeout(_BUILD_TIMEOUT):
+        # By default MongoDB waits for every voting member, including one that is down.
+        db.command(
+            "createIndexes", collection, indexes=indexes, commitQuorum="majority", writeConcern={"w": "majority"}
+        )
