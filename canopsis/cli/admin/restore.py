@@ -16,9 +16,11 @@ from canopsis.cli.admin.migrate import migrate
 from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say
 from canopsis.core.schedules.dates import parse_date
 from canopsis.errors import InputError
+from canopsis.ops import settings
 from canopsis.ops.backup import archive, restore, site_files, storage, take
 from canopsis.ops.backup.manifest import Origin
 from canopsis.store.access import audit
+from canopsis.store.mongo import expiry
 from canopsis.store.mongo.client import Store
 
 EXAMPLES = """
@@ -53,6 +55,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         say(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
         _audit(db, author, (changes or found).manifest.origin)
         restore.start(prefix, say)
+        for cut in expiry.pending_cuts(db, settings.retention(prefix)):
+            say(_describe_kept_retention(cut))
     say("\n".join([*(f"put back: {name}" for name in changed), "restored"]))
     if site_files.is_local(prefix) and (changed or restore.OTHER_SITE in args.consent):
         say("Next: run ./build-install.sh, which applies the variables, packages and secrets")
@@ -82,6 +86,15 @@ def _time(text: str | None) -> datetime | None:
         if (found := parse_date(text)).tzinfo:
             return found.astimezone(UTC)
     raise InputError("--until", text, "a time with its zone, such as 2027-01-04T09:30:00Z or 2027-01-04T10:30+01:00")
+
+
+def _describe_kept_retention(cut: expiry.RetentionCut) -> str:
+    kept = expiry.format_seconds(cut.current_seconds)
+    return (
+        f"kept the backup's retention of {cut.setting} ({kept}), which is longer than in etc/storage.conf: {cut}.\n"
+        "  To keep it, deploy with that value in environment_retention. "
+        "To shorten it, run: canopsis migrate --shorten-retention"
+    )
 
 
 def _audit(db: Store, author: str, origin: Origin) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 import msgspec
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops import rabbitmqctl
+from canopsis.ops import rabbitmqctl, settings
 from canopsis.ops.backup import broker, folder, site_files
 from canopsis.ops.backup.archive import Archive, Writer, opened
 from canopsis.ops.backup.folder import Destination
@@ -90,14 +90,14 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
 def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: Say) -> list[str]:
     """Stop what writes, and put the backup in place; return the files that changed. Raises CanopsisError."""
     _refuse_other_hosts(db)
-    files, origin = archive.files(), archive.manifest.origin
+    files, origin, retention = archive.files(), archive.manifest.origin, settings.retention(prefix)
     # First: a broker that refuses leaves the site running, with its data.
     say(_complete_broker(prefix, files))
     for service in reversed(_writers(prefix)):
         for outcome in services.stop(prefix, service, say):
             say(outcome.text)
     say("restoring the database")
-    load.load(db, origin.id, chain(archive.parts(), changes.parts() if changes else ()))
+    load.load(db, origin.id, chain(archive.parts(), changes.parts() if changes else ()), retention)
     return site_files.put_back(prefix, files, prefix.path / "var" / "backups" / f"replaced-by-{origin.id}")
 
 

@@ -17,10 +17,11 @@ from canopsis.errors import SiteError, StoreError
 from canopsis.store.backup import oplog
 from canopsis.store.backup.parts import Part
 from canopsis.store.coordination import fences, leases
-from canopsis.store.mongo import indexes
+from canopsis.store.mongo import expiry, indexes
 from canopsis.store.mongo.client import Store, refusal_of, store_errors
 from canopsis.store.mongo.migrations import META, RESTORE
 from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.settings import Retention
 
 _NEXT_META = "meta_restored"
 _DUPLICATE = 11000
@@ -78,8 +79,12 @@ def rehearse(db: Store) -> None:
         ) from error
 
 
-def load(db: Store, backup: str, parts: Iterable[Part]) -> None:
-    """Make the database what ``parts`` say. It may be interrupted and run again. Raises StoreError and SiteError."""
+def load(db: Store, backup: str, parts: Iterable[Part], retention: Retention | None = None) -> None:
+    """Make the database what ``parts`` say. It may be interrupted and run again. Raises StoreError and SiteError.
+
+    Each collection gets the longer of its archived retention and ``retention``.
+    """
+    min_ttl_seconds = expiry.configured_seconds(retention) if retention else {}
     try:
         with store_errors("restoring the database"):
             _empty(db, backup)
@@ -88,11 +93,20 @@ def load(db: Store, backup: str, parts: Iterable[Part]) -> None:
                 _apply(db, part, archived_indexes)
             # Indexes come last, because only the complete copy is sure to satisfy a unique index.
             for name, wanted in archived_indexes.items():
+                if name in min_ttl_seconds:
+                    _extend_ttl(wanted, min_ttl_seconds[name])
                 if wanted:
                     indexes.build(db, name, wanted)
             db[_NEXT_META].rename(META, dropTarget=True)
     except OperationFailure as error:
         raise SiteError(f"the database refuses the restore: {refusal_of(error)}") from error
+
+
+def _extend_ttl(archived_indexes: list[Document], min_seconds: int) -> None:
+    # The migration would extend it too, but MongoDB can delete documents as soon as the index exists.
+    for index in archived_indexes:
+        if index["name"] == expiry.INDEX:
+            index["expireAfterSeconds"] = max(index["expireAfterSeconds"], min_seconds)
 
 
 def _names(db: Store) -> list[str]:

@@ -23,6 +23,7 @@ from canopsis.store.backup.parts import RAW
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened
+from canopsis.store.mongo.settings import DAY, Retention
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
 OWN = ("leases", "audit")
@@ -91,6 +92,38 @@ def test_an_encrypted_backup_of_an_older_version_comes_back_migrated_with_its_lo
     assert secrets.read_text() == 'mongodb_admin_password: "new"\nwebserver_admin_authkey: "old"\n'
     assert "webserver: running" in said and "build-install.sh" in said
     assert data.audit.count_documents({"right": "database:restore"}) == 1
+
+
+def keep_events(db, days):
+    db.event_log.create_index("at", name="time_to_live", expireAfterSeconds=days * DAY)
+
+
+def days_events_are_kept(db):
+    return db.event_log.index_information()["time_to_live"]["expireAfterSeconds"] / DAY
+
+
+def test_a_restore_and_later_migrations_keep_the_longer_retention_of_the_backup(data, run):
+    keep_events(data, days=60)
+    data.event_log.insert_many({"at": datetime.now(UTC) - timedelta(days=40)} for _ in range(50))
+    archive = backup(run)
+    drop(data)
+
+    output = run("restore", archive)
+    assert days_events_are_kept(data) == 60
+    assert "kept the backup's retention of events (60d)" in output
+    assert "from 60d to 30d deletes 50 documents" in output
+
+    migrations.ensure(data, Retention())
+    assert days_events_are_kept(data) == 60
+    assert data.event_log.count_documents({}) == 50
+
+
+def test_a_longer_retention_of_the_site_applies_before_the_migration(data, run, monkeypatch):
+    keep_events(data, days=7)
+    archive = backup(run)
+    monkeypatch.setattr(migrations, "ensure", Mock(side_effect=KeyboardInterrupt))
+    run("restore", archive, "--replace", code=130)
+    assert days_events_are_kept(data) == 30
 
 
 def test_a_refused_restore_changes_nothing(host, data, run):
