@@ -30,6 +30,10 @@ canopsis restore ARCHIVE --replace --check         change nothing; tell whether 
 canopsis restore ARCHIVE --replace --until 2027-01-04T09:30:00Z    take it to a time after the backup
 """
 
+_DEPLOY_AGAIN = """Next, apply the restored variables, packages and secrets with the command that built this site:
+  ./build-install.sh       in a checkout
+  canopsis-deploy local    if you installed with pip"""
+
 
 @command_that_goes_on
 def main(argv: Sequence[str] | None = None) -> int:
@@ -59,7 +63,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             say(_describe_kept_retention(cut))
     say("\n".join([*(f"put back: {name}" for name in changed), "restored"]))
     if site_files.is_local(prefix) and (changed or restore.OTHER_SITE in args.consent):
-        say("Next: run ./build-install.sh, which applies the variables, packages and secrets")
+        say(_DEPLOY_AGAIN)
     return DONE
 
 

@@ -141,6 +141,12 @@ class Archive:
                     yield info.name, content.read()
             for _ in blocks:
                 continue  # the cipher tells at the very end whether something was cut off
+        except cipher.WrongPassphraseError:
+            raise SiteError(
+                f"the passphrase is wrong for {self.path}: pass the one it was made with in --passphrase-file"
+            ) from None
+        except cipher.DamagedCiphertextError:
+            raise self._damaged("it was truncated or changed after it was encrypted") from None
         except tarfile.TarError as error:
             raise self._damaged(str(error)) from error
         except OSError as error:

@@ -10,7 +10,7 @@ from argon2.low_level import Type, hash_secret_raw
 from cryptography.cobblestone import Cobblestone256Decryptor, Cobblestone256Encryptor
 from cryptography.exceptions import InvalidTag
 
-from canopsis.errors import InputError, SiteError
+from canopsis.errors import InputError
 
 MAGIC = b"canopsis backup, encrypted, 1\n"
 """An encrypted archive begins with this line and the salt."""
@@ -20,6 +20,17 @@ KIBIBYTES = 1 << 16
 
 _SALT = 16
 _SHORTEST = 12
+
+_CIPHER_HEADER = 56
+"""Bytes of Cobblestone's header. It commits to the key, so it shows a wrong passphrase before any data is read."""
+
+
+class WrongPassphraseError(Exception):
+    """The passphrase does not match the header of the file."""
+
+
+class DamagedCiphertextError(Exception):
+    """The file was truncated or changed."""
 
 
 def read_passphrase(path: Path) -> bytes:
@@ -41,15 +52,25 @@ def encryptor(passphrase: bytes, out: Callable[[bytes], object]) -> Cobblestone2
 
 
 def decrypted(blocks: Iterator[bytes], passphrase: bytes) -> Iterator[bytes]:
-    """Yield the plain text of a file, whose first block holds the whole head. Raises SiteError."""
+    """Yield the plain text of a file, whose first block holds the whole head.
+
+    Raises WrongPassphraseError and DamagedCiphertextError.
+    """
     first = next(blocks).removeprefix(MAGIC)
-    decryptor = Cobblestone256Decryptor(_key(passphrase, first[:_SALT].ljust(_SALT)), MAGIC)
+    salt, ciphertext = first[:_SALT], first[_SALT:]
+    if len(ciphertext) < _CIPHER_HEADER:
+        raise DamagedCiphertextError
+    decryptor = Cobblestone256Decryptor(_key(passphrase, salt), MAGIC)
     try:
-        yield decryptor.update(first[_SALT:])
+        yield decryptor.update(ciphertext[:_CIPHER_HEADER])
+    except InvalidTag:
+        raise WrongPassphraseError from None
+    try:
+        yield decryptor.update(ciphertext[_CIPHER_HEADER:])
         yield from map(decryptor.update, blocks)
         yield decryptor.finalize()
     except InvalidTag:
-        raise SiteError("the passphrase is wrong, or the archive is damaged") from None
+        raise DamagedCiphertextError from None
 
 
 def _key(passphrase: bytes, salt: bytes) -> bytes:

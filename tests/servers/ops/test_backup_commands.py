@@ -90,7 +90,7 @@ def test_an_encrypted_backup_of_an_older_version_comes_back_migrated_with_its_lo
     assert content(data)["things"] == things
     assert migrations.version(data) == migrations.VERSION and data.users.find_one()["roles"] == ["reader"]
     assert secrets.read_text() == 'mongodb_admin_password: "new"\nwebserver_admin_authkey: "old"\n'
-    assert "webserver: running" in said and "build-install.sh" in said
+    assert "webserver: running" in said and "build-install.sh" in said and "canopsis-deploy local" in said
     assert data.audit.count_documents({"right": "database:restore"}) == 1
 
 

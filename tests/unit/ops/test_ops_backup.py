@@ -77,10 +77,14 @@ def test_an_encrypted_archive_needs_its_passphrase_and_every_byte(tmp_path):
     whole = path.read_bytes()
     with pytest.raises(SiteError, match="add --passphrase-file"):
         read(path)
-    for data, passphrase in ((whole, KEY + b"!"), (whole[:-1], KEY), (whole + b"x", KEY), (cipher.MAGIC, KEY)):
+    with pytest.raises(SiteError, match="the passphrase is wrong for"):
+        read(path, KEY + b"!")
+    changed = whole[:200] + bytes([whole[200] ^ 1]) + whole[201:]
+    for data in (whole[:-1], whole[:200], whole[:60], cipher.MAGIC, whole + b"x", changed):
         path.write_bytes(data)
-        with pytest.raises(SiteError, match="passphrase is wrong, or the archive is damaged"):
-            read(path, passphrase)
+        with pytest.raises(SiteError, match="truncated or changed") as rejected:
+            read(path, KEY)
+        assert "passphrase" not in str(rejected.value).replace(str(path), "")
 
 
 def test_a_short_passphrase_is_refused_without_being_shown(tmp_path):
