@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
 
@@ -25,6 +26,9 @@ _MOST_PARTS = 9000
 
 _RETRIES = 5
 
+_UNSUPPORTED_REQUEST = re.compile(r"\b(400 Bad Request|501 Not Implemented)\b")
+"""How services reject a header that they do not know. The library gives the status only in its message."""
+
 
 class S3:
     """The objects below ``prefix``. Only the given keys are used: none is looked for on this host or its network."""
@@ -37,20 +41,24 @@ class S3:
             "secret_access_key": credentials.secret_access_key,
             "region": credentials.region,
             "endpoint": credentials.endpoint or f"https://s3.{credentials.region}.amazonaws.com",
+            # Google Cloud Storage has no bulk delete.
+            "disable_bulk_delete": True,
         }
         # One request reads a whole archive, so only silence counts as a failure.
         client: ClientConfig = {"timeout": "7d", "read_timeout": "5m"}
         client["allow_http"] = credentials.endpoint.startswith("http://")
-        with self._errors("use"):
+        with self._errors("use"), _without_aws_variables():
             if credentials.ca_file:
                 client["root_certificate"] = Path(credentials.ca_file).read_bytes()
-            self._store = S3Store(
+            open_store = partial(
+                S3Store,
                 bucket,
                 prefix=prefix or None,
-                config=config,
                 client_options=client,
                 retry_config={"max_retries": _RETRIES, "retry_timeout": timedelta(minutes=3)},
             )
+            self._store = open_store(config=config)
+            self._store_with_checksums = open_store(config={**config, "checksum_algorithm": "SHA256"})
 
     def names(self) -> list[str]:
         """Return the names of the objects."""
@@ -59,10 +67,14 @@ class S3:
 
     def put(self, name: str, file: IO[bytes]) -> str:
         """Store ``file`` under its name: S3 shows only whole objects, and cannot rename them."""
-        size = file.seek(0, os.SEEK_END)
-        file.seek(0)
         with self._errors("write to"):
-            self._store.put(name, file, chunk_size=max(_BLOCK, size // _MOST_PARTS), max_concurrency=2)
+            try:
+                # A bucket with Object Lock requires a checksum, and some other services reject one.
+                _upload(self._store_with_checksums, name, file)
+            except BaseError as error:
+                if not _UNSUPPORTED_REQUEST.search(str(error)):
+                    raise
+                _upload(self._store, name, file)
         return name
 
     def publish(self, stored: str, name: str) -> None:
@@ -88,3 +100,22 @@ class S3:
             # A server's answer may repeat the request.
             why = re.sub("|".join(map(re.escape, self._secrets)), "***", why)
             raise SiteError(f"cannot {what} {self.url}: {bounded(why)}; check the address and the keys") from None
+
+
+def _upload(store: S3Store, name: str, file: IO[bytes]) -> None:
+    size = file.seek(0, os.SEEK_END)
+    file.seek(0)
+    store.put(name, file, chunk_size=max(_BLOCK, size // _MOST_PARTS), max_concurrency=2)
+
+
+@contextmanager
+def _without_aws_variables() -> Iterator[None]:
+    """Hide ``AWS_*`` while a store is created.
+
+    The library always reads them then, and they can redirect an archive, add a token or turn off TLS checks.
+    """
+    hidden = {name: os.environ.pop(name) for name in list(os.environ) if name.upper().startswith("AWS_")}
+    try:
+        yield
+    finally:
+        os.environ.update(hidden)
