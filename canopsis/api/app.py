@@ -17,7 +17,7 @@ from canopsis.api.backend.interfaces import Backend
 from canopsis.api.handlers import health, login_logout, login_redirects
 from canopsis.api.http import compression, cors
 from canopsis.api.http.body import drain
-from canopsis.api.http.call import EXTENSION, attach
+from canopsis.api.http.call import EXTENSION, attach, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import install
 from canopsis.api.http.masking import hide_keys
@@ -82,7 +82,7 @@ def build(
     app = Flask("canopsis.api", static_folder=None)
     # A metric may be called "/": two slashes in a path are two slashes.
     app.url_map.merge_slashes = False
-    install(app)
+    install(app, is_restoring=_is_restoring)
     app.register_error_handler(NotFound, index.missing)
     for resource in resources:
         app.register_blueprint(resource.blueprint)
@@ -95,6 +95,10 @@ def build(
     if web.debug:
         app.after_request(_log)
     return app
+
+
+def _is_restoring() -> bool:
+    return current_site().restore.is_unfinished()
 
 
 def _add_headers(response: Response) -> Response:

@@ -12,6 +12,7 @@ from flask import Response, current_app
 from canopsis.api.auth import Identity, Parts, Provider
 from canopsis.api.auth.login_methods import LoginMethods, made
 from canopsis.api.auth.permissions import Roles
+from canopsis.api.auth.restore_watch import RestoreWatch
 from canopsis.api.auth.server_health import LoginServers
 from canopsis.api.backend.backpressure import Backpressure
 from canopsis.api.backend.interfaces import Backend
@@ -63,6 +64,7 @@ class Site:
     readiness: Readiness
     endpoints: tuple[Endpoint, ...]
     backpressure: Backpressure
+    restore: RestoreWatch
     slots: Pool = field(default_factory=limits.slots)
     memory: Pool = field(default_factory=limits.memory)
     rules: LiveKinds = field(default_factory=LiveKinds)
@@ -248,7 +250,10 @@ def attach(
     roles = Roles(backend.database, lowest_of(endpoints))
     readiness = Readiness(backend, settings.chain, logins=LoginServers(login_methods.logins).known)
     backpressure = Backpressure(backend.database)
-    return Site(settings, backend, login_methods, roles, readiness, tuple(endpoints), backpressure, streams=streams)
+    restore = RestoreWatch(backend.database)
+    return Site(
+        settings, backend, login_methods, roles, readiness, tuple(endpoints), backpressure, restore, streams=streams
+    )
 
 
 def current_site() -> Site:

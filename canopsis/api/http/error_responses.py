@@ -12,6 +12,7 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from http import HTTPStatus
 
 import msgspec
@@ -23,6 +24,8 @@ from canopsis.errors import InputError, RequestError, StoreError, TransportError
 MEDIA_TYPE = "application/problem+json"
 RETRY_AFTER = "2"
 """Seconds after which a client is to try again when the broker or the database is away."""
+
+_DEPEND_ON_STORED_DATA = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
 
 _LOG = logging.getLogger(__name__)
 
@@ -84,10 +87,10 @@ def members_of(error: InputError) -> dict[str, object]:
     return {"field": error.field, "value": error.value, "allowed": error.allowed}
 
 
-def install(app: Flask) -> None:
+def install(app: Flask, is_restoring: Callable[[], bool]) -> None:
     """Let every error of ``app`` come out as a problem document."""
     app.register_error_handler(InputError, _on_input)
-    app.register_error_handler(RequestError, _on_request)
+    app.register_error_handler(RequestError, partial(_on_request, is_restoring))
     app.register_error_handler(TransportError, _on_transport)
     app.register_error_handler(StoreError, _on_store)
     app.register_error_handler(MethodNotAllowed, _on_method)
@@ -99,7 +102,11 @@ def _on_input(error: InputError) -> Response:
     return problem(400, str(error), members_of(error))
 
 
-def _on_request(error: RequestError) -> Response:
+def _on_request(is_restoring: Callable[[], bool], error: RequestError) -> Response:
+    # Senders do not retry these statuses, but the key, the role or the source may be about to be restored.
+    if error.status in _DEPEND_ON_STORED_DATA and is_restoring():
+        detail = "a restore has not finished: send the request again later"
+        return problem(503, detail, {"server": "mongodb"}, {"Retry-After": RETRY_AFTER})
     return problem(error.status, error.detail, error.members, error.headers)
 
 

@@ -129,8 +129,14 @@ def version(db: Store) -> int:
     return int(found["version"]) if found else 0
 
 
+def has_unfinished_restore(db: Store) -> bool:
+    """Return whether a restore is running or was interrupted. Raises StoreError."""
+    with store_errors("checking for a restore"):
+        return db[META].find_one({"_id": RESTORE}) is not None
+
+
 def _check_version(db: Store) -> None:
-    if db[META].find_one({"_id": RESTORE}):
+    if has_unfinished_restore(db):
         raise SiteError(f"a restore of the database {db.name} has not finished: wait for it, or run it again")
     found = version(db)
     if found > VERSION:

@@ -105,6 +105,7 @@ class FakeDatabase:
     failures: dict[str, tuple[int, float]] = field(default_factory=dict)
     clock: float = 0.0
     version: int = migrations.VERSION
+    restoring: bool = False
     noted: Document = field(default_factory=dict)
     letters: tuple[int, str] = (0, "")
     size: int = 0
@@ -144,6 +145,7 @@ class FakeDatabase:
             leases.is_behind: lambda: False,
             leases.chain: lambda: self.noted,
             migrations.version: lambda: self.version,
+            migrations.has_unfinished_restore: lambda: self.restoring,
             users.get: self.users.get,
             users.by_key: self._holder,
             users.admit: lambda user: self.users.setdefault(user.name, user),

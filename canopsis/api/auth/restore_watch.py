@@ -1,0 +1,29 @@
+"""Detects an unfinished restore, during which users, keys and roles may be missing from the database."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from canopsis.api.auth.cache import FRESH, Lookups
+from canopsis.api.backend.interfaces import Database
+from canopsis.errors import StoreError
+from canopsis.store.mongo import migrations
+
+
+class RestoreWatch:
+    """Only requests that are about to be denied consult it, and they share one query every few seconds."""
+
+    def __init__(self, database: Database, clock: Callable[[], float] = time.monotonic) -> None:
+        self._unfinished = Lookups(lambda _key: database.ask(migrations.has_unfinished_restore), clock)
+        self._clock = clock
+        self._last_seen = float("-inf")
+
+    def is_unfinished(self) -> bool:
+        """Return whether a restore is running, was interrupted, or ended a moment ago."""
+        with suppress(StoreError):
+            if self._unfinished.get(migrations.RESTORE):
+                self._last_seen = self._clock()
+        # A key that was missing during the restore stays cached as unknown for this long.
+        return self._clock() - self._last_seen < FRESH
