@@ -46,13 +46,11 @@ def examine(prefix: Prefix) -> tuple[dict[str, Any], Report]:
     if report.api is None:
         # Before the API's own failure, which they explain.
         others = [*servers.unreachable, *others]
-    if not servers.affect("mongodb"):
+    if not servers.affect("mongodb") and not servers.unfinished_restore:
         others += deliveries.problems(prefix, time.time())
     others += [*report.ahead, *checks.of_forecasts(prefix, time.time())]
-    findings = diagnosis.ordered(
-        first=first, denied_logins=servers.denied, others=others, states=report.programs, host=host
-    )
-    state = worst([*first, *servers.denied, *others])
+    findings = diagnosis.ordered(first=first, servers=servers, others=others, states=report.programs, host=host)
+    state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])
     return {"host": host, "state": state, "findings": [each.facts() for each in findings]}, report
 
 

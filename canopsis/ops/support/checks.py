@@ -79,10 +79,12 @@ class ServerProblems:
     Attributes:
         denied: A problem for each server that rejects a login.
         unreachable: A problem for each server that does not respond.
+        unfinished_restore: A problem if the database is only partly restored.
     """
 
     denied: list[Problem] = field(default_factory=list)
     unreachable: list[Problem] = field(default_factory=list)
+    unfinished_restore: list[Problem] = field(default_factory=list)
 
     def affect(self, server: str) -> bool:
         """Whether this host cannot use ``server``."""
@@ -111,7 +113,18 @@ def of_servers(prefix: Prefix) -> ServerProblems:
             # Running programs keep their connections, so the site is down only if other problems say so.
             what = f"rejects the login of {' and '.join(denials)}: {next(iter(denials.values()))}"
             problems.denied.append(Problem("degraded", server, what, login_remedy(server, list(denials))))
+    if not problems.affect("mongodb") and _has_unfinished_restore(prefix):
+        remedy = "run it again with the same command, unless it is still running; starting the site does not help"
+        problems.unfinished_restore.append(Problem("down", "the database", "a restore has not finished", remedy))
     return problems
+
+
+def _has_unfinished_restore(prefix: Prefix) -> bool:
+    if service := account(prefix):
+        # The checks of the files and of the login report these errors.
+        with suppress(ConfigError, StoreError), client.opened(settings.storage(prefix, service)) as db:
+            return migrations.has_unfinished_restore(db)
+    return False
 
 
 def _database(prefix: Prefix, service: str) -> None:

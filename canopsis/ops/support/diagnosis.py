@@ -9,16 +9,19 @@ from canopsis.core.health import SEVERITIES, Problem, Severity
 from canopsis.ops.host import programs
 from canopsis.ops.host.programs import ENGINES
 from canopsis.ops.host.services import State
+from canopsis.ops.support.checks import ServerProblems
 
 _DO = "do: "
 """In what there is to do about a problem, a command that mends it follows these words."""
 
+_RESTORE = "restore"
 _OF_ENGINES = ("process ", "engines", "engine-", "queue ")
 _FOLLOW = {
     "mongodb": ("mongodb", "the API", "the database", *_OF_ENGINES),
     "rabbitmq-server": ("rabbitmq-server", *_OF_ENGINES),
     ENGINES: _OF_ENGINES,
     "webserver": ("the API",),
+    _RESTORE: ("the database", "etc/client.conf"),
 }
 """By service: how the places begin that have problems while it is down."""
 
@@ -51,17 +54,19 @@ class Finding:
 def ordered(
     *,
     first: Sequence[Problem],
-    denied_logins: Sequence[Problem],
+    servers: ServerProblems,
     others: Sequence[Problem],
     states: Sequence[State],
     host: str,
 ) -> list[Finding]:
     """Return the findings. The faults among ``first`` lead: no start succeeds on a full disk or a broken file.
 
-    A server in ``denied_logins`` has the same effects on this host as a server that is down.
+    A server that denies a login has the same effects on this host as a server that is down.
+    An unfinished restore explains the problems of the engines and the web server, which it stopped.
     """
     broken = [(each, _services(each, states)) for each in others if _DO in each.todo]
-    causes = [(Finding(each), [each.where]) for each in denied_logins]
+    causes = [(Finding(each), [_RESTORE, ENGINES, "webserver"]) for each in servers.unfinished_restore]
+    causes += [(Finding(each), [each.where]) for each in servers.denied]
     for each, down in broken:
         if set(down).difference(*(known for _, known in causes)):
             causes.append((Finding(each), down))

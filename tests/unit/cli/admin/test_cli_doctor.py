@@ -31,6 +31,7 @@ def host(api, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
     monkeypatch.setattr(checks, "_database", lambda *_account: None)
     monkeypatch.setattr(checks, "_broker", lambda *_account: None)
+    monkeypatch.setattr(checks, "_has_unfinished_restore", lambda _prefix: False)
     monkeypatch.setattr(deliveries, "problems", lambda _prefix, _now: [])
     api.answer([SITE])
     return found
