@@ -87,7 +87,8 @@ def lay(host: Host, rabbitmq: RabbitMQ, mongodb: MongoDB) -> Site:
 
 def environment(host: Host) -> str:
     """Return the environment of a program: the site, and where Canopsis is imported from."""
-    return f'CANOPSIS_PREFIX="{host.prefix.path}",PYTHONPATH="{os.pathsep.join(filter(None, sys.path))}"'
+    paths = os.pathsep.join([str(host.checkout), *filter(None, sys.path)])
+    return f'CANOPSIS_PREFIX="{host.prefix.path}",PYTHONPATH="{paths}"'
 
 
 def purge(rabbitmq: RabbitMQ):

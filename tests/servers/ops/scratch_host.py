@@ -52,6 +52,8 @@ class Host:
 
     prefix: Prefix
     said: list[str] = field(default_factory=list)
+    checkout: Path = Path(__file__).parents[3]
+    """The source that its commands and programs run."""
 
     def say(self, line: str):
         self.said.append(line)
@@ -110,8 +112,8 @@ class Host:
         module, *rest = argv
         run = f"import sys; from canopsis.cli.{module} import main; sys.exit(main())"
         return subprocess.Popen(
-            [sys.executable, "-c", run, *rest],
-            env=os.environ | {"CANOPSIS_PREFIX": str(self.prefix.path), "PYTHONPATH": str(Path(__file__).parents[3])},
+            [sys.executable, "-P", "-c", run, *rest],
+            env=os.environ | {"CANOPSIS_PREFIX": str(self.prefix.path), "PYTHONPATH": str(self.checkout)},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
