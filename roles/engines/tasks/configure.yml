@@ -2,11 +2,11 @@
 - name: Write the chain and the programs of the engines
   canopsis_files:
     root: "{{ engines_prefix }}"
-    files: "{{ engines_own + engines_programs }}"
+    files: "{{ engines_chain_files + engines_programs }}"
     prune: [etc/engines/*.conf]
   register: engines_files
   vars:
-    engines_own:
+    engines_chain_files:
       - path: etc/amqp2engines.conf
         mode: "0644"
         content: "{{ lookup('ansible.builtin.template', 'amqp2engines.conf.j2') }}"

@@ -8,9 +8,7 @@
   register: environment_listed
   changed_when: false
   check_mode: false
-  when: ansible_check_mode and canopsis_host_deployed
-  vars:
-    canopsis_host_deployed: "{{ ansible_facts['canopsis_host']['deployed'] }}"
+  when: ansible_check_mode and ansible_facts['canopsis_host']['deployed']
 
 - name: Install the packages
   ansible.builtin.command:
