@@ -10,6 +10,9 @@
 #            backup_command           on the hosts (PREFIX/bin/canopsis); a newer release's can back up an older site
 # Refuses    a site in which no host with engines answers.
 # Never      stops or migrates anything, or leaves the archive on the host.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Back up
   hosts: engines
   any_errors_fatal: true

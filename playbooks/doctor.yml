@@ -3,6 +3,9 @@
 # Usage      ansible-playbook -i INVENTORY playbooks/doctor.yml [-e doctor_report=FILE]
 # Variables  doctor_report  a file on the controller that gets the findings as JSON, [] when there are none
 # Never      starts or changes anything. It ends with an error when a host does not answer or finds more than warnings.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Examine every host
   hosts: canopsis
   check_mode: false

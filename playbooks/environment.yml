@@ -3,6 +3,9 @@
 # Usage      ansible-playbook -i INVENTORY playbooks/environment.yml
 # Variables  those of the roles environment and supervisor.
 # Never      starts or stops a service.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Environment
   hosts: canopsis
   any_errors_fatal: true

@@ -3,6 +3,9 @@
 # Usage      ansible-playbook -i INVENTORY playbooks/health.yml [-e health_report=FILE]
 # Variables  health_report  a file on the controller that gets what is wrong as JSON, [] when nothing is
 # Never      starts or changes anything. It ends with an error and a table when something is wrong.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Ask every host
   hosts: canopsis
   vars:

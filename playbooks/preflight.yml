@@ -3,6 +3,9 @@
 # Usage      ansible-playbook -i INVENTORY playbooks/preflight.yml [-e preflight_report=FILE]
 # Variables  those of the role preflight; preflight_report gets all findings as JSON, on the controller.
 # Never      changes anything on a host.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Inventory
   hosts: localhost
   connection: local

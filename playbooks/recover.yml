@@ -6,6 +6,9 @@
 #            rabbitmq_lost             list of the broker nodes that never come back; queues that died with them are dropped
 # Refuses    a run without it. Clusters that have their majority are left as they are.
 # Never      deletes the data of a member that can be started.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Confirm
   hosts: canopsis
   any_errors_fatal: true

@@ -7,6 +7,9 @@
 #            canopsis_purge_data=true   its data and secrets go too
 # Refuses    an unknown host, the last host of a tier, a member without which its cluster has no majority.
 # Never      touches data of the other hosts. Run it again after an interruption: what is done already is passed over.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Target
   hosts: localhost
   connection: local

@@ -11,6 +11,9 @@
 # Refuses    before it stops anything: a damaged archive, a newer release's, another site's, and a site with a host that
 #            does not answer or is left out.
 # Never      changes the inventory or its secrets, or empties a queue.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Restore
   hosts: engines:webserver
   any_errors_fatal: true

@@ -4,6 +4,9 @@
 # Variables  support_folder  the folder on the controller; by default canopsis-support-TIME in the current one
 # Never      starts or changes anything on a host, or leaves a file there. Hosts that gave no bundle are named in
 #            missing.txt, and the run ends with an error after it has fetched all others.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Fetch a bundle from every host
   hosts: canopsis
   check_mode: false

@@ -5,6 +5,9 @@
 #            canopsis_purge_data=true    deletes the data and the secrets too
 # Leaves     the user; without purge also var/lib/mongodb, var/lib/rabbitmq, var/log, var/backups and etc/secrets.yml in the prefix.
 # Never      touches anything outside the prefix but its own systemd unit; the user canopsis stays.
+- name: Stored variables
+  ansible.builtin.import_playbook: parts/variables.yml
+
 - name: Confirm
   hosts: canopsis
   any_errors_fatal: true

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import difflib
 import os
+import re
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -77,6 +78,7 @@ def _help(found: dict[str, Playbook]) -> str:
     lines += [
         "",
         "A playbook takes the arguments of ansible-playbook: --check --diff, --limit HOST, --tags TAG, -e NAME=VALUE",
+        "A deployment saves the settings given with -e, and later runs use them.",
     ]
     return "\n".join(lines)
 
@@ -123,12 +125,19 @@ def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
     """Lay the folder of a local site, and deploy it."""
     about = "Build and start a site on this machine. Run it again to repair or update it."
     parse = parser("canopsis-deploy local", about, LOCAL_EXAMPLES)
-    where = "folder for the site's variables; created if missing (%(default)s)"
+    where = "folder for the inventory and ansible.cfg; created if missing (%(default)s)"
     parse.add_argument("--folder", type=Path, default=Path("canopsis-local"), metavar="DIR", help=where)
     args, rest = parse.parse_known_args(argv)
     init(find_home(), args.folder, MAKES_ITS_OWN)
+    arguments = [_with_absolute_file(argument) for argument in rest]
     os.chdir(args.folder)
-    return _play(found["site"], rest)
+    return _play(found["site"], arguments)
+
+
+def _with_absolute_file(argument: str) -> str:
+    """Make the file in ``-e @FILE`` absolute; return any other argument unchanged."""
+    found = re.fullmatch(r"(-e|--extra-vars=)?@([^/~].*)", argument)
+    return f"{found[1] or ''}@{Path.cwd() / found[2]}" if found else argument
 
 
 def _init(argv: Sequence[str]) -> int:

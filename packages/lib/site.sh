@@ -11,6 +11,7 @@ readonly OF_A_HOME=(.ansible .bash_history .bash_logout .bashrc .profile .ssh)
 build_site() {
     STARTED=$(clock)
     refuse_foreign_folder
+    resolve_variable_files
     [[ $VERB != upgrade || -d $(records) ]] || die "$PREFIX holds no site to upgrade: build one with ./build-install.sh"
     if ((EUID == 0)); then build_site_as_root; return; fi
     read_site
@@ -27,7 +28,6 @@ build_site() {
     if [[ -e $PREFIX/opt/canopsis/current ]]; then look_first; fi
     build_environment install
     play site.yml
-    "$CONTROLLER/python" "$HERE/packages/lib/variables.py" "$(variables_file)" "${EXTRA_ARGS[@]}"
     wait_healthy
     show_tour
 }
@@ -39,7 +39,6 @@ upgrade_site() {
     start_job install "controller (ansible-core)" controller
     await_jobs
     play playbooks/upgrade.yml
-    sed -n '/^TASK \[upgrade : Show the plan/,/^$/s/^        //p' -- "$LOG"
     wait_healthy
 }
 
@@ -151,19 +150,24 @@ stop_jobs() {
     wait
 }
 
-# What was given once (`-- -e …`) is this site's: each later run has it too.
-variables_file() { printf '%s/etc/variables.json' "$PREFIX"; }
+# The playbooks run in the checkout, but `-e @FILE` is relative to the caller's folder.
+resolve_variable_files() {
+    local place
+    for place in "${!EXTRA_ARGS[@]}"; do
+        [[ ${EXTRA_ARGS[place]} =~ ^(-e|--extra-vars=)?@([^/~].*)$ ]] || continue
+        EXTRA_ARGS[place]=${BASH_REMATCH[1]}@$PWD/${BASH_REMATCH[2]}
+    done
+}
 
+# The playbooks themselves load etc/variables.json, and save the variables of `-e` there.
 play() {
-    local status=0 kept=()
+    local status=0
     CONTROLLER=$PREFIX/opt/controller/current/bin
-    if [[ -e $(variables_file) ]]; then kept=(--extra-vars "@$(variables_file)"); fi
     export ANSIBLE_CONFIG=$HERE/ansible.cfg ANSIBLE_HOME=$PREFIX/var/cache/ansible ANSIBLE_NOCOLOR=1
     export ANSIBLE_LOCAL_TEMP=$PREFIX/var/cache/ansible/tmp ANSIBLE_REMOTE_TMP=$PREFIX/var/cache/ansible/tmp
     export ANSIBLE_STDOUT_CALLBACK=ansible.builtin.default ANSIBLE_CALLBACK_RESULT_FORMAT=yaml
     cd -- "$HERE" || die "cannot enter $HERE"
-    "$CONTROLLER/ansible-playbook" -i inventories/local "$1" "${kept[@]}" "${EXTRA_ARGS[@]}" \
-        </dev/null 2>&1 | show_playbook || status=$?
+    "$CONTROLLER/ansible-playbook" -i inventories/local "$1" "${EXTRA_ARGS[@]}" </dev/null 2>&1 | show_playbook || status=$?
     ((status == 0)) && return
     clear_step
     warn "the deployment stopped; the full log is in $LOG:"
@@ -179,8 +183,9 @@ why_stopped() {
 }
 
 # From the playbook's output: all of it in the log, a line a role on the screen.
+# The message of a task named "Show …" is for the operator, and is printed as soon as it arrives.
 show_playbook() {
-    local line role='' started
+    local line role='' started is_for_operator=''
     started=$(clock)
     while IFS= read -r line; do
         printf '%s\n' "$line" >>"$LOG"
@@ -194,7 +199,10 @@ show_playbook() {
                 fi
                 line=${line#* : }
                 show_step "role $role: ${line%%]*}"
+                if [[ $line == 'Show '* ]]; then is_for_operator=yes; else is_for_operator=''; fi
                 ;;
+            'TASK ['* | 'PLAY ['*) is_for_operator='' ;;
+            '        '*) [[ ! $is_for_operator ]] || { clear_step; printf '%s\n' "${line#        }"; } ;;
             'PLAY RECAP'*) [[ ! $role ]] || step_done "role $role" "$started" ;;
             *ok=*changed=*) CHANGED=${line#*changed=}; printf '%s' "${CHANGED%% *}" >"$(work_folder)/changed" ;;
         esac

@@ -8,5 +8,8 @@
 - name: Install the packages
   ansible.builtin.import_tasks: install.yml
 
+- name: Save the given variables
+  ansible.builtin.import_tasks: variables.yml
+
 - name: Write secrets and shared configuration
   ansible.builtin.import_tasks: configure.yml

@@ -27,7 +27,7 @@
 
 - name: Show the warnings
   ansible.builtin.debug:
-    msg: "{{ preflight_all | canopsis_findings_table }}"
+    msg: "{{ preflight_all | canopsis_findings_table }}\n"
   vars:
     preflight_all: "{{ preflight_site + (ansible_play_hosts | canopsis_findings_of(hostvars)) }}"
   run_once: true

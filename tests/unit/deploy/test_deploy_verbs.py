@@ -65,6 +65,15 @@ def test_f9_one_command_makes_a_site_on_this_machine(tmp_path, monkeypatch):
     assert arguments[-1] == "canopsis_prefix=/srv/canopsis"
 
 
+@pytest.mark.parametrize("option", [["-e", "@{}"], ["-e@{}"], ["--extra-vars=@{}"]])
+def test_local_finds_a_variables_file_relative_to_the_callers_folder(option, tmp_path, monkeypatch):
+    called = []
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(deploy, "become", lambda made, _environ: called.append(made.arguments))
+    deploy.main(["local", *(word.format("vars.yml") for word in option)])
+    assert called[0][-1] == option[-1].format(tmp_path / "vars.yml")
+
+
 def test_the_comment_of_a_file_is_its_beginning_only(tmp_path):
     path = tmp_path / "x.yml"
     path.write_text(

@@ -35,6 +35,7 @@ VERBS = {
     "boot",
     "cluster",
     "users",
+    "variables",
     "apply",
     "health",
     "expel",

@@ -1,0 +1,27 @@
+---
+# The beginning of every playbook. A local site stores its variables in its prefix; other sites have them in the inventory.
+- name: Stored variables
+  hosts: canopsis
+  any_errors_fatal: true
+  tasks:
+    - name: Load the stored settings of a local site
+      when:
+        - environment_secrets_generate | default(false) | bool
+        - ansible_connection | default('ssh') == 'local'
+      vars:
+        stored_variables_file: "{{ canopsis_prefix | default('/opt/canopsis') }}/etc/variables.json"
+        stored_ports_file: "{{ canopsis_prefix | default('/opt/canopsis') }}/var/lib/site.info"
+      tags: [always]
+      block:
+        # Variables given with -e take precedence.
+        - name: Load its variables
+          ansible.builtin.include_vars: "{{ stored_variables_file }}"
+          no_log: true
+          when: stored_variables_file is file
+
+        - name: Load its ports
+          ansible.builtin.set_fact:
+            canopsis_port_base: >-
+              {{ lookup('ansible.builtin.file', stored_ports_file) | regex_findall('(?m)^port_base ([0-9]+)$')
+                 | first | default(canopsis_port_base | default(8082)) | int }}
+          when: stored_ports_file is file

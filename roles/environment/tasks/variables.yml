@@ -1,0 +1,50 @@
+---
+# Runs once the checks have passed and before any configuration is written. A rejected value is therefore not saved,
+# and a run that is interrupted has saved the values that it began to apply.
+- name: Save the variables that were given with -e
+  when: not ansible_check_mode
+  vars:
+    environment_is_local_site: "{{ environment_secrets_generate | bool and ansible_connection | default('ssh') == 'local' }}"
+  block:
+    - name: Compare them with the stored variables
+      ansible.builtin.set_fact:
+        environment_variables_update: >-
+          {{ environment_prefix | canopsis_local_variables_update if environment_is_local_site
+             else inventory_dir | default('', true) | canopsis_inventory_variables_update(ansible_config_file, ansible_limit is defined) }}
+      no_log: true
+      run_once: true
+
+    - name: Save them in the local site
+      canopsis_files:
+        root: "{{ environment_prefix }}"
+        files:
+          - {path: etc/variables.json, mode: "0600", secret_content: "{{ environment_variables_update.content }}"}
+      when: environment_is_local_site and environment_variables_update.content | length > 0
+
+    - name: Save the ports of the local site
+      ansible.builtin.lineinfile:
+        path: "{{ environment_prefix }}/var/lib/site.info"
+        regexp: "^port_base "
+        line: "port_base {{ canopsis_port_base }}"
+        create: true
+        mode: "0644"
+      when: environment_is_local_site and canopsis_port_base is defined
+
+    - name: Save them in the inventory
+      ansible.builtin.copy:
+        dest: "{{ environment_variables_update.path | realpath }}"
+        content: "{{ environment_variables_update.content }}"
+        mode: "{{ environment_variables_update.mode }}"
+      delegate_to: localhost
+      run_once: true
+      vars:
+        ansible_connection: local
+        ansible_become: false
+        ansible_python_interpreter: "{{ ansible_playbook_python }}"
+      when: not environment_is_local_site and environment_variables_update.content | length > 0
+
+    - name: Show which variables were saved
+      ansible.builtin.debug:
+        msg: "{{ environment_variables_update.message }}\n"
+      run_once: true
+      when: environment_variables_update.message | length > 0
