@@ -4,7 +4,8 @@
 # Usage      ansible-playbook -i INVENTORY site.yml [--limit HOST] [--check --diff]
 # Variables  those of the roles, see docs/multiple-hosts.md. A group mongodb or rabbitmq without hosts is passed over; then
 #            canopsis_mongodb_url or canopsis_amqp_url says which cluster is used instead.
-# Never      removes a member of a cluster or deletes data.
+#            canopsis_confirm_retention  the prefix, typed: applies a shorter retention, which deletes older data
+# Never      removes a member of a cluster, or deletes data without that confirmation.
 - name: Preflight
   ansible.builtin.import_playbook: preflight.yml
 

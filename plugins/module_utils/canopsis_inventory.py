@@ -41,6 +41,7 @@ SITE = {
     "canopsis_purge_data": "bool",
     "canopsis_confirm_uninstall": "str",
     "canopsis_confirm_recover": "str",
+    "canopsis_confirm_retention": "str",
     "canopsis_confirm_upgrade": "str",
 }
 """Variables that belong to no role: type by name."""

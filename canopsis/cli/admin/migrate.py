@@ -7,6 +7,7 @@ import signal
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import asdict
 from http import HTTPStatus
 
 from canopsis.cli.access.audit_trail import entry, operator
@@ -16,15 +17,17 @@ from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.store.access import audit
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client, expiry, migrations
 
 EXAMPLES = """
 canopsis migrate           update collections, indexes, retention and documents; a second run changes nothing
-canopsis migrate --json    {"changed": false, "version": 1, "changes": [], "older_engines": []}
+canopsis migrate --json    {"changed": false, "version": 1, "changes": [], "older_engines": [], "retention_cuts": []}
+canopsis migrate --shorten-retention    also apply a retention that is shorter than the database's; this deletes data
 """
 
 _LOG = logging.getLogger(__name__)
 _RETRY_SECONDS = 2.0
+_HOW_TO_CONSENT = "to accept that, run: canopsis migrate --shorten-retention"
 
 
 @command_that_goes_on
@@ -32,14 +35,29 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis migrate``; return its exit code."""
     parse = parser("canopsis migrate", "Update the database for this release.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
+    parse.add_argument("--shorten-retention", action="store_true", help="delete what a shorter retention excludes")
     args = parse.parse_args(argv)
     author = operator()
     prefix = own_prefix()
     with client.opened(settings.storage(prefix, "engines")) as db:
-        changes = migrate(db, prefix, author)
+        cuts = expiry.pending_cuts(db, settings.retention(prefix))
+        if not args.json:
+            for cut in cuts:
+                say(str(cut) if args.shorten_retention else f"not applied: {cut}; {_HOW_TO_CONSENT}")
+        changes = migrate(db, prefix, author, shorten_retention=args.shorten_retention)
         older = leases.hosts_before(db, migrations.VERSION, leases.ALIVE_SECONDS)
     if args.json:
-        show_json({"changed": bool(changes), "version": migrations.VERSION, "changes": changes, "older_engines": older})
+        show_json(
+            {
+                "changed": bool(changes),
+                "version": migrations.VERSION,
+                "changes": changes,
+                "older_engines": older,
+                "retention_cuts": [
+                    {**asdict(cut), "applied": args.shorten_retention, "text": str(cut)} for cut in cuts
+                ],
+            }
+        )
     else:
         say("\n".join([*changes, "changed"]) if changes else f"unchanged (version {migrations.VERSION})")
         if older:
@@ -47,9 +65,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     return DONE
 
 
-def migrate(db: client.Store, prefix: Prefix, author: str) -> list[str]:
+def migrate(db: client.Store, prefix: Prefix, author: str, *, shorten_retention: bool = False) -> list[str]:
     """Update the database, and note that in the audit trail; return the changes."""
-    changes = migrations.ensure(db, settings.retention(prefix))
+    changes = migrations.ensure(db, settings.retention(prefix), shorten_retention=shorten_retention)
     if changes:
         done = entry(author, "database:update")
         done.status, done.after = int(HTTPStatus.OK), changes
@@ -81,6 +99,8 @@ def _catch_up(prefix: Prefix, stop: threading.Event) -> None:
             with client.opened(settings.storage(prefix, "engines")) as db:
                 if behind := 0 < migrations.version(db) < migrations.VERSION:
                     migrate(db, prefix, operator())
+                    for cut in expiry.pending_cuts(db, settings.retention(prefix)):
+                        _LOG.warning("not applied: %s; %s", cut, _HOW_TO_CONSENT)
         except StoreError as error:
             # The engines say it themselves when the database is away.
             if behind:

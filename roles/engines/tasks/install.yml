@@ -6,6 +6,31 @@
   changed_when: (engines_migrated.stdout | from_json).changed
   run_once: true
 
+# The comparison is with the database, so it also protects a retention that came with a restore.
+- name: Handle a retention that is shorter than the database's
+  when: engines_retention_cuts | length > 0
+  run_once: true
+  vars:
+    engines_retention_cuts: "{{ (engines_migrated.stdout | default('{}', true) | from_json).retention_cuts | default([]) }}"
+    engines_may_shorten_retention: "{{ canopsis_confirm_retention | default('') == engines_prefix }}"
+  block:
+    - name: Show what the shorter retention deletes
+      ansible.builtin.debug:
+        msg: |
+          {% for cut in engines_retention_cuts %}
+          {{ 'Confirmed' if engines_may_shorten_retention else 'NOT APPLIED' }}: {{ cut.text }}.
+          {% endfor %}
+          {% if not engines_may_shorten_retention %}
+          Nothing was deleted. To keep the data, set the longer time in environment_retention.
+          To delete it, deploy again with -e canopsis_confirm_retention={{ engines_prefix }}
+          {% endif %}
+
+    - name: Shorten the retention
+      ansible.builtin.command:
+        argv: ["{{ engines_prefix }}/bin/canopsis", migrate, --shorten-retention]
+      changed_when: true
+      when: engines_may_shorten_retention
+
 # They cannot read all that new ones write, and would make dead letters of good events. Events wait in the queues meanwhile.
 - name: Stop the engines of an earlier database version on all hosts first
   ansible.builtin.command:

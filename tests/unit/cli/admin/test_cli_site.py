@@ -18,7 +18,7 @@ from canopsis.ops.host import services
 from canopsis.ops.host.services import State
 from canopsis.runtime import process
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations
+from canopsis.store.mongo import expiry, migrations
 
 KEY = "k" * 20
 
@@ -287,12 +287,13 @@ class TestMigrate:
     def engines(self, monkeypatch):
         running = [{"host": "new", "schema": migrations.VERSION}]
         monkeypatch.setattr(leases, "instances", lambda _db, _age: running)
+        monkeypatch.setattr(expiry, "pending_cuts", lambda _db, _retention: [])
         return running
 
     @pytest.mark.usefixtures("database")
     def test_engines_of_earlier_releases_are_named(self, engines, monkeypatch, capsys):
         engines += [{"host": "first"}, {"host": "second", "schema": migrations.VERSION - 1}]
-        monkeypatch.setattr(migrations, "ensure", lambda _db, _retention: [])
+        monkeypatch.setattr(migrations, "ensure", lambda _db, _retention, **_options: [])
         assert migrate.main(["--json"]) == 0
         assert json.loads(capsys.readouterr().out)["older_engines"] == ["first", "second"]
         assert migrate.main([]) == 0
@@ -301,7 +302,7 @@ class TestMigrate:
     def test_changes_are_told(self, database, monkeypatch, capsys):
         told: list[Any] = []
 
-        def ensure(db: object, retention: object) -> list[str]:
+        def ensure(db: object, retention: object, **_options: bool) -> list[str]:
             told.append((db, retention))
             return ["collection alarms", "index alarms.x"]
 
@@ -313,7 +314,7 @@ class TestMigrate:
 
     def test_nothing_to_do(self, database, monkeypatch, capsys):
         assert database == {}
-        monkeypatch.setattr(migrations, "ensure", lambda _db, _retention: [])
+        monkeypatch.setattr(migrations, "ensure", lambda _db, _retention, **_options: [])
         assert migrate.main([]) == 0
         assert capsys.readouterr().out == f"unchanged (version {migrations.VERSION})\n"
         assert migrate.main(["--json"]) == 0
@@ -322,12 +323,13 @@ class TestMigrate:
             "version": migrations.VERSION,
             "changes": [],
             "older_engines": [],
+            "retention_cuts": [],
         }
 
     def test_a_database_that_is_away(self, database, monkeypatch, capsys):
         assert database == {}
 
-        def ensure(_db: object, _retention: object) -> list[str]:
+        def ensure(_db: object, _retention: object, **_options: bool) -> list[str]:
             raise StoreError("migrating: the database does not answer")
 
         monkeypatch.setattr(migrations, "ensure", ensure)
