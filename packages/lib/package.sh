@@ -86,13 +86,16 @@ is_current() {
 }
 
 # Build the loaded package from its fetched files into opt/<name>/<version>, unless it stands there whole.
+# RELEASE is the result. It is the release in use if that has the same files: a new name would restart its server.
 build_package() {
-    local started root
+    local started root in_use
     started=$(clock)
     read_sources
+    in_use=$(installed_of "$NAME")
+    if is_built_from_loaded_recipe "$in_use"; then RELEASE=$in_use; return 0; fi
     RELEASE=$VERSION-$(printf '%s %s' "$RECIPE" "$INPUTS" | digest_text | cut -c1-8)
     root=$(version_folder "$RELEASE")
-    if [[ -e $root/.package ]] && intact "$RELEASE"; then return 0; fi
+    if [[ -e $root/.package ]] && intact "$RELEASE"; then record_recipe; return 0; fi
     WORK=$PREFIX/opt/$NAME/.work.$$
     STAGE=$PREFIX/opt/$NAME/.staging.$$
     # A virtual environment knows its own path: built where it stays, whole once it is marked.
@@ -100,12 +103,49 @@ build_package() {
     scratch "$WORK"
     scratch "$STAGE"
     build
+    if [[ ! $IN_PLACE ]] && stage_equals_release "$in_use"; then
+        RELEASE=$in_use
+        record_recipe
+        rm -rf -- "$WORK" "$STAGE"
+        say "  unchanged $NAME $RELEASE (the new recipe builds the same files)"
+        return 0
+    fi
     (cd -- "$STAGE" && find . -mindepth 1) >"$WORK/files"
     mv -- "$WORK/files" "$STAGE/.files"
     describe >"$STAGE/.package"
     if [[ $IN_PLACE ]]; then keep_scratch "$STAGE"; else place_stage "$root"; fi
     rm -rf -- "$WORK"
     say "  built     $NAME $RELEASE ($(elapsed "$started"), $(du -sh -- "$root" | cut -f1))"
+}
+
+is_built_from_loaded_recipe() {
+    local description
+    description=$(version_folder "$1")/.package
+    [[ $1 && $(recorded "$description" recipe) == "$RECIPE" && $(recorded "$description" inputs) == "$INPUTS" ]] && intact "$1"
+}
+
+# True when the build in $STAGE has the version and the files of release $1.
+stage_equals_release() {
+    [[ $1 && ${1%-*} == "$VERSION" ]] && intact "$1" && [[ $(tree_digest "$STAGE") == "$(tree_digest "$(version_folder "$1")")" ]]
+}
+
+# One digest of the names, modes, link targets and contents of a package's files in folder $1.
+tree_digest() {
+    local without_records=(-mindepth 1 ! -path ./.package ! -path ./.files)
+    (
+        cd -- "$1" || exit
+        find . "${without_records[@]}" -printf '%p %y %m %l\n' | sort
+        find . "${without_records[@]}" -type f -exec sha256sum -- {} + | sort
+    ) | digest_text
+}
+
+# Record that the loaded recipe builds RELEASE, so that later runs need not build it to find out.
+record_recipe() {
+    local description
+    description=$(version_folder "$RELEASE")/.package
+    [[ $(describe) != "$(<"$description")" ]] || return 0
+    describe >"$(work_folder)/$NAME.package"
+    mv -- "$(work_folder)/$NAME.package" "$description"
 }
 
 place_stage() {

@@ -137,7 +137,13 @@ def copy_checkout(target: Path) -> Path:
     return target
 
 
-def change(checkout: Path, package: str, text: str = "# changed\n"):
-    """Make ``package`` of a copied checkout another one."""
+def change(checkout: Path, package: str):
+    """Make ``package`` of a copied checkout build other files than before."""
     control = checkout / "packages" / package / "control"
-    control.write_text(control.read_text() + text)
+    control.write_text(control.read_text().replace("\nbuild() {\n", '\nbuild() {\n    echo again >>"$STAGE/changed"\n'))
+
+
+def change_comment(checkout: Path, package: str):
+    """Give ``package`` of a copied checkout another recipe that builds the same files."""
+    control = checkout / "packages" / package / "control"
+    control.write_text(control.read_text() + "# A new comment.\n")

@@ -19,7 +19,7 @@ from pathlib import Path
 from threading import Thread
 
 import pytest
-from building import CHECKOUT, Builder, change, copy_checkout, leftovers, tree
+from building import CHECKOUT, Builder, change, change_comment, copy_checkout, leftovers, tree
 from local_site import free_ports
 from own_wheels import make_wheel
 
@@ -215,11 +215,23 @@ def test_an_update_is_taken_back_and_forward(small):
     assert leftovers(small.prefix) == set()
 
 
+def test_a_recipe_that_builds_the_same_files_keeps_the_release_in_use(small):
+    """A server restarts when the name of its release changes."""
+    small.do("install", *SMALL)
+    first = small.current("collectd")
+    change_comment(small.checkout, "collectd")
+    assert f"offered   collectd {first}\n" in small.do("build", "--newest", "collectd")
+    small.do("install", "collectd")
+    assert small.current("collectd") == first
+    assert "current   collectd " in small.do("install", "collectd")
+    assert leftovers(small.prefix) == set()
+
+
 def test_only_the_version_before_is_kept(small):
     """Old versions do not pile up."""
-    for number in range(3):
+    for _ in range(3):
         small.do("install", "collectd-libs")
-        change(small.checkout, "collectd-libs", f"# {number}\n")
+        change(small.checkout, "collectd-libs")
     small.do("install", "collectd-libs")
     folders = [path for path in (small.prefix / "opt/collectd-libs").iterdir() if not path.is_symlink()]
     assert len(folders) == 2

@@ -297,8 +297,8 @@ def test_e01_an_update_of_everything_and_its_way_back(story: Story, trixie: tupl
     shutil.copytree(site.ROOT, newer, symlinks=True, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests"))
     packages = ("mongodb", "erlang", "rabbitmq-server", "collectd", "canopsis")
     for package in packages:
-        with (newer / "packages" / package / "control").open("a") as control:
-            control.write("# Another build.\n")
+        control = newer / "packages" / package / "control"
+        control.write_text(control.read_text().replace("\nbuild() {\n", '\nbuild() {\n    touch "$STAGE/changed"\n'))
     source, over, away = ("-e", f"environment_source={newer}"), threading.Event(), dict[str, int]()
     before = {package: story.in_use(package) for package in packages}
 
