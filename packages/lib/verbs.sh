@@ -176,6 +176,7 @@ list_json() {
         printf ',"%s":%s' "${key/#installed/since}" "$(json_text "$(installed_of "$NAME" "$key")")"
     done
     printf ',"outdated":%s' "$(is_outdated && echo true || echo false)"
+    printf ',"pinned":%s' "$(json_text "$VERSION")"
     printf ',"requires":%s,"description":%s}' "$(json_text "$REQUIRES")" "$(json_text "$DESCRIPTION")"
 }
 

@@ -6,7 +6,7 @@ import json
 import re
 import tarfile
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -20,23 +20,63 @@ if _OURS not in ansible.module_utils.__path__:
 from ansible.module_utils import canopsis_upgrade  # noqa: E402
 from ansible.module_utils.canopsis_capacity import as_rows  # noqa: E402
 
+_SERVER_FILES = {
+    "mongodb": ("etc/mongodb.conf",),
+    "rabbitmq": ("etc/rabbitmq/rabbitmq.conf", "etc/rabbitmq/rabbitmq-env.conf", "etc/rabbitmq/enabled_plugins"),
+}
+"""By role, the configuration files whose change restarts its server."""
+
 
 def offered(text: str) -> dict[str, str]:
     """Return release by package from what `build-install.sh build --newest` says."""
     return dict(re.findall(r"(?m)^  offered +(\S+) (\S+)$", text))
 
 
-def _host(name: str, known: Mapping[str, Any]) -> canopsis_upgrade.Host:
-    rows = [row for row in json.loads(known["environment_before"]["stdout"]) if row["installed"]]
-    own = re.search(r"v([\d.]+)", known.get("mongodb_version", {}).get("stdout", ""))
+def _installed_packages(known: Mapping[str, Any]) -> list[dict[str, Any]]:
+    return [row for row in json.loads(known["environment_before"]["stdout"]) if row["installed"]]
+
+
+def _own_mongod_version(known: Mapping[str, Any]) -> str:
+    """Return the version of the operator's own mongod; empty if the host uses the bundled one."""
+    found = re.search(r"v([\d.]+)", known.get("mongodb_version", {}).get("stdout", ""))
+    return found[1] if found else ""
+
+
+def _installed_host(name: str, known: Mapping[str, Any]) -> canopsis_upgrade.Host:
+    """Return what is known of a host before anything is built."""
+    rows = _installed_packages(known)
+    changed_files = {path for role in _SERVER_FILES for path in known.get(f"{role}_files", {}).get("paths", ())}
     return canopsis_upgrade.Host(
         name,
         installed={row["name"]: row["version"] for row in rows},
         previous={row["name"]: row["previous"] for row in rows},
         held=[row["name"] for row in rows if row["held"] == "yes"],
-        offered=offered(known["environment_staged"]["stdout"]) | ({"mongod": own[1]} if own else {}),
-        **known["upgrade_seen"]["seen"],
+        groups=list(known["group_names"]),
+        reconfigured=[role for role, files in _SERVER_FILES.items() if changed_files.intersection(files)],
     )
+
+
+def _host(name: str, known: Mapping[str, Any]) -> canopsis_upgrade.Host:
+    releases = offered(known["environment_staged"]["stdout"])
+    if own_version := _own_mongod_version(known):
+        releases["mongod"] = own_version
+    return replace(_installed_host(name, known), offered=releases, **known["upgrade_seen"]["seen"])
+
+
+def preliminary_plan(names: Iterable[str], hostvars: Mapping[str, Any]) -> str:
+    """Return the text of what can be planned without fetching or building anything."""
+    hosts = []
+    for name in names:
+        known, expected = hostvars[name], {}
+        for row in _installed_packages(known):
+            if row["name"] == "canopsis" and row["outdated"]:
+                expected["canopsis"] = "new"
+            is_bundled_mongodb = row["name"] == "mongodb" and not _own_mongod_version(known)
+            if is_bundled_mongodb and not row["version"].startswith(f"{row['pinned']}-"):
+                expected["mongodb"] = row["pinned"]
+        hosts.append(replace(_installed_host(name, known), offered=expected))
+    text: str = canopsis_upgrade.preliminary_text(hosts)
+    return text
 
 
 def upgrade_plan(
@@ -106,6 +146,7 @@ class FilterModule:
         """Return the filters by name."""
         return {
             "canopsis_offered": offered,
+            "canopsis_preliminary_plan": preliminary_plan,
             "canopsis_upgrade_plan": upgrade_plan,
             "canopsis_system_plan": system_plan,
             "canopsis_unfinished_first": unfinished_first,

@@ -37,10 +37,34 @@ BACKUP_BYTES_A_SECOND = 10_000_000
 
 
 @dataclass(frozen=True)
+class Tier:
+    """A group of hosts that senders depend on.
+
+    Attributes:
+        title: Its name in a plan.
+        packages: The packages whose change restarts it.
+        outage_seconds: About how long a restart rejects senders if the tier has one host.
+    """
+
+    title: str
+    packages: tuple[str, ...]
+    outage_seconds: int
+
+
+TIERS = {
+    "mongodb": Tier("MongoDB", ("mongodb",), 15),
+    "rabbitmq": Tier("RabbitMQ", BROKER, 35),
+    "webserver": Tier("the web server", ("canopsis",), 5),
+}
+SERVER_TIERS = ("mongodb", "rabbitmq")
+
+
+@dataclass(frozen=True)
 class Host:
     """One host. Releases by package: ``installed``, the ``previous`` one, and the newest that is ``offered``.
 
-    ``held`` packages were taken back. The rest is what the module canopsis_versions returns.
+    ``held`` packages were taken back. ``groups`` are the host's inventory groups, and ``reconfigured`` those whose
+    server gets another configuration. The rest is what the module canopsis_versions returns.
     """
 
     name: str
@@ -48,6 +72,8 @@ class Host:
     previous: Mapping[str, str] = field(default_factory=dict)
     held: Collection[str] = ()
     offered: Mapping[str, str] = field(default_factory=dict)
+    groups: Collection[str] = ()
+    reconfigured: Collection[str] = ()
     database: Mapping[str, Any] | None = None
     broker: Mapping[str, Any] | None = None
     schema: Mapping[str, int] | None = None
@@ -76,12 +102,13 @@ class Plan:
     """``switch``: by host, the packages that are put in use first. ``hops``: MongoDB's packages that follow, in order.
 
     In a move of the brokers the ``old`` are still to be replaced. ``first`` begins the new cluster, and ``keeper``
-    empties the old; both are empty once it is empty.
+    empties the old; both are empty once it is empty. ``impact`` has the lines that describe the interruption.
     """
 
     steps: list[Step] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    impact: list[str] = field(default_factory=list)
     switch: dict[str, list[str]] = field(default_factory=dict)
     hops: list[str] = field(default_factory=list)
     backup: bool = False
@@ -123,6 +150,7 @@ def plan(hosts: Sequence[Host], *, mirrored: bool = False, backup: bool = True) 
     _plan_others(made, steady)
     _plan_database(made, [host for host in steady if host.database])
     _plan_broker(made, [host for host in hosts if host.broker is not None], mirrored=mirrored)
+    _plan_restarts(made, hosts)
     made.backup = backup and bool(made.steps and steady) and not any(host.begun for host in hosts)
     if made.backup:
         size = max(((host.database or {}).get("bytes", 0) for host in hosts), default=0)
@@ -144,7 +172,65 @@ def plan_back(hosts: Sequence[Host], packages: Sequence[str]) -> Plan:
         if going and not made.findings:
             told = _told((host.installed[package], host.previous[package]) for host in going)
             made.steps.append(Step(f"{package} {told}, host by host.", HOST_SECONDS * len(going), "Upgrade again."))
+    _plan_restarts(made, hosts)
     return made
+
+
+def _count_package_restarts(made: Plan, hosts: Sequence[Host], group: str) -> int:
+    """Return how often the planned changes of packages restart the tier ``group``."""
+    members = [host for host in hosts if group in host.groups]
+    switches = any(set(TIERS[group].packages).intersection(made.switch[host.name]) for host in members)
+    if group == "mongodb":
+        own_mongod_changes = any(
+            host.database and host.offered.get("mongod") not in (None, host.database.get("version")) for host in members
+        )
+        return len(made.hops) + int(switches or own_mongod_changes)
+    return int(switches or (group == "rabbitmq" and made.move))
+
+
+def _plan_restarts(made: Plan, hosts: Sequence[Host]) -> None:
+    """Add the restarts that only a new configuration causes, and describe what all restarts mean for senders."""
+    restarts = {group: _count_package_restarts(made, hosts, group) for group in TIERS}
+    for group in SERVER_TIERS:
+        reconfigured = [host for host in hosts if group in host.reconfigured]
+        if reconfigured and not restarts[group]:
+            restarts[group] = 1
+            text = f"Restart {TIERS[group].title} with a new configuration, host by host."
+            made.steps.append(Step(text, HOST_SECONDS * len(reconfigured), ""))
+    made.impact = _describe_restarts(hosts, restarts)
+
+
+def _describe_restarts(hosts: Sequence[Host], restarts: Mapping[str, int]) -> list[str]:
+    """Return the lines of a plan that name the servers that keep running, and the expected interruption."""
+    sizes = {group: sum(group in host.groups for host in hosts) for group in TIERS}
+    untouched = [TIERS[group].title for group in SERVER_TIERS if sizes[group] and not restarts[group]]
+    lines = [f"Not restarted: {', '.join(untouched)}."] if untouched else []
+    outages = [
+        f"{tier.outage_seconds * restarts[group]} s while {tier.title} restarts"
+        for group, tier in TIERS.items()
+        if restarts[group] and sizes[group] == 1
+    ]
+    if outages:
+        return [*lines, f"Expected interruption: senders must retry for about {', and '.join(outages)}."]
+    if restarts["webserver"]:
+        return [*lines, "Expected interruption: none for senders that try the next web server."]
+    return [*lines, "Expected interruption: none."]
+
+
+def preliminary_text(hosts: Sequence[Host]) -> str:
+    """Return the plan as far as it is known before the build; ``offered`` has only what this release pins."""
+    made = Plan(switch={host.name: [] for host in hosts})
+    lines = ["Preliminary plan:"]
+    if made.put(hosts, ["canopsis"]):
+        lines.append("- Update Canopsis.")
+    if changing := made.put(hosts, ["mongodb"]):
+        lines.append(f"- Update MongoDB to {changing[0].offered['mongodb']}.")
+    _plan_restarts(made, hosts)
+    lines += [f"- {step.text}" for step in made.steps]
+    if len(lines) == 1:
+        lines.append("- This release changes no package and no server's configuration.")
+    closing = "Now fetching and building, while the site runs. The final plan adds Debian's updates and any migration."
+    return "\n".join([*lines, *made.impact, closing])
 
 
 def _take_back(made: Plan, host: Host, package: str) -> None:
@@ -373,7 +459,8 @@ def text(made: Plan) -> str:
         if step.undo:
             lines.append(f"   {'CANNOT BE UNDONE:' if step.final else 'To go back:'} {step.undo}")
     total = f"In all, about {_minutes(sum(step.seconds for step in made.steps))}."
-    return "\n".join([*lines, total if made.steps else "There is nothing to upgrade.", *made.notes])
+    summary = [total, *made.impact] if made.steps else ["There is nothing to upgrade."]
+    return "\n".join([*lines, *summary, *made.notes])
 
 
 def _minutes(seconds: float) -> str:

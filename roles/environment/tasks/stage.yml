@@ -1,12 +1,5 @@
 ---
-# Builds the newest packages beside those in use. Nothing that runs, or would run after a reboot, changes.
-- name: List what is installed
-  ansible.builtin.command:
-    argv: ["{{ environment_build }}", list, --json, --prefix, "{{ environment_prefix }}"]
-  register: environment_before
-  changed_when: false
-  check_mode: false
-
+# Follows observe.yml. Nothing that runs, or would run after a reboot, changes.
 # With low priority: the site runs meanwhile.
 - name: Build the newest packages beside those in use
   ansible.builtin.command:

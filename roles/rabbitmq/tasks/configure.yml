@@ -4,7 +4,7 @@
     prefix: "{{ rabbitmq_prefix }}"
     node: "{{ rabbitmq_nodename }}"
     cookie: "{{ ('rabbitmq_erlang_cookie' | canopsis_in_use).value }}"
-  when: rabbitmq_data.files | length > 0
+  when: rabbitmq_data.files | default([]) | length > 0
 
 - name: Write the configuration of RabbitMQ
   canopsis_files:

@@ -24,9 +24,9 @@
   ansible.builtin.assert:
     that: not upgrade_plan.final or canopsis_confirm_upgrade | default('') == upgrade_prefix
     quiet: true
-    fail_msg: |-
-      {{ upgrade_plan.text }}
-      No server was stopped. Only a restore undoes the steps that say so. To go on, pass -e canopsis_confirm_upgrade={{ upgrade_prefix }}
+    fail_msg: >-
+      No server was stopped. The plan above has steps that only a restore can undo.
+      To accept them, pass -e canopsis_confirm_upgrade={{ upgrade_prefix }}
   run_once: true
   when: not upgrade_plan_only | bool
 

@@ -26,16 +26,46 @@
     name: environment
     tasks_from: transfer
 
-- name: Build the newest packages
+- name: List the installed packages
   ansible.builtin.import_role:
     name: environment
-    tasks_from: stage
+    tasks_from: observe
 
 - name: Find the operator's own mongod
   ansible.builtin.import_role:
     name: mongodb
     tasks_from: install
   when: "'mongodb' in group_names and 'mongodb' not in environment_packages"
+
+- name: Compare the servers' configuration with this release's, without writing it
+  check_mode: true
+  diff: false
+  vars:
+    environment_releases: "{{ environment_before.stdout | canopsis_releases }}"
+  block:
+    - name: Compare the configuration of MongoDB
+      ansible.builtin.import_role:
+        name: mongodb
+        tasks_from: configure
+      when: "'mongodb' in group_names"
+
+    - name: Compare the configuration of RabbitMQ
+      ansible.builtin.import_role:
+        name: rabbitmq
+        tasks_from: configure
+      when: "'rabbitmq' in group_names"
+
+# Fetching and building take minutes, so the operator first gets what the installed packages already tell.
+- name: Show the preliminary plan
+  ansible.builtin.debug:
+    msg: "{{ ansible_play_hosts_all | canopsis_preliminary_plan(hostvars) }}\n"
+  run_once: true
+  when: upgrade_back | length == 0
+
+- name: Build the newest packages
+  ansible.builtin.import_role:
+    name: environment
+    tasks_from: stage
 
 - name: Look for an unfinished upgrade
   ansible.builtin.stat:

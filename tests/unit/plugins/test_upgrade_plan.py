@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from ansible.module_utils.canopsis_upgrade import Host, System, plan, plan_back, plan_system, text
+from ansible.module_utils.canopsis_upgrade import Host, System, plan, plan_back, plan_system, preliminary_text, text
 
 TODAY = {"mongodb": "8.0.23-a", "erlang": "25.2.3-a", "rabbitmq-server": "3.10.8-1.1-a", "canopsis": "1.0-a"}
 FOUR = {"erlang": "27.3-b", "rabbitmq-server": "4.0.5-6-b"}
@@ -23,7 +23,8 @@ def broker(*queues, **more):
 
 def host(name, installed=None, offered=None, **more):
     given = {"database": database(), "broker": broker(), "schema": {"stored": 10, "known": 10}} | more
-    return Host(name, TODAY | (installed or {}), offered=TODAY | (offered or {}), **given)
+    groups = ["mongodb", "rabbitmq", "webserver"]
+    return Host(name, TODAY | (installed or {}), offered=TODAY | (offered or {}), groups=groups, **given)
 
 
 def three(*arguments, **more):
@@ -52,6 +53,36 @@ def test_an_update_within_the_series_can_be_taken_back():
         "4. RabbitMQ 3.10.8-1.1 to 3.10.8-1.2, host by host. About 2 min.",
         "   To go back: Add -e upgrade_back=rabbitmq-server.",
         "In all, about 7 min.",
+        "Expected interruption: none for senders that try the next web server.",
+    ]
+
+
+def test_updating_canopsis_on_one_host_restarts_no_server():
+    assert text(plan([host("a", offered={"canopsis": "1.0-b"})])).splitlines()[-2:] == [
+        "Not restarted: MongoDB, RabbitMQ.",
+        "Expected interruption: senders must retry for about 5 s while the web server restarts.",
+    ]
+
+
+@pytest.mark.parametrize("change", [{"offered": {"erlang": "25.2.4-b"}}, {"reconfigured": ["rabbitmq"]}])
+def test_the_plan_names_the_outage_of_a_single_broker(change):
+    made = plan([host("a", **change)], backup=False)
+    assert len(made.steps) == 1
+    assert text(made).splitlines()[-2:] == [
+        "Not restarted: MongoDB.",
+        "Expected interruption: senders must retry for about 35 s while RabbitMQ restarts.",
+    ]
+
+
+def test_the_preliminary_plan_needs_no_build_and_no_server():
+    expected = {"canopsis": "new", "mongodb": "8.0.24"}
+    single = Host("a", TODAY, offered=expected, groups=["mongodb", "rabbitmq", "webserver"])
+    assert preliminary_text([single]).splitlines()[1:-1] == [
+        "- Update Canopsis.",
+        "- Update MongoDB to 8.0.24.",
+        "Not restarted: RabbitMQ.",
+        "Expected interruption: senders must retry for about 15 s while MongoDB restarts, "
+        "and 5 s while the web server restarts.",
     ]
 
 

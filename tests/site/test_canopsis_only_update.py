@@ -1,0 +1,82 @@
+"""A site of the last release is updated to this checkout, and again to a changed copy. No server restarts.
+
+The tests are one story, in the order of this file.
+"""
+
+import shutil
+import subprocess
+
+import pytest
+from building import change_comment
+from local_site import CHECKOUT, free_ports
+from test_update import AS_USER, USER, OldSite
+
+from canopsis.ops.prefix import Prefix
+from canopsis.store.mongo.settings import DAY
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+
+LAST_RELEASE = "5e6e166"
+SERVERS = ("mongodb", "rabbitmq-server", "collectd")
+
+
+@pytest.fixture(scope="module")
+def single_host(scratch):
+    """A site of the last release, beside the checkouts ``released``, ``new`` and ``changed``."""
+    folder = scratch / "update"
+    home = folder / "home"
+    home.mkdir(parents=True)
+    if AS_USER:
+        shutil.chown(home, USER)
+    (folder / "released").mkdir()
+    packed = subprocess.run(["git", "archive", LAST_RELEASE], cwd=CHECKOUT, capture_output=True, check=True)
+    subprocess.run(["tar", "-x", "-C", folder / "released"], input=packed.stdout, check=True)
+    for name in ("new", "changed"):
+        shutil.copytree(CHECKOUT, folder / name, ignore=shutil.ignore_patterns(".*", "log", "tests", "__pycache__"))
+    for package in ("canopsis", "mongodb", "erlang", "rabbitmq-server", "collectd"):
+        change_comment(folder / "changed", package)
+
+    site = OldSite(Prefix(home / "site"), free_ports())
+    try:
+        site.install("released")
+        yield site
+    finally:
+        site.install("new", "remove", "--yes")
+        shutil.rmtree(folder)
+
+
+def event_retention_days(site):
+    with site.database() as db:
+        return db.event_log.index_information()["time_to_live"]["expireAfterSeconds"] / DAY
+
+
+@pytest.mark.parametrize("checkout", ["new", "changed"])
+def test_an_upgrade_shows_its_plan_first_and_restarts_no_server(single_host, checkout):
+    site = single_host
+    (site.prefix.path.parent / "vars.yml").write_text("environment_retention: {events: 60d}\nengines_own: [tally]\n")
+    servers, web_server = [site.pid(name) for name in SERVERS], site.pid("webserver")
+
+    consent = f"canopsis_confirm_upgrade={site.prefix.path}"
+    screen = site.install(checkout, "upgrade", "--", "-e", "@vars.yml", "-e", consent)
+
+    assert [site.pid(name) for name in SERVERS] == servers
+    assert site.pid("webserver") != web_server
+    assert screen.count("Not restarted: MongoDB, RabbitMQ.\nExpected interruption: ") == 2
+    assert screen.index("Preliminary plan:") < screen.index("In all, about") < screen.index("role engines")
+    assert event_retention_days(site) == 60
+
+
+def test_a_later_run_has_the_variables_of_the_upgrade(single_host):
+    assert ", 0 changed)" in single_host.install("changed")
+    assert "events=60d" in single_host.prefix.etc("storage.conf").read_text()
+
+
+def test_a_shorter_retention_needs_consent(single_host):
+    site = single_host
+    screen = site.install("changed", "--", "-e", '{"environment_retention": {"events": "7d"}}')
+    assert "NOT APPLIED: shortening the retention of events from 60d to 7d" in screen
+    assert event_retention_days(site) == 60
+
+    site.install("changed", "--", "-e", f"canopsis_confirm_retention={site.prefix.path}")
+    assert event_retention_days(site) == 7
+    assert "canopsis_confirm" not in site.prefix.etc("variables.json").read_text()
