@@ -31,6 +31,8 @@ DEFINITIONS = {
     ],
     "queues": [{"name": "pages", "vhost": "theirs", "durable": True, "auto_delete": False, "arguments": {}}],
 }
+LARGE_MESSAGE = Verbatim("key.699", b"\x10\x00\x02", b"699".ljust(17 * 2**20))
+"""Larger than the default limit of RabbitMQ 4."""
 
 
 def move_at(broker, prefix):
@@ -78,7 +80,7 @@ def test_engines_finish_their_backlog_and_a_subscriber_finds_its_messages_in_the
         with closing(connect(old.settings())) as connection:
             topology.declare(connection, topology.site_topology({}, ["event"], 1))
         verbatim.put(login(old, "engines"), CHAIN, numbered(30))
-        verbatim.put(login(old, "pager"), "pages", numbered(700))
+        verbatim.put(login(old, "pager"), "pages", [*numbered(699), LARGE_MESSAGE])
         assert (move.note(), move.note()) == (["keep the definitions"], [])
 
         assert is_turned_away(login(new, "engines"))
