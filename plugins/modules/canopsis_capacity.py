@@ -12,6 +12,7 @@ import shutil
 import socket
 import sys
 import time
+from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -41,6 +42,7 @@ options:
   read_share: {description: Share of the data that is read regularly., type: float, default: 0.1}
   ports: {description: Ports that must be free or ours, by the variable that sets each., type: dict, default: {}}
   names: {description: Names to resolve., type: list, elements: str, default: []}
+  system_mongod: {description: Whether the site uses the mongod in the host's PATH., type: bool, default: false}
   asked_at: {description: The controller's time in seconds since 1970; returned with seen., type: float, default: 0.0}
 author: [Canopsis]
 """
@@ -58,6 +60,10 @@ EXAMPLES = r"""
 RETURN = r"""
 seen:
   description: names (addresses by name), clock and asked_at (s since 1970), system, broker (its release).
+  type: dict
+  returned: always
+mongodb:
+  description: interfaces (IPv4 addresses), configured (bindIp), bundled_version, system_version; empty without MongoDB.
   type: dict
   returned: always
 findings:
@@ -86,6 +92,7 @@ ARGUMENTS: dict[str, Any] = {
     "read_share": {"type": "float", "default": 0.1},
     "ports": {"type": "dict", "default": {}},
     "names": {"type": "list", "elements": "str", "default": []},
+    "system_mongod": {"type": "bool", "default": False},
     "asked_at": {"type": "float", "default": 0.0},
 }
 
@@ -262,6 +269,35 @@ def known(prefix: Path) -> list[str]:
     return sorted(names - {""})
 
 
+def interface_addresses() -> list[str]:
+    """Return the IPv4 addresses of this host's interfaces."""
+    try:
+        routes = (PROC / "net/fib_trie").read_text()
+    except OSError:
+        return []
+    return sorted(set(re.findall(r"\|-- ([\d.]+)\n(?: +/\d+ .*\n)*? +/32 host LOCAL", routes)))
+
+
+def mongodb(module: AnsibleModule) -> dict[str, Any]:
+    """Return what decides where mongod listens and which version it is; nothing on a host without MongoDB."""
+    if "mongodb" not in module.params["roles"]:
+        return {}
+    prefix = Path(module.params["prefix"])
+    configured = bundled = ""
+    with suppress(OSError):
+        configured = "".join(re.findall(r"(?m)^ *bindIp: *(\S+)", (prefix / "etc/mongodb.conf").read_text()))
+    with suppress(OSError):
+        bundled = str((prefix / "opt/mongodb/current").readlink())
+    program = module.params["system_mongod"] and module.get_bin_path("mongod")
+    output = module.run_command([program, "--version"])[1] if program else ""
+    return {
+        "interfaces": interface_addresses(),
+        "configured": configured,
+        "bundled_version": bundled,
+        "system_version": "".join(re.findall(r"db version v(\S+)", output)),
+    }
+
+
 def seen(module: AnsibleModule) -> dict[str, Any]:
     """Return what is held against the other hosts."""
     return {
@@ -299,7 +335,13 @@ def main() -> None:
         "deployed": (Path(params["prefix"]) / "opt/canopsis/current/bin/python").exists(),
     }
     findings = as_rows(check(found, needed))
-    module.exit_json(changed=False, findings=findings, seen=seen(module), ansible_facts={"canopsis_host": host})
+    module.exit_json(
+        changed=False,
+        findings=findings,
+        seen=seen(module),
+        mongodb=mongodb(module),
+        ansible_facts={"canopsis_host": host},
+    )
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 ---
 mongodb_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
-mongodb_listen: "{{ canopsis_listen | default('0.0.0.0') }}"
+mongodb_listen: "{{ canopsis_listen if canopsis_listen is defined else inventory_hostname | canopsis_mongodb_listen(groups, hostvars) }}"
 mongodb_address: "{{ canopsis_address | default(ansible_host | default(inventory_hostname)) }}"
 mongodb_port: "{{ canopsis_mongodb_port | default(27017) }}"
 mongodb_replica_set: canopsis

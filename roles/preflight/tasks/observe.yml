@@ -13,6 +13,7 @@
     read_share: "{{ preflight_read_share }}"
     ports: "{{ preflight_ports }}"
     names: "{{ groups | canopsis_names(hostvars) }}"
+    system_mongod: "{{ mongodb_source | default('') == 'system' }}"
     asked_at: "{{ now().timestamp() }}"
   register: preflight_host
   # Why a host cannot be looked at stands in the table, beside what is wrong with the others.
@@ -39,7 +40,8 @@
   ansible.builtin.set_fact:
     preflight_site: >-
       {{ (groups | canopsis_inventory_findings(hostvars, preflight_even_members | bool))
-         + (ansible_play_hosts | canopsis_host_findings(hostvars, preflight_limits)) }}
+         + (ansible_play_hosts | canopsis_host_findings(hostvars, preflight_limits))
+         + (groups | canopsis_mongodb_findings(hostvars)) }}
   vars:
     preflight_limits:
       clock_seconds: "{{ preflight_clock_seconds }}"

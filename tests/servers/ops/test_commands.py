@@ -11,6 +11,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -20,8 +21,11 @@ from full_site import KEY, Site, lay, prepare
 from scratch_host import SUPERVISORD, Host
 from servers import HOST, eventually, free_port
 
-from canopsis.ops.host import daemon, processes
+from canopsis.ops import settings as ops_settings
+from canopsis.ops.host import advisories, daemon, processes
 from canopsis.ops.prefix import Prefix
+from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo.settings import DAY, Retention
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
 
@@ -238,7 +242,34 @@ def edited(site: Site, name: str, old: str, new: str) -> Iterator[None]:
         path.write_text(original)
 
 
+def test_migrate_shortens_a_retention_only_with_consent(full_site):
+    with client.opened(ops_settings.storage(full_site.host.prefix, "engines")) as db:
+        # As after a restore: the database keeps more than storage.conf says.
+        migrations.ensure(db, Retention(audit=500 * DAY))
+        db.audit.insert_one({"at": datetime.now(UTC) - timedelta(days=450)})
+    cut = "shortening the retention of audit from 500d to 400d deletes 1 document of audit now"
+
+    assert f"not applied: {cut}; to accept that" in full_site.run("main", "migrate")
+    [pending] = full_site.json("main", "migrate")["retention_cuts"]
+    assert (pending["text"], pending["documents"], pending["applied"]) == (cut, 1, False)
+
+    assert full_site.run("main", "migrate", "--shorten-retention").startswith(cut)
+    assert full_site.json("main", "migrate")["retention_cuts"] == []
+
+
 class TestDoctor:
+    def test_a_vulnerable_database_is_only_a_warning(self, full_site, monkeypatch):
+        prefix = full_site.host.prefix
+        with client.opened(ops_settings.storage(prefix, "engines")) as db:
+            major, minor, patch, _ = db.command("buildInfo")["versionArray"]
+        monkeypatch.setattr(advisories, "FIRST_FIXED_PATCH", {(major, minor): patch + 1})
+        [problem] = advisories.problems(prefix, "engines")
+        assert problem.severity == "warning"
+        assert problem.what.startswith(f"{major}.{minor}.{patch} can be crashed without a login")
+
+        monkeypatch.setattr(advisories, "FIRST_FIXED_PATCH", {(major, minor): patch})
+        assert advisories.problems(prefix, "engines") == []
+
     def test_a_mail_server_is_a_fault_until_it_accepts_mail(self, full_site):
         port, path = free_port(), "/api/v1/mail-servers/default"
         settings = {"host": HOST, "port": port, "security": "none", "sender": "canopsis@example.org"}

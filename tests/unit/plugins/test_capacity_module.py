@@ -104,3 +104,9 @@ def test_g7_what_a_running_site_calls_its_hosts_is_seen(capacity, tmp_path):
     (tmp_path / "etc/storage.conf").write_text("[master]\nhosts=n1:27017,n2:27017\n")
     (tmp_path / "etc/amqp.conf").write_text("[master]\nhosts=n3:5672\n")
     assert (capacity.nodes(tmp_path), capacity.known(tmp_path)) == (["rabbit@n1"], ["n1", "n2", "n3"])
+
+
+def test_the_addresses_of_the_interfaces_are_those_that_can_be_bound(capacity):
+    addresses = capacity.interface_addresses()
+    assert "127.0.0.1" in addresses
+    assert "127.255.255.255" not in addresses
