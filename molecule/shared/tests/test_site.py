@@ -40,6 +40,12 @@ def test_the_databases_are_one_replica_set(host: Any, place: site.Place) -> None
         site.eventually(lambda: sorted(site.members(host, password).values()), wanted)
 
 
+def test_the_database_does_not_listen_on_all_addresses(host: Any, place: site.Place) -> None:
+    if place.has("mongodb"):
+        assert host.socket("tcp://127.0.0.1:27017").is_listening
+        assert not host.socket("tcp://0.0.0.0:27017").is_listening
+
+
 def test_what_holds_a_secret_is_for_its_user_alone(host: Any, place: site.Place) -> None:
     found = {name: host.file(f"{site.PREFIX}/{name}") for name in MODES}
     modes = {name: file.mode for name, file in found.items() if file.exists}
