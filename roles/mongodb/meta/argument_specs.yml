@@ -5,7 +5,8 @@ argument_specs:
     description: Runs mongod with keyfile and authentication from the start, forms the replica set, creates its users.
     options:
       mongodb_prefix: {type: path, description: The site's installation folder.}
-      mongodb_listen: {type: str, description: "Addresses that mongod listens on besides loopback; default: canopsis_listen, else its cluster address."}
+      mongodb_listen:
+        {type: str, description: "Addresses to listen on besides loopback; default: canopsis_listen, else the cluster address."}
       mongodb_address: {type: str, description: Address by which the other members reach this one.}
       mongodb_port: {type: int, description: Port of mongod.}
       mongodb_replica_set: {type: str, description: "Name of the replica set."}
