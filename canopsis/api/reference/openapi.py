@@ -16,6 +16,7 @@ from canopsis.api.http.body import Body
 from canopsis.api.http.call import Call, Endpoint, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import MEDIA_TYPE
+from canopsis.api.reference.naming import operation_id, with_declared_names
 from canopsis.api.reference.schemas import REF, Schema, Schemas, envelope
 from canopsis.api.server.protocol_errors import HEAD_LIMITS
 from canopsis.core.parameters import Parameter
@@ -53,12 +54,13 @@ def document(endpoints: Sequence[Endpoint], schemes: Mapping[str, object]) -> Do
     known = Schemas(endpoints)
     for endpoint in endpoints:
         paths.setdefault(endpoint.shown_path, {})[endpoint.method.lower()] = _operation(endpoint, known, schemes)
-    return {
+    generated = {
         "openapi": "3.1.0",
         "info": {"title": "Canopsis", "version": __version__, "license": {"name": "Apache-2.0"}},
         "paths": paths,
         "components": {"schemas": known.components, "securitySchemes": schemes},
     }
+    return with_declared_names(generated)
 
 
 _KEY: Document = {
@@ -71,7 +73,7 @@ _KEY: Document = {
 
 def _operation(endpoint: Endpoint, known: Schemas, schemes: Iterable[str]) -> Document:
     operation: Document = {
-        "operationId": endpoint.handler.__name__ + "_" + _tag(endpoint),
+        "operationId": operation_id(endpoint.method, endpoint.shown_path),
         "summary": endpoint.summary,
         "tags": [_tag(endpoint)],
         "parameters": [

@@ -32,7 +32,10 @@ def test_every_route_of_the_application_is_in_it(api, served):
         for rule in api.app.url_map.iter_rules()
         for method in (rule.methods or set()) - {"HEAD"}
     }
-    assert routes == {(path, method) for path, calls in served["paths"].items() for method in calls}
+    calls = [(path, method, call) for path, calls in served["paths"].items() for method, call in calls.items()]
+    assert routes == {(path, method) for path, method, call in calls if not call.get("deprecated")}
+    urls = api.app.url_map.bind("localhost")
+    assert all(urls.test(path, method.upper()) for path, method, call in calls if call.get("deprecated"))
     assert len(routes) > 20
 
 
