@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import ssl
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -11,11 +12,11 @@ from urllib.parse import quote, urlsplit
 
 import msgspec
 
-from canopsis import extensions
+from canopsis import extensions, http_client
 from canopsis.core.ack_links import mask_tokens
 from canopsis.core.rules.notification import Filed, Message
 from canopsis.core.structs import prepare, refusal
-from canopsis.errors import InputError, shorten
+from canopsis.errors import DeliveryError, InputError, shorten
 from canopsis.http_client import host_of
 
 GROUP = "canopsis.notifiers"
@@ -193,6 +194,14 @@ def unmasked(given: object, shown: object, stored: object, field: str) -> object
     if given == shown:
         return stored
     raise InputError(field, MASK, "the secret itself, because none is stored")
+
+
+def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
+    """Return a context that trusts the certificates in ``ca_file``, or the system's. Raises DeliveryError."""
+    try:
+        return http_client.tls_context(ca_file, verify)
+    except ssl.SSLError as error:
+        raise DeliveryError(str(error.strerror), again=True) from None
 
 
 @cache

@@ -67,6 +67,10 @@ class InternalMessage:
     stamp: int | None = None
 
 
+Message = InternalMessage
+"""Its former name, which extensions may import."""
+
+
 @dataclass(frozen=True, slots=True)
 class Batch:
     """What ``process`` gets: decoded events, or raw messages for an engine whose input is raw.

@@ -141,6 +141,11 @@ class Call:
         """Seconds since the epoch."""
         return self.backend.now()
 
+    @property
+    def perimeter(self) -> Scope | None:
+        """The former name of ``scope``, which extensions may use."""
+        return self.scope
+
     def reaches(self, entity_id: str) -> bool:
         """Tell whether an entity is in the scope of who asks."""
         return self.scope is None or self.scope.holds(entity_id)

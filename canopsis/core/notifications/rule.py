@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
+from functools import cached_property
 from typing import Annotated, Any, NamedTuple
 
 import msgspec
@@ -114,33 +115,53 @@ class Step(NamedTuple):
     delay: float = 0.0
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True)
 class CompiledRule:
     """A notification rule in the form that the pipeline runs. Durations are in seconds.
 
+    Extensions know this class as ``Telling``, and may pass its fields by position.
+
     Attributes:
         rule: The rule as it is stored.
-        mode: How it treats alarms.
         on: The words that it reports.
         subject: The template of the subject.
         body: The template of the text, if it has one.
         after: How long a problem must last.
         repeat: The time between reminders.
-        steps: The rule's ``to``, followed by its escalation steps.
-        alarm_roles: The roles of an alarm that its addresses refer to, such as ``team``.
-        private_receiver: The receiver that stands for its ``notifier`` and ``settings``, if it has them.
+        escalate: The delay before each escalation step.
     """
 
     rule: NotificationRule
-    mode: Mode
     on: frozenset[str]
     subject: Template
     body: Template | None
-    after: float
-    repeat: float | None
-    steps: tuple[Step, ...]
-    alarm_roles: frozenset[str]
-    private_receiver: Receiver | None
+    after: float = 0.0
+    repeat: float | None = None
+    escalate: tuple[float, ...] = ()
+
+    @cached_property
+    def mode(self) -> Mode:
+        """How the rule treats alarms."""
+        if self.rule.notifier:
+            return Mode.EVERY_CHANGE
+        return Mode.FORWARDING if self.on.isdisjoint(PROBLEM_WORDS) else Mode.PAGING
+
+    @cached_property
+    def steps(self) -> tuple[Step, ...]:
+        """The rule's ``to``, followed by its escalation steps."""
+        later_steps = zip(self.rule.escalate, self.escalate, strict=False)
+        return (Step(self.rule.to), *(Step(escalation.to, delay) for escalation, delay in later_steps))
+
+    @cached_property
+    def alarm_roles(self) -> frozenset[str]:
+        """The roles of an alarm that the rule's addresses refer to, such as ``team``."""
+        return alarm_roles(address for step in self.steps for address in step.to)
+
+    @cached_property
+    def private_receiver(self) -> Receiver | None:
+        """The receiver that stands for the rule's ``notifier`` and ``settings``, if it has them."""
+        rule = self.rule
+        return Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings) if rule.notifier else None
 
     @property
     def pages_any_match(self) -> bool:
@@ -181,31 +202,17 @@ def _compile(rule: NotificationRule, _tables: Tables) -> CompiledRule:
         # Flapping mutes the changes that the rule asks for, so the rule reports the flapping instead.
         on |= {FLAPS}
 
-    if rule.notifier:
-        mode = Mode.EVERY_CHANGE
-    elif on.isdisjoint(PROBLEM_WORDS):
-        mode = Mode.FORWARDING
-    else:
-        mode = Mode.PAGING
-
     body = None if rule.body is None else Template(rule.body, "body")
     repeat = None if rule.repeat is None else seconds_of(rule.repeat, "repeat", LEAST_PAUSE)
-    steps = [Step(rule.to)]
-    for index, escalation in enumerate(rule.escalate):
-        steps.append(Step(escalation.to, seconds_of(escalation.after, f"escalate[{index}].after", 1)))
+    delays = tuple(seconds_of(step.after, f"escalate[{index}].after", 1) for index, step in enumerate(rule.escalate))
     return CompiledRule(
         rule=rule,
-        mode=mode,
         on=on,
         subject=Template(rule.subject, "subject"),
         body=body,
         after=0.0 if rule.notifier else seconds_of(rule.after, "after"),
         repeat=repeat,
-        steps=tuple(steps),
-        alarm_roles=alarm_roles(address for step in steps for address in step.to),
-        private_receiver=Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings)
-        if rule.notifier
-        else None,
+        escalate=delays,
     )
 
 
