@@ -1,0 +1,86 @@
+"""Snapshots of the public interface: their format, their comparison, and the script that takes them.
+
+    python tests/unit/public_interface/interface_snapshot.py COMMIT...
+
+This writes ``releases/COMMIT.txt`` from the git history. Run it for each new release. Without a commit it takes the
+existing snapshots again, which is needed after a change to what they describe.
+
+A snapshot has one line for each subject, with its members: ``schema Ticket: author number url``. A member that starts
+with ``!`` is something that the caller must pass.
+"""
+
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+RELEASES = Path(__file__).parent / "releases"
+REPOSITORY = Path(__file__).resolve().parents[3]
+
+Interface = dict[str, set[str]]
+
+REQUIRED = "!"
+_DESCRIBE_WORKING_DIRECTORY = "--describe"
+
+
+def describe(checkout: Path) -> Interface:
+    """Return the interface of the checkout that ``canopsis`` is imported from."""
+    from interface_parts import describe_commands, describe_openapi, describe_python, describe_roles  # noqa: PLC0415
+
+    return describe_openapi() | describe_commands(checkout) | describe_roles(checkout) | describe_python(checkout)
+
+
+def to_text(interface: Interface) -> str:
+    return "".join(" ".join([f"{subject}:", *sorted(members)]) + "\n" for subject, members in sorted(interface.items()))
+
+
+def from_text(text: str) -> Interface:
+    lines = (f"{line} ".partition(": ") for line in text.splitlines())
+    return {subject: set(members.split()) for subject, _, members in lines}
+
+
+def find_breaks(released: Interface, current: Interface) -> list[str]:
+    """Return what a program that was written for ``released`` would stumble over in ``current``."""
+    breaks = []
+    for subject, members in released.items():
+        if subject not in current:
+            breaks.append(f"{subject} is gone")
+            continue
+        lost = sorted(each for each in members - current[subject] if not _is_relaxed(each, current[subject]))
+        newly_required = sorted(each[1:] for each in current[subject] - members if each.startswith(REQUIRED))
+        if lost:
+            breaks.append(f"{subject} has lost {' '.join(lost)}")
+        if newly_required:
+            breaks.append(f"{subject} now requires {' '.join(newly_required)}")
+    return breaks
+
+
+def _is_relaxed(member: str, members_today: set[str]) -> bool:
+    """Whether ``member`` was a restriction that has been lifted: a requirement, or the choices of a flag."""
+    flag, _, choice = member.partition("=")
+    takes_any_value = bool(choice) and not any(each.startswith(f"{flag}=") for each in members_today)
+    return member.startswith(REQUIRED) or takes_any_value
+
+
+def take_snapshot(commit: str) -> None:
+    """Describe ``commit`` in a process of its own, which imports that commit's code."""
+    with tempfile.TemporaryDirectory() as checkout:
+        archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, check=True, stdout=subprocess.PIPE)
+        subprocess.run(["tar", "-x", "-C", checkout], input=archive.stdout, check=True)
+        described = subprocess.run(
+            [sys.executable, Path(__file__).resolve(), _DESCRIBE_WORKING_DIRECTORY],
+            cwd=checkout,
+            env=os.environ | {"PYTHONPATH": checkout},
+            check=True,
+            stdout=subprocess.PIPE,
+        )
+    (RELEASES / f"{commit}.txt").write_bytes(described.stdout)
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] == [_DESCRIBE_WORKING_DIRECTORY]:
+        sys.stdout.write(to_text(describe(Path.cwd())))
+    else:
+        for release in sys.argv[1:] or sorted(path.stem for path in RELEASES.glob("*.txt")):
+            take_snapshot(release)
