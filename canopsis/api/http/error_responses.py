@@ -16,7 +16,7 @@ from functools import partial
 from http import HTTPStatus
 
 import msgspec
-from flask import Flask, Response
+from flask import Flask, Response, request
 from werkzeug.exceptions import HTTPException, InternalServerError, MethodNotAllowed
 
 from canopsis.errors import InputError, RequestError, StoreError, TransportError
@@ -75,8 +75,9 @@ def document(status: int, detail: str, members: Mapping[str, object] | None = No
 
 
 def plain(response: Response) -> Response:
-    """Return an answer with the detail of its problem alone: clients of Alertmanager read nothing but a text."""
-    if response.mimetype == MEDIA_TYPE:
+    """Reduce a problem document to its detail, as Alertmanager's clients expect, unless the client asks for it."""
+    asks_for_document = any(media == MEDIA_TYPE and quality > 0 for media, quality in request.accept_mimetypes)
+    if response.mimetype == MEDIA_TYPE and not asks_for_document:
         response.data = msgspec.json.encode(msgspec.json.decode(response.data)["detail"])
         response.content_type = "application/json"
     return response

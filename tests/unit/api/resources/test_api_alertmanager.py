@@ -111,6 +111,11 @@ class TestClients:
         assert (answer.status_code, answer.mimetype) == (status, "application/json")
         assert said in answer.json
 
+    def test_an_error_is_a_problem_document_for_a_client_that_asks_for_one(self, api):
+        accept = {"Accept": "application/json, application/problem+json"}
+        answer = api.call("POST", "/api/v2/silences", json=SILENCE | {"startsAt": "soon"}, headers=accept)
+        assert (answer.mimetype, answer.json["field"]) == ("application/problem+json", "startsAt")
+
 
 @pytest.mark.usefixtures("three")
 def test_c22_the_standard_parameters_and_quoted_names_are_taken(api):
