@@ -7,6 +7,7 @@ import functools
 import io
 import json
 import os
+import re
 import signal
 import sys
 from collections.abc import Callable, Iterable, Sequence
@@ -18,6 +19,10 @@ from canopsis.ops.prefix import Prefix, become_owner
 DONE = 0
 NOT_DONE = 1
 USAGE = 2
+
+# C0 and C1 controls, and the characters that reorder or break a line. Tabs and line ends are left alone.
+_CONTROL_CHARACTER = re.compile(r"(?!\r\n)[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+_CLEAR_SCREEN = "\x1b[H\x1b[2J"
 
 Main = Callable[[Sequence[str] | None], int]
 
@@ -77,19 +82,41 @@ def read_text(name: str) -> str:
         raise SiteError(f"{name} cannot be read: {error.strerror or error}") from None
 
 
+def escape_controls(text: str) -> str:
+    """Return ``text`` with each control character spelled out, so that a terminal shows it instead of obeying it.
+
+    The spelling is that of JSON, so a JSON document keeps its meaning.
+    """
+    return _CONTROL_CHARACTER.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+
+
 def say(line: str) -> None:
     """Show a line at once."""
-    print(line, flush=True)
+    print(escape_controls(line), flush=True)
 
 
 def murmur(line: str) -> None:
     """Show a line of progress beside the output that a program reads."""
-    print(line, file=sys.stderr, flush=True)
+    print(escape_controls(line), file=sys.stderr, flush=True)
 
 
 def complain(text: str) -> None:
     """Show an error."""
-    print(f"error: {text}", file=sys.stderr, flush=True)
+    murmur(f"error: {text}")
+
+
+def write_export(content: bytes) -> None:
+    """Write an exported file to standard output: unchanged to a file or a pipe, and escaped to a terminal."""
+    if sys.stdout.isatty():
+        content = escape_controls(content.decode(errors="replace")).encode()
+    sys.stdout.buffer.write(content)
+    sys.stdout.buffer.flush()
+
+
+def clear_screen() -> None:
+    """Clear the terminal, if standard output is one."""
+    if sys.stdout.isatty():
+        print(_CLEAR_SCREEN, end="")
 
 
 def show_json(data: object, *, lines: bool = False) -> None:
@@ -100,7 +127,8 @@ def show_json(data: object, *, lines: bool = False) -> None:
 
 def table(header: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     """Return rows as aligned columns under ``header``; the last column is not padded."""
-    lines = [list(header), *([str(cell) for cell in row] for row in rows)]
+    # Cells are escaped here so that the columns are measured as they will be shown.
+    lines = [list(header), *([escape_controls(str(cell)) for cell in row] for row in rows)]
     widths = [max(len(line[column]) for line in lines) for column in range(len(header))]
     widths[-1] = 0
     return "\n".join("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)

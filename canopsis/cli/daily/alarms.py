@@ -15,7 +15,7 @@ from itertools import islice
 from typing import Any
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, command, parser, say, show_json, table
+from canopsis.cli.common import DONE, clear_screen, command, parser, say, show_json, table
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.status import NAMES as STATUSES
 from canopsis.core.alarms.status import OFF, STATES, WEIGHTS
@@ -72,7 +72,6 @@ LINKS = {
     "hand": "grouped by {}",
 }
 _NARROWEST_OUTPUT = 20
-_CLEAR = "\x1b[H\x1b[2J"
 _UNITS = ((86400, "d"), (3600, "h"), (60, "m"))
 
 
@@ -142,6 +141,9 @@ def add_filters(parse: argparse.ArgumentParser, state: str = "--state") -> None:
     for name in ("connector", "component", "resource", "tag"):
         parse.add_argument(f"--{name}", help=f"only alarms of this {name}")
     parse.add_argument("--search", help="words in names, output or tags")
+    parse.add_argument(
+        "--literal", action="store_const", const="true", help="take * in names, tags and words as an ordinary character"
+    )
     for name, done in (("acked", "acknowledged"), ("snoozed", "snoozed")):
         choice = parse.add_mutually_exclusive_group()
         choice.add_argument(f"--{name}", dest=name, action="store_const", const="true", help=f"only {done} alarms")
@@ -159,7 +161,10 @@ FILTERS = ("state", "connector", "component", "resource", "tag", "search", "acke
 def filters(args: argparse.Namespace) -> dict[str, str | None]:
     """Return which alarms are meant, as the API wants it; None for what was not given. Raises InputError."""
     found = {name: getattr(args, name) for name in FILTERS if name != "state"}
-    return found | {"state": states(args.of_state) if args.of_state else None}
+    found["state"] = states(args.of_state) if args.of_state else None
+    # --literal selects nothing by itself, so it must not count as the filter that a bulk action needs.
+    has_filter = any(found.values()) or getattr(args, "words", None) or getattr(args, "query", None)
+    return found | {"literal": args.literal if has_filter else None}
 
 
 def _query(args: argparse.Namespace) -> dict[str, object]:
@@ -238,7 +243,8 @@ def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace) 
     if args.json:
         show_json(found, lines=True)
     else:
-        say((_CLEAR if sys.stdout.isatty() else "") + text)
+        clear_screen()
+        say(text)
 
 
 def _pause(seconds: float) -> None:
