@@ -21,7 +21,7 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.health import UnnotifiedAlarms
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.matching.search import any_of, like
+from canopsis.core.matching.search import any_of, like, named
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, texts, words
 from canopsis.core.structs import prepare
 from canopsis.store import alarm_steps
@@ -120,6 +120,18 @@ _ID = text("Only the alarms behind this cause.", 64)
 _CAUSE = replace(_ID, read=_cause_id, allowed="the `_id` of an alarm, not its short name")
 
 
+class FilterOrTags(msgspec.Struct, frozen=True):
+    """Search terms such as ``team:blue``, which find what their filter finds and the alarms with such a tag.
+
+    Attributes:
+        filter: The terms as a query. None if they are no valid filter, like ``severity:page``.
+        tags: The terms as tags.
+    """
+
+    filter: AlarmQuery | None
+    tags: Sequence[str]
+
+
 class AlarmQuery(SubjectQuery, frozen=True):
     """Which alarms. ``since`` and ``until`` bound ``created``, in seconds since the epoch."""
 
@@ -152,6 +164,7 @@ class AlarmQuery(SubjectQuery, frozen=True):
     until: Annotated[float | None, moment("Only alarms created before this time.")] = msgspec.field(
         name="to", default=None
     )
+    filters_or_tags: Sequence[FilterOrTags] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -470,12 +483,15 @@ def _wanted(query: AlarmQuery) -> Condition:
         if wanted is not None:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
-        found["ack.author"] = like(acked_by=query.acked_by)["acked_by"]
+        found["ack.author"] = named({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
     if query.cause is not None:
         found["cause.alarm_id"] = query.cause
     if query.window is not None:
         found["maintenance.window"] = like(window=query.window)["window"]
     every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
+    for either in query.filters_or_tags:
+        by_filter = [] if either.filter is None else [_wanted(either.filter)]
+        every.append({"$or": [*by_filter, given(tags=either.tags)]})
     if query.assignee:
         every.append(any_of("assignee.name", query.assignee))
     if query.unhandled is not None:

@@ -11,8 +11,8 @@ from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.selection import Selection, selection_of
 from canopsis.core.entities.subject import names_of
-from canopsis.core.matching.search import all_words, any_of, like, of_infos
-from canopsis.core.parameters import ANY_KEY, repeated, several, text, texts
+from canopsis.core.matching.search import all_words, any_of, named, of_infos
+from canopsis.core.parameters import ANY_KEY, flag, repeated, several, text, texts
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Query, given
 
@@ -20,6 +20,7 @@ Tags = Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to req
 Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
 Owners = Annotated[Sequence[str], texts("Only what this person owns; repeat it for any of several.")]
 Parents = Annotated[Sequence[str], texts("Only what is behind this host; repeat it for any of several.")]
+Literally = Annotated[bool, flag("Take `*` in names, tags and words as an ordinary character.")]
 Infos = Annotated[
     Sequence[tuple[str, str]], texts("Only this value of an info, as in `infos.site`; repeat it for any of several.")
 ]
@@ -30,8 +31,8 @@ ANY_INFO = INFOS + ANY_KEY
 
 def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[Condition]:
     """Return the patterns that facts must all match, where they stand as in an alarm. Raises InputError."""
-    named = {"team": team, "owner": owner, "parents": parent}
-    return [any_of(field, names) for field, names in named.items() if names] + of_infos(infos)
+    by_field = {"team": team, "owner": owner, "parents": parent}
+    return [any_of(field, names) for field, names in by_field.items() if names] + of_infos(infos)
 
 
 class FactQuery(Query, frozen=True):
@@ -47,8 +48,8 @@ class FactQuery(Query, frozen=True):
         return selection_of(self._facts())
 
     def _facts(self) -> list[tuple[str, str]]:
-        named = [(name, each) for name in ("team", "owner", "parent") for each in getattr(self, name)]
-        return named + [(f"{INFOS}.{name}", value) for name, value in self.infos]
+        facts = [(name, each) for name in ("team", "owner", "parent") for each in getattr(self, name)]
+        return facts + [(f"{INFOS}.{name}", value) for name, value in self.infos]
 
 
 class TaggedQuery(FactQuery, frozen=True):
@@ -70,9 +71,11 @@ class SubjectQuery(FactQuery, frozen=True):
     resource: Annotated[str | None, text("Only this resource.")] = None
     entity_id: Annotated[str | None, text("Only this entity.")] = None
     tag: Tags = None
+    literal: Literally = False
 
     def pattern(self, words: str, searched: Sequence[str]) -> Condition:
         """Return the pattern of these filters, with ``words`` in the fields ``searched``. Raises InputError."""
-        every = [like(tags=each) for each in self.tag or ()] + all_words(words, searched).get("$and", [])
-        found = like(**names_of(self)) | given(state=self.state, entity_id=self.entity_id)
+        every = [named({"tags": each}, literal=self.literal) for each in self.tag or ()]
+        every += all_words(words, searched, literal=self.literal).get("$and", [])
+        found = named(names_of(self), literal=self.literal) | given(state=self.state, entity_id=self.entity_id)
         return found | ({"$and": every} if every else {})

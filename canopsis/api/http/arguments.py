@@ -17,6 +17,7 @@ from canopsis.core.matching import search
 from canopsis.core.parameters import ANY_KEY, Parameter, choice, declared_name, integer, text, words
 from canopsis.core.schedules.durations import AmbiguousDurationError
 from canopsis.errors import InputError
+from canopsis.store.alarms import FilterOrTags
 from canopsis.store.mongo.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
 
 EVERYWHERE = ("authkey",)
@@ -30,6 +31,8 @@ _START = replace(integer("Number of results to skip.", 0, MAX_SKIP), name="start
 _AFTER = replace(text("Cursor: the `next` value of the previous page.", _PLACE), name="after")
 _TEXT = replace(words("All filters as one query, such as `state:critical component:web1 disk`."), name="q")
 _PAGING = "paging"
+_LITERAL = "literal"
+_FILTERS_OR_TAGS = "filters_or_tags"
 
 
 class Foreign(msgspec.Struct, frozen=True):
@@ -42,7 +45,7 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     if kind is None:
         return {}
     fields = msgspec.structs.fields(kind)
-    found = {each.name: _parameter(each) for each in fields if each.name != _PAGING}
+    found = {each.name: _parameter(each) for each in fields if each.name not in (_PAGING, _FILTERS_OR_TAGS)}
     if issubclass(kind, Query) and kind.PAGED:
         paging = *_sorting(kind.LIST), _LIMIT, _START, *([_AFTER] if kind.LIST.by_key else [])
         found |= {each.name: each for each in paging}
@@ -85,8 +88,9 @@ def read(
     """
     parameters = parameters_of(kind)
     known = {each.name: field for field, each in parameters.items()}
+    from_text: dict[str, Any] = {}
     if kind is not None and _TEXT.name in known and _TEXT.name in given:
-        given = _spread(given, named_in_text(kind), now)
+        given, from_text = _spread(kind, given, now)
     is_foreign = kind is not None and issubclass(kind, Foreign)
     for name in given:
         if not declared_name(name, known) and name not in EVERYWHERE and not is_foreign:
@@ -101,7 +105,7 @@ def read(
         default = "" if kind.LIST.note else kind.LIST.default_sort
         page = values.pop("start", 0), values.pop("limit", 50), values.pop("sort", default)
         values[_PAGING] = Paging(*page, weigh, values.pop("after", ""), within)
-    return kind(**values)
+    return kind(**values, **from_text)
 
 
 def _values(
@@ -134,11 +138,35 @@ def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any
         yield read(kind, MultiDict(found), now)
 
 
-def _spread(given: MultiDict[str, str], names: Mapping[str, Parameter], now: float) -> MultiDict[str, str]:
-    """Return the parameters of a request, with those that its text stands for in place of it. Raises InputError."""
+def _spread(
+    kind: type[msgspec.Struct], given: MultiDict[str, str], now: float
+) -> tuple[MultiDict[str, str], dict[str, Any]]:
+    """Replace ``q`` with the parameters that it stands for. Raises InputError.
+
+    Also returns the fields of the query that only ``q`` can set.
+    """
     text = _value(_TEXT, given.getlist(_TEXT.name), now)
+    tag_terms: dict[str, list[str]] = {}
+    if _FILTERS_OR_TAGS in kind.__struct_fields__:
+        text, tag_terms = search.split_tag_terms(text)
     others = [(name, each) for name, each in given.items(multi=True) if name != _TEXT.name]
-    return MultiDict([*others, *search.read(text, names)])
+    parameters = MultiDict([*others, *search.read(text, named_in_text(kind))])
+
+    filters_or_tags = []
+    for name, terms in tag_terms.items():
+        own_parameters = MultiDict(search.read(" ".join(terms), named_in_text(kind)))
+        for each in list(own_parameters):
+            # ``team=a&q=team:b`` means either team, as any repeated parameter does.
+            own_parameters.setlistdefault(each).extend(parameters.poplist(each))
+        own_parameters[_LITERAL] = parameters.get(_LITERAL, "false")
+        try:
+            as_filter = read(kind, own_parameters, now)
+        except InputError:
+            if name != "severity":
+                raise
+            as_filter = None  # Prometheus has severities that are not states, such as "page".
+        filters_or_tags.append(FilterOrTags(as_filter, tags=[term.replace('"', "") for term in terms]))
+    return parameters, ({_FILTERS_OR_TAGS: filters_or_tags} if filters_or_tags else {})
 
 
 def read_object(

@@ -29,6 +29,10 @@ OTHER_NAMES: Mapping[str, str] = subject.ALIASES | {
 }
 """What other tools call a parameter."""
 
+# These terms were plain words, and found tags, before they became filters. ``host:`` is left out: a tag would keep the
+# database from using the index of components, which a search through the whole history needs.
+_TAG_PREFIXES = ("team", "owner", "parent", "assignee", "service", "severity")
+
 _NAME = r'\w+(?:\.(?:"[^"]*"|[^\s:"]+))?'
 # Two of them are no exclusion: ``--config`` is a word.
 _TOKEN = re.compile(rf'((?:-(?!-)|(?:not|NOT)\s+)?)((?:({_NAME}):)?(?:"([^"]*)"?|(\S+)))')
@@ -60,6 +64,22 @@ def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]
         yield REST, " ".join(filter(None, rest))
 
 
+def split_tag_terms(text: str) -> tuple[str, dict[str, list[str]]]:
+    """Take the terms that may also be tags, such as ``team:blue``, out of ``text``.
+
+    Returns the rest of the text, and those terms by the name before their colon.
+    """
+    rest = []
+    by_name: dict[str, list[str]] = {}
+    for found in _TOKEN.finditer(text):
+        excludes, term, name = found[1], found[2], found[3] or ""
+        if not excludes and (name in _TAG_PREFIXES or name.startswith(f"{INFOS}.")):
+            by_name.setdefault(name, []).append(term)
+        else:
+            rest.append(found[0])
+    return " ".join(rest), by_name
+
+
 def _value(name: str, parameter: Parameter, word: str) -> str:
     if name in ("from", "to") and has_unit(word):
         return f"-{word}"
@@ -77,6 +97,11 @@ def _like(field: str, name: str) -> object:
         return name
     wildcards.like(name, field)  # Refuse it here, under the name that the user typed.
     return {"$like": name}
+
+
+def named(names: Mapping[str, str | None], *, literal: bool) -> dict[str, Any]:
+    """Return the pattern of ``like``; with ``literal``, a ``*`` is an ordinary character. Raises InputError."""
+    return {field: name for field, name in names.items() if name is not None} if literal else like(**names)
 
 
 def any_of(field: str, names: Iterable[str]) -> dict[str, Any]:
@@ -108,9 +133,13 @@ def _either(patterns: list[dict[str, Any]]) -> dict[str, Any]:
     return patterns[0] if len(patterns) == 1 else {"$or": patterns}
 
 
-def all_words(text: str, fields: Collection[str]) -> dict[str, Any]:
-    """Return the pattern that finds each word of ``text`` in one of ``fields``."""
-    every = [{"$or": [{field: {"$word": word}} for field in fields]} for word in text.split() if word.strip("*")]
+def all_words(text: str, fields: Collection[str], *, literal: bool = False) -> dict[str, Any]:
+    """Return the pattern that finds each word of ``text`` in one of ``fields``; for ``literal``, see ``named``."""
+    if literal:
+        tests = [{"$regex": re.escape(word), "$options": "i"} for word in text.split()]
+    else:
+        tests = [{"$word": word} for word in text.split() if word.strip("*")]
+    every = [{"$or": [{field: test} for field in fields]} for test in tests]
     return {"$and": every} if every else {}
 
 

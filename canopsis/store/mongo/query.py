@@ -320,9 +320,9 @@ def _translated(field: str, wanted: object) -> object:
     return wanted
 
 
-def search(text: str, fields: Sequence[str]) -> Condition:
+def search(text: str, fields: Sequence[str], *, literal: bool = False) -> Condition:
     """Return a condition: each word of ``text`` stands, in any case, in one of ``fields``; ``*`` is any text."""
-    return condition_of(all_words(text, fields))
+    return condition_of(all_words(text, fields, literal=literal))
 
 
 def _counted(db: Store, collection: str, condition: Condition, paging: Paging, found: int) -> Page:

@@ -104,6 +104,13 @@ def test_no_list_shows_what_get_by_id_refuses(client, people):
     assert partly > len(people) / 4
 
 
+@pytest.mark.parametrize("query", ["alarms?resource=*", "events?resource=*", "entities?name=*", "events?search=h*p"])
+def test_a_literal_star_is_no_wildcard(web, query):
+    assert web.get(f"/api/v1/{query}").json["data"]
+    assert web.get(f"/api/v1/{query}&literal=true").json["data"] == []
+    assert web.get(f"/api/v1/{query.partition('=')[0]}=http*&literal=true").json["total"] == len(COMPONENTS)
+
+
 def test_a_group_is_acted_on_only_within_the_perimeter(client, site_db, tap):
     role = Role(id="lines", rights=["alarms:read", "alarms:act"], perimeter=["lines-in*"])
     assert Stored(KIND.name).put(site_db, role, "the test", 0)

@@ -67,6 +67,44 @@ def test_a_search_finds_the_same_in_the_database_and_in_a_stream(store, stored):
         assert "".join(each["_id"] for each in stored if alarms.meets(query)(each)) == ids, text
 
 
+NAMED_WITH_STARS_AND_COLONS = {
+    "star": {"resource": "*", "output": "*** down ***", "tags": ["a*"], "ack": MARK | {"author": "a*"}},
+    "disk": {"resource": "disk", "output": "down", "tags": ["ab"], "ack": MARK},
+    "cron": {"resource": "* * * * * backup"},
+    "team": {"team": "blue"},
+    "tagged": {"tags": ["team:blue", "severity:page", "service:disk"], "state": 1},
+    "red": {"team": "red"},
+}
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({"resource": "*"}, "star disk cron"),
+        ({"resource": "*", "literal": True}, "star"),
+        ({"resource": "* * * * * backup", "literal": True}, "cron"),
+        ({"tag": "a*", "literal": True}, "star"),
+        ({"acked_by": "a*", "literal": True}, "star"),
+        ({"search": "*** DOWN", "literal": True}, "star"),
+        ({"q": "service:*", "literal": True}, "star"),
+        ({"q": "team:blue"}, "team tagged"),
+        ({"q": "team:blue state:warning"}, "tagged"),
+        ({"q": "team:blue", "team": "red"}, "team tagged red"),
+        ({"q": "severity:page"}, "tagged"),
+        ({"q": "service:disk"}, "disk tagged"),
+        ({"team": "blue"}, "team"),
+        ({"tag": "team:blue"}, "tagged"),
+    ],
+)
+def test_names_with_a_star_and_tags_that_look_like_filters_can_be_found(store, given, expected):
+    usual = {"open": True, "state": 2, "status": 1, "created": 1.0}
+    stored = [usual | {"_id": name, "entity_id": name} | own for name, own in NAMED_WITH_STARS_AND_COLONS.items()]
+    store.alarms.insert_many(stored)
+    query = read_object(alarms.AlarmQuery, given, 0.0)
+    assert {each["_id"] for each in alarms.listing(store, query).data} == set(expected.split())
+    assert [each["_id"] for each in stored if alarms.meets(query)(each)] == expected.split()
+
+
 @pytest.mark.parametrize(
     ("given", "field"),
     [({"infos.": "a"}, "infos.NAME"), ({"infos.$ne": "a"}, "infos.NAME"), ({"infos.a": ""}, "infos.a")],

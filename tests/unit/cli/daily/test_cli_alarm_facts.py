@@ -21,6 +21,13 @@ def test_columns_are_those_that_are_asked_for(api, capsys):
     ]
 
 
+def test_the_documented_columns_for_older_scripts_leave_out_the_name(api, capsys):
+    api.answer([ALARM])
+    assert alarms.main(["--columns", "state,status,age,ack,what,output", "--component", "*", "--literal"]) == 0
+    assert words(capsys)[0] == ["STATE", "STATUS", "AGE", "ACK", "WHAT", "OUTPUT"]
+    assert api.asked[0].query["literal"] == "true"
+
+
 def test_the_assignee_and_the_ticket_are_columns(api, capsys):
     api.answer([ALARM | {"assignee": {"name": "ann"}, "ticket": {"number": "OPS-7"}}, ALARM | {"assignee": None}])
     assert alarms.main(["--columns", "what,assignee,ticket"]) == 0
