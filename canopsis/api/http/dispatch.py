@@ -10,7 +10,7 @@ from canopsis.api import auth
 from canopsis.api.auth import Identity
 from canopsis.api.auth.csrf import demand_same_site
 from canopsis.api.auth.proxies import client_address
-from canopsis.api.http import audit, idempotency
+from canopsis.api.http import audit, idempotency, visibility
 from canopsis.api.http.arguments import check_encoding
 from canopsis.api.http.arguments import read as read_query
 from canopsis.api.http.body import Content, read
@@ -47,6 +47,7 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
             with site.slots.held(holder):
                 is_keyed = endpoint.is_keyed and idempotency.HEADER in request.headers
                 response = idempotency.once(call, _work) if is_keyed else _work(call)
+                visibility.restrict(call, response)
         finally:
             lease.end()
         return _leased(response, Lease(site.memory, holder))

@@ -8,9 +8,10 @@ import msgspec
 from flask import Response
 
 from canopsis.api.handlers.notifying import why
+from canopsis.api.http import visibility
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource, Thing
-from canopsis.api.http.responses import one
+from canopsis.api.http.responses import one, page_of
 from canopsis.errors import RequestError
 from canopsis.store import notifications
 from canopsis.store.notifications import Notification, NotificationQuery
@@ -33,9 +34,21 @@ class Marked(msgspec.Struct):
     status: str = "accepted"
 
 
-resource.listing(
-    "/notifications", "List notifications, latest first.", notifications.listing, NotificationQuery, answer=Notification
+@resource.get(
+    "/notifications", "List notifications, latest first.", query=NotificationQuery, bounded=True, answer=Notification
 )
+def list_notifications(call: Call) -> Response:
+    """Return a page of notifications."""
+    query: NotificationQuery = call.query
+    # The filter would confirm a guess at an address that the response hides.
+    if query.receiver and "@" in query.receiver and not visibility.may_see_addresses(call):
+        allowed = f"the id of a receiver; a mail address needs the right {visibility.ADDRESS_RIGHT} without a scope"
+        raise RequestError(
+            403, f"you may not filter by address: use {allowed}", {"field": "receiver", "allowed": allowed}
+        )
+    return page_of(call.ask(notifications.listing, query))
+
+
 resource.item("/notifications/<notification_id>", "Show a notification.", NOTIFICATION, answer=Whole)
 
 

@@ -33,14 +33,14 @@ def at(text: str) -> float:
 
 
 class Clocked:
-    """Set ``now`` to move its clock. It has a user for each built-in role, and no broker."""
+    """Set ``now`` to move its clock. It has a user for each built-in role, and by default no broker."""
 
-    def __init__(self, database: Any, db: Store, now: float):
+    def __init__(self, database: Any, db: Store, now: float, broker: Any = None):
         self.db, self.now = db, now
         # All collections and indexes would take most of a test's time.
         db[rules.COLLECTION].create_indexes(list(rules.INDEXES))
         numbers = itertools.count()
-        backend = Backend(database, None, lambda: self.now, lambda: f"id{next(numbers)}")
+        backend = Backend(database, broker, lambda: self.now, lambda: f"id{next(numbers)}")
         if not _APPLICATIONS:
             _APPLICATIONS.append(build(_SETTINGS, backend))
         [app] = _APPLICATIONS

@@ -1,0 +1,101 @@
+"""The last step of every request: removes from the response what the caller may not see.
+
+Scopes are enforced in three places. A route that does not declare ``bounded`` is closed to callers with a scope.
+Lists and lookups read only what is in the scope, which keeps totals and pages right. This module then checks the
+response itself, so an object about a foreign entity stays hidden even if it is nested or a handler overlooked it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.http.call import Call
+from canopsis.core.entities.entity import id_of
+from canopsis.core.entities.scope import Scope
+from canopsis.core.notifications.address_masking import mask_addresses
+
+ADDRESS_RIGHT = "contacts:read"
+
+_DELIVERY_SERVICES = ("notifications", "notification_rules", "receivers")
+"""The web services whose responses report who was notified, or would be."""
+
+_ADDRESS_FIELDS = frozenset(
+    {"receiver", "reached", "receipt", "reason", "answer", "detail", "text", "people", "context"}
+)
+"""The fields of those responses that can contain a mail address or a phone number, at any depth."""
+
+_OPAQUE_FIELDS = frozenset(
+    {"infos", "extra", "event", "pattern", "settings", "cause", "followers", "maintenance", "trail"}
+)
+"""Fields that belong to the object around them as a whole. Their keys may be a user's own, and mean nothing here."""
+
+
+def may_see_addresses(call: Call) -> bool:
+    """Whether the caller may list contacts. They belong to the whole site, so a scope rules that out."""
+    return call.identity is not None and call.site.roles.reach(call.identity, ADDRESS_RIGHT) is None
+
+
+def restrict(call: Call, response: Response) -> None:
+    """Remove foreign entities from ``response``, and mask its addresses, as the caller's roles require."""
+    endpoint = call.endpoint
+    # The response to a write only reports on what the caller sent, often by position.
+    is_read = endpoint.method == "GET" or endpoint.verb == "read"
+    scope = call.scope if is_read else None
+    hides_addresses = endpoint.service in _DELIVERY_SERVICES and not may_see_addresses(call)
+    has_envelope = response.is_json and not endpoint.bare and not endpoint.media and bool(response.content_length)
+    if not has_envelope or (scope is None and not hides_addresses):
+        return
+
+    body = msgspec.json.decode(response.data)
+    if "data" not in body:
+        return
+    visible = body["data"]
+    if scope is not None:
+        visible = _without_foreign(visible, scope)
+        body["total"] -= len(body["data"]) - len(visible)
+    if hides_addresses:
+        visible = _with_masked_addresses(visible, may_hold_address=False)
+    response.data = msgspec.json.encode(body | {"data": visible})
+
+
+def _without_foreign(value: Any, scope: Scope, field: str = "") -> Any:  # noqa: ANN401 - any JSON value
+    if isinstance(value, list):
+        return [_without_foreign(each, scope) for each in value if not _is_foreign(each, scope, field)]
+    if isinstance(value, dict):
+        return {
+            name: each if name in _OPAQUE_FIELDS else _without_foreign(each, scope, name)
+            for name, each in value.items()
+        }
+    return value
+
+
+def _is_foreign(item: object, scope: Scope, field: str) -> bool:
+    entity_id = _entity_of(item, field) if isinstance(item, dict) else ""
+    return bool(entity_id) and not scope.holds(entity_id)
+
+
+def _entity_of(item: Mapping[str, Any], field: str) -> str:
+    """Return the id of the entity that an item of the list ``field`` is about, or an empty string."""
+    if field == "behind" and "component" in item:
+        return id_of(item["component"], item.get("resource"))
+    for name in ("entity_id", "_id"):
+        value = item.get(name)
+        if isinstance(value, str) and value.startswith(("component:", "resource:")):
+            return value
+    return ""
+
+
+def _with_masked_addresses(value: Any, *, may_hold_address: bool) -> Any:  # noqa: ANN401 - any JSON value
+    if isinstance(value, list):
+        return [_with_masked_addresses(each, may_hold_address=may_hold_address) for each in value]
+    if isinstance(value, dict):
+        return value | {
+            name: _with_masked_addresses(each, may_hold_address=may_hold_address or name in _ADDRESS_FIELDS)
+            for name, each in value.items()
+            if name not in _OPAQUE_FIELDS
+        }
+    return mask_addresses(value) if may_hold_address and isinstance(value, str) else value
