@@ -185,6 +185,7 @@ SCHEMA_NAMES = {
     "Task": "GET /api/v1/alarms/actions/{task_id}",
     "Ticket": "Alarm.ticket",
     "TimedWindow": "GET /api/v1/maintenance-windows",
+    "Timetable": "Watch.timetable",
     "Told": "POST /api/v1/notification-rules/try",
     "TrackingReceiver": "GET /api/v1/tracking-receivers",
     "Trial": "POST /api/v1/event-filters/try body",
