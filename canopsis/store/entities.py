@@ -24,9 +24,9 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.silence import Watch
 from canopsis.core.entities.subject import EntityType
 from canopsis.core.health import SilentSource
-from canopsis.core.matching.search import like
+from canopsis.core.matching.search import named
 from canopsis.core.parameters import choice, flag, text, words
-from canopsis.store.filters import TaggedQuery
+from canopsis.store.filters import Literally, TaggedQuery
 from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import unescape
@@ -122,6 +122,7 @@ class EntityQuery(TaggedQuery, frozen=True):
     silent: Annotated[bool | None, flag("Only entities that are, or are not, silent.")] = None
     origin: Annotated[str | None, text("Only entities that the imports of this origin list.")] = None
     search: Annotated[str, words("Words to find in the id.")] = ""
+    literal: Literally = False
 
 
 def listing(db: Store, query: EntityQuery) -> Page:
@@ -139,7 +140,8 @@ def matching(db: Store, query: EntityQuery, scope: Scope | None) -> Condition:
     is_by_id = any(each.startswith(KINDS) for each in query.parent)
     ids = [each if each.startswith(KINDS) else id_of(each) for each in query.parent] if is_by_id else None
     condition = given(type=query.type, connectors=query.connector, parents=ids, origins=query.origin) | PRESENT
-    condition |= condition_of(like(name=query.name, component=query.component)) | search(query.search, ("_id",))
+    condition |= condition_of(named({"name": query.name, "component": query.component}, literal=query.literal))
+    condition |= search(query.search, ("_id",), literal=query.literal)
     if query.silent is not None:
         condition["silent_since"] = {"$gt": 0} if query.silent else None
     if query.enabled is not None:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import argparse
 import os
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
-from canopsis.cli.common import DONE, NOT_DONE, complain, murmur, say, show_json
+from canopsis.cli.common import DONE, NOT_DONE, complain, murmur, say, show_json, write_export
 from canopsis.core.config.items import kind_names
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client import config
@@ -58,8 +57,7 @@ def _export(args: argparse.Namespace) -> int:
     kinds = [each for each in found if "left_out" not in each]
     if args.to == "-":
         # YAML is UTF-8, whatever the terminal has.
-        sys.stdout.buffer.write(_joined(kinds, is_json).encode())
-        sys.stdout.flush()
+        write_export(_joined(kinds, is_json).encode())
         return DONE
     _save(_by_file(path, kinds) if is_folder else {path: _joined(kinds, is_json)}, private=args.secrets)
     say(f"{sum(each['count'] for each in kinds)} items written to {args.to}")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -14,7 +13,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, murmur, parser, say, show_json, table
+from canopsis.cli.common import DONE, NOT_DONE, command, murmur, parser, say, show_json, table, write_export
 from canopsis.core.entities.edits import GIVEN, INFO, KINDS
 from canopsis.core.entities.entity import id_of, names_in
 from canopsis.core.entities.facts import INFOS, hosts_above
@@ -280,8 +279,7 @@ def _export(api: Api, args: argparse.Namespace) -> int:
     query = {"q": search.write(args.words) or None, "separator": "semicolon" if args.semicolons else None}
     content = _good(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
     if args.output is None:
-        sys.stdout.buffer.write(content)
-        sys.stdout.flush()
+        write_export(content)
         return DONE
     try:
         args.output.write_bytes(content)

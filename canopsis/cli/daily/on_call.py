@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
-from canopsis.cli.common import DONE, NOT_DONE, command, parser, read_text, say, show_json, table
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, read_text, say, show_json, table, write_export
 from canopsis.cli.daily.maintenance import times
 from canopsis.core.schedules.zones import earliest, latest, local
 from canopsis.errors import InputError, SiteError
@@ -169,8 +169,7 @@ def _export(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     answer = api.call("GET", _CALENDAR, query={"rota": args.rota, "contact": args.contact})
     if not answer.good:
         raise SiteError(answer.problem())
-    sys.stdout.buffer.write(answer.content)
-    sys.stdout.buffer.flush()
+    write_export(answer.content)
     return DONE
 
 

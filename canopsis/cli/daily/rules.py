@@ -98,6 +98,9 @@ def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | Non
         _add_try(
             verbs.add_parser("try", help="show what rules would do to events or alarms, without changing anything")
         )
+    else:
+        # Scripts may still call it as "canopsis role try". Without a help text it is not listed.
+        _add_try(verbs.add_parser("try"))
     args = parse.parse_args(argv)
     if args.verb == "try" and len(_tried(args)) != 1:
         ways = [f"--{kind.tried_on} FILE" for kind in KINDS.values() if kind.tried_on]

@@ -25,7 +25,7 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.perfdata import PerfData
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.matching.search import like
+from canopsis.core.matching.search import named
 from canopsis.core.parameters import moment, several, terms, words
 from canopsis.errors import InputError
 from canopsis.store.filters import SubjectQuery
@@ -217,9 +217,9 @@ def _pattern(query: EventQuery) -> Document:
     if query.state is not None:
         # In other types a pattern would read a ``state`` among the extra fields.
         types = [name for name in _WITH_STATE if types is None or name in types]
-    found = query.pattern(query.search, _SEARCHED) | like(entity_id=query.entity_id)
+    found = query.pattern(query.search, _SEARCHED) | named({"entity_id": query.entity_id}, literal=query.literal)
     found |= given(event_type=types, timestamp=window(query.since, query.until or None))
-    if query.resource and not query.resource.strip("*"):
+    if query.resource and not query.resource.strip("*") and not query.literal:
         # Saved views rely on it: here ``resource:*`` also finds the events without a resource.
         del found["resource"]
     return found

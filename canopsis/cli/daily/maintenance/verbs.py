@@ -4,13 +4,24 @@ from __future__ import annotations
 
 import argparse
 import json
-import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, read_text, say, show_json, table
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    command,
+    complain,
+    murmur,
+    parser,
+    read_text,
+    say,
+    show_json,
+    table,
+    write_export,
+)
 from canopsis.cli.daily.maintenance import planning, reports
 from canopsis.cli.daily.maintenance.times import zone_named
 from canopsis.core.rules.rule import ADDED
@@ -158,8 +169,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
-    sys.stdout.buffer.write(_good(api.call("GET", _CALENDAR, query={"id": args.id})).content)
-    sys.stdout.buffer.flush()
+    write_export(_good(api.call("GET", _CALENDAR, query={"id": args.id})).content)
     return DONE
 
 
