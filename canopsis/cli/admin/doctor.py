@@ -13,6 +13,7 @@ from canopsis.core.health import Problem, worst
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops import free_disk
 from canopsis.ops.health import EXIT_CODES, Report
+from canopsis.ops.host import advisories
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.support import checks, deliveries, diagnosis
 
@@ -48,6 +49,7 @@ def examine(prefix: Prefix) -> tuple[dict[str, Any], Report]:
         others = [*servers.unreachable, *others]
     if not servers.affect("mongodb") and not servers.unfinished_restore:
         others += deliveries.problems(prefix, time.time())
+        others += advisories.problems(prefix, checks.account(prefix)) if checks.account(prefix) else []
     others += [*report.ahead, *checks.of_forecasts(prefix, time.time())]
     findings = diagnosis.ordered(first=first, servers=servers, others=others, states=report.programs, host=host)
     state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])

@@ -12,7 +12,7 @@ from ops_scratch import change, write
 
 from canopsis.cli.admin import doctor
 from canopsis.errors import StoreError, TransportError
-from canopsis.ops.host import daemon, services
+from canopsis.ops.host import advisories, daemon, services
 from canopsis.ops.host.services import State
 from canopsis.ops.host.supervisor import Program
 from canopsis.ops.limits import watch
@@ -33,6 +33,7 @@ def host(api, monkeypatch):
     monkeypatch.setattr(checks, "_broker", lambda *_account: None)
     monkeypatch.setattr(checks, "_has_unfinished_restore", lambda _prefix: False)
     monkeypatch.setattr(deliveries, "problems", lambda _prefix, _now: [])
+    monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
     api.answer([SITE])
     return found
 

@@ -12,7 +12,7 @@ from ops_scratch import SECRETS, change, write
 
 from canopsis.cli.admin import support_bundle
 from canopsis.errors import SiteError, StoreError
-from canopsis.ops.host import services
+from canopsis.ops.host import advisories, services
 from canopsis.ops.support import bundle, checks, deliveries
 from canopsis.store import rules
 from canopsis.store.mongo import client, figures
@@ -61,6 +61,7 @@ def make(prefix, api, monkeypatch, tmp_path):
     monkeypatch.setattr(client, "opened", lambda _settings: nullcontext())
     monkeypatch.setattr(checks, "of_servers", lambda _prefix: checks.ServerProblems())
     monkeypatch.setattr(deliveries, "problems", lambda _prefix, _now: [])
+    monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
     monkeypatch.setattr(
         rules, "changed", lambda _db, kinds, _known: rules.Rules({}, {k: RULES.get(k, []) for k in kinds})
     )
