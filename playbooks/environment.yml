@@ -5,6 +5,8 @@
 # Never      starts or stops a service.
 - name: Stored variables
   ansible.builtin.import_playbook: parts/variables.yml
+  vars:
+    stored_variables_required: true
 
 - name: Environment
   hosts: canopsis

@@ -5,6 +5,8 @@
 # Never      changes anything on a host.
 - name: Stored variables
   ansible.builtin.import_playbook: parts/variables.yml
+  vars:
+    stored_variables_required: true
 
 - name: Inventory
   hosts: localhost

@@ -9,15 +9,31 @@
         - environment_secrets_generate | default(false) | bool
         - ansible_connection | default('ssh') == 'local'
       vars:
-        stored_variables_file: "{{ canopsis_prefix | default('/opt/canopsis') }}/etc/variables.json"
         stored_ports_file: "{{ canopsis_prefix | default('/opt/canopsis') }}/var/lib/site.info"
       tags: [always]
       block:
+        - name: Find its variables
+          ansible.builtin.set_fact:
+            stored_variables: >-
+              {{ canopsis_prefix | default('/opt/canopsis') | canopsis_local_variables(canopsis_confirm_variables | default('')) }}
+
+        - name: Refuse to deploy without its variables
+          ansible.builtin.assert:
+            that: stored_variables.problem | length == 0
+            fail_msg: "Nothing was changed: {{ stored_variables.problem }}"
+            quiet: true
+          when: stored_variables_required | default(false)
+
+        - name: Show why its variables are ignored
+          ansible.builtin.debug:
+            msg: "{{ stored_variables.problem }}"
+          when: stored_variables.problem | length > 0
+
         # Variables given with -e take precedence.
         - name: Load its variables
-          ansible.builtin.include_vars: "{{ stored_variables_file }}"
+          ansible.builtin.include_vars: "{{ stored_variables.path }}"
           no_log: true
-          when: stored_variables_file is file
+          when: stored_variables.path | length > 0
 
         - name: Load its ports
           ansible.builtin.set_fact:

@@ -2,10 +2,14 @@
 
 A site stores its variables in one file: ``etc/variables.json`` for a local site, and ``group_vars/canopsis/main.yml``
 for a folder made by ``canopsis-deploy init``.
+
+The site's user can write ``etc/variables.json``, and variables decide what a playbook runs. When root deploys, it
+therefore uses only a file that it has saved itself or that the operator has approved.
 """
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import stat
@@ -17,7 +21,8 @@ from typing import Any
 
 import ansible.module_utils
 import yaml
-from ansible import context
+from ansible import constants, context
+from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 from ansible.parsing.vault import VaultHelper, is_encrypted_file
@@ -32,6 +37,8 @@ if _OURS not in ansible.module_utils.__path__:
 from ansible.module_utils.canopsis_inventory import options_of  # noqa: E402
 
 ROLES = Path(__file__).resolve().parents[2] / "roles"
+LOCAL_VARIABLES = "etc/variables.json"
+APPROVALS = "~/.canopsis-approved-variables"
 INVENTORY_VARIABLES = "group_vars/canopsis/main.yml"
 CONFIG_MARK = "# Made by canopsis-deploy init"
 
@@ -78,6 +85,7 @@ class VariablesUpdate:
         mode: Its permissions, in octal.
         saved: The names whose stored value changes.
         not_saved: The reason for each setting that only this run has.
+        approval: The digest that root must add to ``APPROVALS``; empty for other users.
     """
 
     path: str
@@ -85,6 +93,7 @@ class VariablesUpdate:
     mode: str = "0600"
     saved: list[str] = field(default_factory=list)
     not_saved: dict[str, str] = field(default_factory=dict)
+    approval: str = ""
 
     def as_fact(self) -> dict[str, Any]:
         """Return the update for a task, with a ``message`` for the operator."""
@@ -92,7 +101,7 @@ class VariablesUpdate:
         lines += [
             f"Not saved, so the next deployment resets it: {name} ({reason})" for name, reason in self.not_saved.items()
         ]
-        return asdict(self) | {"message": "\n".join(lines)}
+        return asdict(self) | {"message": "\n".join(lines), "approvals_path": APPROVALS}
 
 
 def is_for_single_run(name: str) -> bool:
@@ -100,18 +109,58 @@ def is_for_single_run(name: str) -> bool:
     return any(fnmatchcase(name, pattern) for pattern in SINGLE_RUN_VARIABLES)
 
 
-def local_variables_update(prefix: str) -> dict[str, Any]:
+def local_variables(prefix: str, confirmation: str = "") -> dict[str, str]:
+    """Return the ``path`` to load a local site's variables from, or the ``problem`` that forbids it.
+
+    Both are empty if the site has no variables. ``confirmation`` is the digest of a file that the operator approves.
+    """
+    path = Path(prefix, LOCAL_VARIABLES)
+    if not path.is_file():
+        return {"path": "", "problem": ""}
+    if os.geteuid() != 0:
+        return {"path": str(path), "problem": ""}
+
+    content = path.read_bytes()
+    digest = _digest(content)
+    approvals = Path(APPROVALS).expanduser()
+    is_approved = digest == confirmation or (approvals.is_file() and digest in approvals.read_text().split())
+    if not is_approved:
+        problem = (
+            f"{path} was not saved by root, and its variables could run commands as root. "
+            f"Read it, then deploy with -e canopsis_confirm_variables={digest}, or deploy as the site's user."
+        )
+        return {"path": "", "problem": problem}
+
+    # The site's user could replace the file after this check, so Ansible loads a copy. It deletes that folder on exit.
+    copy = Path(constants.DEFAULT_LOCAL_TMP, f"variables-{digest}.json")
+    copy.write_bytes(content)
+    return {"path": str(copy), "problem": ""}
+
+
+def local_variables_update(prefix: str, confirmation: str = "") -> dict[str, Any]:
     """Return the update of a local site's ``etc/variables.json``. Only the site's user can read that file."""
-    path = Path(prefix, "etc/variables.json")
-    stored = json.loads(path.read_text(encoding="utf-8")) if path.is_file() else {}
-    update = VariablesUpdate(str(path))
+    source = local_variables(prefix, confirmation)
+    if source["problem"]:
+        raise AnsibleError(source["problem"])
+    old_content = Path(source["path"]).read_bytes() if source["path"] else b""
+    stored = json.loads(old_content or "{}")
+
+    update = VariablesUpdate(str(Path(prefix, LOCAL_VARIABLES)))
     given = _given_settings(update)
     update.saved = [name for name, value in given.items() if name not in stored or stored[name] != value]
     # Earlier releases saved the options of a single run too.
     wanted = {name: value for name, value in stored.items() if not is_for_single_run(name)} | given
     if wanted != stored:
         update.content = json.dumps(wanted, indent=2, ensure_ascii=False) + "\n"
+
+    content = update.content.encode() or old_content
+    if content and os.geteuid() == 0:
+        update.approval = _digest(content)
     return update.as_fact()
+
+
+def _digest(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()
 
 
 def inventory_variables_update(inventory_dir: str, config_file: str | None, is_limited: bool) -> dict[str, Any]:
@@ -245,6 +294,7 @@ class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         """Return the filters by name."""
         return {
+            "canopsis_local_variables": local_variables,
             "canopsis_local_variables_update": local_variables_update,
             "canopsis_inventory_variables_update": inventory_variables_update,
         }

@@ -43,6 +43,7 @@ SITE = {
     "canopsis_confirm_recover": "str",
     "canopsis_confirm_retention": "str",
     "canopsis_confirm_upgrade": "str",
+    "canopsis_confirm_variables": "str",
 }
 """Variables that belong to no role: type by name."""
 

@@ -9,10 +9,20 @@
     - name: Compare them with the stored variables
       ansible.builtin.set_fact:
         environment_variables_update: >-
-          {{ environment_prefix | canopsis_local_variables_update if environment_is_local_site
+          {{ environment_prefix | canopsis_local_variables_update(canopsis_confirm_variables | default('')) if environment_is_local_site
              else inventory_dir | default('', true) | canopsis_inventory_variables_update(ansible_config_file, ansible_limit is defined) }}
       no_log: true
       run_once: true
+
+    - name: Approve them for later runs by root
+      ansible.builtin.lineinfile:
+        path: "{{ environment_variables_update.approvals_path | expanduser }}"
+        line: "{{ environment_variables_update.approval }}"
+        create: true
+        mode: "0600"
+      vars:
+        ansible_become: false
+      when: environment_variables_update.approval | length > 0
 
     - name: Save them in the local site
       canopsis_files:

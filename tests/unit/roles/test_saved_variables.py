@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 import pytest
 import tables
 import yaml
+from ansible.errors import AnsibleError
 from ansible.parsing.vault import VaultLib, VaultSecret
 from plugin_loader import load
 
@@ -18,7 +20,7 @@ ROOT = tables.ROLES.parent
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
 VAULT_PASSWORD = "only-for-this-test"
 
-set_yaml_key = load("filter", "canopsis_variables").set_yaml_key
+variables = load("filter", "canopsis_variables")
 
 
 class Controller:
@@ -54,6 +56,7 @@ class Controller:
             "ANSIBLE_VAULT_PASSWORD_FILE": str(self.folder / "vault-password"),
             "CANOPSIS_PREFIX": str(self.prefix),
             "CANOPSIS_PORT_BASE": port_base,
+            "HOME": str(self.folder),
             "LC_ALL": "C.UTF-8",
         }
         done = subprocess.run(
@@ -94,6 +97,27 @@ def test_a_local_site_keeps_its_settings_but_not_the_options_of_one_run(tmp_path
     assert json.loads(stored.read_text())["base"] == "2"
 
 
+def test_root_uses_only_the_variables_that_it_saved_or_the_operator_approved(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    stored = tmp_path / "etc/variables.json"
+    stored.parent.mkdir()
+    stored.write_text('{"webserver_workers": 4}')
+
+    unapproved = variables.local_variables(str(tmp_path))
+    assert unapproved["path"] == ""
+    digest = re.search(r"canopsis_confirm_variables=(\w+)", unapproved["problem"])[1]
+    with pytest.raises(AnsibleError, match="was not saved by root"):
+        variables.local_variables_update(str(tmp_path))
+    assert variables.local_variables_update(str(tmp_path), digest)["approval"] == digest
+
+    (tmp_path / ".canopsis-approved-variables").write_text(f"{digest}\n")
+    copy = Path(variables.local_variables(str(tmp_path))["path"])
+    stored.write_text('{"webserver_workers": 5}')
+    assert json.loads(copy.read_text()) == {"webserver_workers": 4}
+    assert variables.local_variables(str(tmp_path), digest)["path"] == ""
+
+
 @pytest.mark.long
 def test_an_inventory_gets_the_settings_but_no_secrets(tmp_path):
     site = Controller(tmp_path, "small")
@@ -116,7 +140,7 @@ def test_an_inventory_gets_the_settings_but_no_secrets(tmp_path):
 )
 def test_replacing_a_key_keeps_the_other_lines(old):
     head, tail = "---\na: 1  # stays\n# About b.\n", "# About c.\nc: 3\n"
-    assert set_yaml_key(head + old + tail, "b", {"x": 2}) == f"{head}b:\n  x: 2\n{tail}"
+    assert variables.set_yaml_key(head + old + tail, "b", {"x": 2}) == f"{head}b:\n  x: 2\n{tail}"
 
 
 def first_import(path):
