@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from importlib import import_module
 
@@ -53,7 +54,7 @@ def simulate(day: Day, release: str = "") -> Observations:
     return Simulation(day, adapter.Pipeline).run()
 
 
-def run_days(seeds: range, release: str = "") -> Summary:
+def run_days(seeds: Sequence[int], release: str = "") -> Summary:
     summary, started = Summary(days=len(seeds)), time.process_time()
     for seed in seeds:
         day = generate_day(seed)

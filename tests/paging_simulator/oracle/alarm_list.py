@@ -5,11 +5,12 @@ from __future__ import annotations
 from math import inf
 
 from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, GROUPING_WAIT, RECOVERY_WAIT, SHORT_BREAK
+from paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, GROUPING_WAIT, SHORT_BREAK
 from paging_simulator.oracle.model import AlarmModel, DayModel, spans_of
-from paging_simulator.oracle.periods import NEVER, Periods, between, next_after, union
+from paging_simulator.oracle.periods import NEVER, Periods, between, union
 from paging_simulator.oracle.report import Report
-from paging_simulator.scenario import CRITICAL, DAY, OK, UNKNOWN
+from paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above, proven_reachable
+from paging_simulator.scenario import CRITICAL, OK, UNKNOWN
 
 
 def first_lasting(periods: Periods) -> float | None:
@@ -29,42 +30,6 @@ def check_reports_are_listed(model: DayModel, report: Report) -> None:
                 report.check_entity("problem_not_listed", is_listed, at=each.at, entity=entity)
 
 
-def host_down(model: DayModel, host: str) -> Periods:
-    changes = [(each.at, each.state) for each in model.reports.get(host, ())]
-    return Periods((start, end) for start, end, state in spans_of(changes, DAY) if state in (CRITICAL, UNKNOWN))
-
-
-def down_or_recovering(model: DayModel, host: str) -> Periods:
-    """If a host stops flapping or is cancelled during its recovery, the time counts again from then."""
-    periods = host_down(model, host).shifted(ends_by=RECOVERY_WAIT)
-    changes = sorted(at for alarm in model.alarms.values() if alarm.entity == host for at in alarm.status_changes)
-    for at in changes:
-        if periods.overlaps(at - BEAT, at):
-            periods |= between(at, at + RECOVERY_WAIT)
-    return periods
-
-
-def hosts_above(model: DayModel, alarm: AlarmModel) -> list[str]:
-    """Return the hosts whose failure can explain an alarm, the nearest first."""
-    hosts, name = [], alarm.host.name if "/" in alarm.entity else alarm.host.parent
-    while name:
-        hosts.append(name)
-        name = model.site.hosts[name].parent
-    return hosts
-
-
-def proven_reachable(model: DayModel, host: str, parent_down: Periods) -> Periods:
-    """Return when a host's last report is OK, and newer than the failure of its parent."""
-    reports = model.reports.get(host, ())
-    failures = [each.at for each in reports if each.state != OK]
-    return Periods(
-        (each.at, min(end, next_after(failures, each.at)))
-        for start, end in parent_down
-        for each in reports
-        if each.state == OK and start < each.at < end
-    )
-
-
 def check_causes(model: DayModel, alarm: AlarmModel, report: Report) -> None:
     """An active alarm only follows a host above it that is down, or has just recovered."""
     for membership in alarm.memberships:
@@ -81,8 +46,7 @@ def check_causes(model: DayModel, alarm: AlarmModel, report: Report) -> None:
                 # The host itself explains the alarm while it is down or has just recovered, and passes it on.
                 host_failed = down_or_recovering(model, alarm.host.name)
                 plausible -= proven_reachable(model, alarm.host.name, down) - host_failed
-        cancelled = Periods((mark.start, mark.end) for mark in alarm.marks if mark.action == "cancel")
-        implausible = (membership.periods & alarm.active) - plausible - cancelled - model.grouping_lag
+        implausible = (membership.periods & alarm.active) - plausible - alarm.cancelled - model.grouping_lag
         report.check_never("implausible_cause", first_lasting(implausible), alarm=alarm, detail=cause.entity)
 
 
@@ -100,6 +64,10 @@ def check_storm_is_one_page(model: DayModel, alarm: AlarmModel, duties: list[Dut
             if outage is None or alarm.opened < outage[0] - SHORT_BREAK + BEAT:
                 continue
             if proven_reachable(model, alarm.host.name, down):
+                continue
+            # The wait for grouping counts from when the alarm had lasted, also if a mute held it back for longer.
+            lasted_at = duty.may_be_due.first_from(-inf)
+            if model.grouping_lag.overlaps(outage[0], due + BEAT) and lasted_at < outage[0]:
                 continue
             until = min(outage[1], due + GROUPING_WAIT - BEAT)
             own = (page.created for page in alarm.pages if page.rule == duty.rule.id and due <= page.created < until)

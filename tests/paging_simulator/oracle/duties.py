@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cached_property
+from itertools import takewhile
 from math import inf
 
 from paging_simulator.observations import Message
@@ -16,6 +17,7 @@ from paging_simulator.oracle.guarantee import BEAT, SEVERITY, SHORT_BREAK, YOUNG
 from paging_simulator.oracle.model import AlarmModel, DayModel, Membership, RuleVersion
 from paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
 from paging_simulator.oracle.staff import Roster, merge_rosters
+from paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above
 from paging_simulator.scenario import Rule
 
 SURELY_SHORT = SHORT_BREAK - 2 * BEAT
@@ -158,13 +160,22 @@ class Duty:
                 starts = self.must_notify.bridged(SURELY_SHORT).starts + self.must_notify.starts
                 waits.append(young & membership.periods & Periods((start, start + longest_wait) for start in starts))
             waits.append(membership.periods - cause.active)
+            waits.append(membership.periods & cause.cancelled & self._host_in_between_recovering(cause))
         return union(waits)
+
+    def _host_in_between_recovering(self, cause: AlarmModel) -> Periods:
+        """A cancelled cause releases its followers, except those behind a host that has just recovered."""
+        hosts = takewhile(lambda host: host != cause.entity, hosts_above(self.model, self.alarm))
+        return union(down_or_recovering(self.model, host) - host_down(self.model, host) for host in hosts)
 
     @cached_property
     def new_runs(self) -> list[float]:
         """The times after which earlier messages about the alarm itself no longer count."""
         alarm = self.alarm
-        returns = self.model.unbroken(self.matching, shorter_than=SURELY_LONG).starts
+        # A problem that matched the rule until an edit goes on, although the new pattern would have seen a break.
+        earlier = [each for each in self.model.versions if each.rule.id == self.rule.id and each.end < self.version.end]
+        matched = union(matching_periods(each.rule, alarm) & each.in_force for each in earlier)
+        returns = self.model.unbroken(self.matching | matched, shorter_than=SURELY_LONG).starts
         departures = [
             membership.end
             for membership in alarm.memberships

@@ -212,6 +212,10 @@ class AlarmModel:
         return Periods((mark.start, mark.end) for mark in self.marks if not mark.with_cause)
 
     @cached_property
+    def cancelled(self) -> Periods:
+        return Periods((mark.start, mark.end) for mark in self.marks if mark.action == "cancel")
+
+    @cached_property
     def handled_with_cause(self) -> Periods:
         return Periods((mark.start, mark.end) for mark in self.marks if mark.with_cause)
 
@@ -251,10 +255,12 @@ class AlarmModel:
 
     def _is_news(self, message: Message) -> bool:
         """Tell whether the alarm got the message's state after the rule's previous message to that destination."""
-        same_way = (
-            each for each in self.messages if (each.rule, each.destination) == (message.rule, message.destination)
-        )
-        previous = max((each.created for each in same_way if each.created < message.created), default=-inf)
+        earlier = [
+            each for each in self.messages if each.destination == message.destination and each.created < message.created
+        ]
+        # Before its first message, a rule may have relied on the page of another rule.
+        of_same_rule = [each for each in earlier if each.rule == message.rule]
+        previous = max((each.created for each in of_same_rule or earlier), default=-inf)
         return any(previous <= start <= message.created and state == message.state for start, _, state in self.states)
 
     def lasted(self, periods: Periods, seconds: float, *, short_break: float = SHORT_BREAK) -> Periods:

@@ -9,7 +9,7 @@ from math import inf, log2
 from typing import NamedTuple
 
 from paging_simulator.observations import Message
-from paging_simulator.oracle.duties import SURELY_LONG, SURELY_SHORT, Duty
+from paging_simulator.oracle.duties import SURELY_LONG, SURELY_SHORT, Duty, matching_periods
 from paging_simulator.oracle.guarantee import (
     BEAT,
     FEW_SECONDS,
@@ -94,6 +94,8 @@ def check_reason(model: DayModel, subject: AlarmModel, members: list[Member], pa
 def is_young_cause(subject: AlarmModel, due: list[Member], now: float) -> bool:
     """Tell whether a cause is paged before its own `after`, although its followers can still wait."""
     after = min(member.duty.rule.after for member in due)
+    if not matching_periods(due[0].duty.rule, subject).covers(now, now + 0.01) and now + BEAT >= subject.opened + after:
+        return False  # A rule does not add up the failures of a cause that it does not match, and goes by its age.
     has_lasted = subject.lasted(subject.active, after, short_break=SURELY_LONG).overlaps(-inf, now + BEAT)
     return not has_lasted and not any(each.duty.may_have_lasted.overlaps(-inf, now - YOUNG_CAUSE_WAIT) for each in due)
 
@@ -209,11 +211,16 @@ def run_starts(subject: AlarmModel, members: list[Member]) -> set[float]:
             in_run = member.periods - union(each.periods for each in alarm.memberships if each.may_be_independent)
         muted = alarm.muted | duty.held | union(each.cause_muted for each in alarm.memberships)
         team = alarm.host.team if "alarm:team" in duty.rule.to else ""
-        unanswered_by_team[team] = unanswered_by_team.get(team, NEVER) | ((problem & in_run) - muted)
+        # A follower that joins during a short break is new to the group when it comes back.
+        problem_in_run = (duty.may_be_due & in_run).bridged(SURELY_SHORT) & in_run
+        unanswered_by_team[team] = unanswered_by_team.get(team, NEVER) | (problem_in_run - muted)
         # A follower that could have kept its own escalation may also have joined this one.
         starts.update(((problem & member.periods) - in_run - muted).starts)
     for unanswered in unanswered_by_team.values():
         starts.update(unanswered.starts)
+        if len(unanswered_by_team) > 1:
+            # Each team has its own escalation. When one ends, the next one to reach a shared step pages it again.
+            starts.update(unanswered.ends)
     starts.update(union(member.may_page() for member in members).bridged(SURELY_LONG).starts)
     starts.update(subject.active.bridged(SURELY_SHORT).starts)
     starts.update(subject.muted.ends, subject.departures, *((mark.start, mark.end) for mark in subject.marks))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from paging_simulator.observations import Explanation, Prediction
 from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.guarantee import FEW_SECONDS, LONGEST_RETRY_PAUSE
+from paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, LONGEST_RETRY_PAUSE
 from paging_simulator.oracle.model import AlarmModel, DayModel
 from paging_simulator.oracle.periods import next_after
 from paging_simulator.oracle.report import Report
@@ -43,6 +43,10 @@ def check_predictions(alarm: AlarmModel, explanation: Explanation, unchanged_unt
     for prediction in explanation.next:
         if prediction.at + tolerance(explanation, prediction) >= unchanged_until:
             continue
+        # A page that is due in the last seconds of a rule's hours can miss them by a beat.
+        version = alarm.model.version_at(prediction.rule, prediction.at)
+        if version is not None and prediction.at in version.in_force and prediction.at + BEAT not in version.in_force:
+            continue
         comes_true = any(
             message.destination == prediction.destination
             and abs(message.created - prediction.at) <= tolerance(explanation, prediction)
@@ -62,9 +66,13 @@ def first_group_change(alarm: AlarmModel, duties: dict[str, list[Duty]], now: fl
     """Return when another follower next needs a page. `why` only knows of the followers that are due already."""
     causes = [alarm, *(each.cause for each in alarm.memberships)]
     others = {each.follower.id for cause in causes for each in cause.followers} - {alarm.id}
-    starts = [start for other in others for duty in duties[other] for start in duty.may_notify.starts]
-    starts += [end for other in others for duty in duties[other] for end in duty.held.ends]
-    return next_after(starts, now - FEW_SECONDS)
+    moments = [
+        moment
+        for other in others
+        for duty in duties[other]
+        for moment in (*duty.may_notify.starts, *duty.must_be_due.starts, *duty.held.ends)
+    ]
+    return next_after(moments, now - FEW_SECONDS)
 
 
 def first_change(model: DayModel, now: float) -> float:
