@@ -36,6 +36,11 @@ def test_generated_days_keep_the_guarantee(summary):
     assert summary.violations == {}, "replay one with: PYTHONPATH=tests python -m paging_simulator --days 1 --seed SEED"
 
 
+def test_days_that_once_broke_the_guarantee_keep_it():
+    seeds = [6032, 21138, 29783, 35335, 39324, 42271, 55568, 57162]
+    assert run_days(seeds).violations == {}
+
+
 def test_generated_days_contain_every_incident_and_operation(summary):
     operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act"}
     assert set(summary.operations) == INCIDENTS | ACTIONS | operations

@@ -164,9 +164,9 @@ class Escalator:
             run.step += 1
             run.step_at = self._now
             audiences.append(self._notify_step(run.step))
-            # A step that names nobody sends no page, so it must not put off the reminder.
-            if audiences[-1].destinations:
-                run.reminded_at = self._now
+            # Only a new page postpones the reminder. A step may name nobody, or only those who were paged before.
+            pages = (self._counting_page(name) for name in audiences[-1].destinations)
+            run.reminded_at = max([run.reminded_at, *(page.at for page in pages if page is not None)])
         return audiences
 
     def _notify_step(self, step: int) -> Audience:
@@ -283,7 +283,7 @@ class Escalator:
     def _waiting_since(self, recipient: Recipient) -> float | None:
         """A page queues up behind an undelivered one, so it must not renew the hope of reaching the recipient."""
         earlier = recipient.page
-        if earlier is None or earlier.result is not DeliveryResult.PENDING or not recipient.is_current:
+        if earlier is None or earlier.result is not DeliveryResult.PENDING:
             return None
         return earlier.waiting_since or earlier.at
 

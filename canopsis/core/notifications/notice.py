@@ -53,6 +53,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         due_at: When it had lasted for the rule's ``after``.
         changed_at: When it joined its group or last got worse. An earlier acknowledgement does not cover it.
         muting: Whether it is acknowledged, snoozed or otherwise muted.
+        muted_at: When the sender first saw it muted.
         reached_alone: Whether another rule, under which it keeps its own escalation, has reached somebody.
     """
 
@@ -62,6 +63,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     due_at: float = 0.0
     changed_at: float = 0.0
     muting: Muting = Muting.NONE
+    muted_at: float = 0.0
     reached_alone: bool = False
 
 
@@ -120,6 +122,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
         started_at: When it started.
         escalates: False if its problems are acknowledged, so that one delivered message is enough.
         muted_at: When the cause was acknowledged or snoozed, if the run is for followers in spite of that.
+        follower_muted_at: The latest mute of a follower during which it went on for other problems.
         step: The last step that it has reached.
         step_at: When it reached that step.
         reminded_at: The time from which the next reminder is counted.
@@ -137,6 +140,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
     started_at: float
     escalates: bool = True
     muted_at: float | None = None
+    follower_muted_at: float = 0.0
     step: int = 0
     step_at: float
     reminded_at: float

@@ -67,12 +67,12 @@ class _Demand:
     Attributes:
         active: The problems that nobody has muted.
         acknowledged: The followers that an acknowledgement or a snooze of the cause covers.
-        has_newly_muted: Whether somebody has muted a follower that the cause's own mark does not cover.
+        follower_muted_at: When somebody last muted a follower that the cause's own mark does not cover.
     """
 
     active: list[Problem] = field(default_factory=list)
     acknowledged: list[Problem] = field(default_factory=list)
-    has_newly_muted: bool = False
+    follower_muted_at: float = 0.0
 
 
 def advance_notice(
@@ -82,7 +82,9 @@ def advance_notice(
 
     ``rule`` is None if it is gone. ``followers`` are the problems that are grouped under this notice.
     """
-    was_under, notice.under, notice.problem, notice.wake_at = notice.under, "", None, None
+    was_follower = bool(notice.under)
+    muted_since = 0.0 if notice.problem is None else notice.problem.muted_at
+    notice.under, notice.problem, notice.wake_at = "", None, None
     if rule is not None and rule.act.mode is not Mode.FORWARDING:
         update_clock(notice, rule, situation)
 
@@ -97,7 +99,7 @@ def advance_notice(
         _end_runs(notice, notice.runs)  # The rule may have paged before it was edited.
         notice.phase = Phase.WAITING
     elif rule is not None:
-        return _Transition(notice, rule, followers, situation, was_follower=bool(was_under)).run()
+        return _Transition(notice, rule, followers, situation, was_follower=was_follower, muted_since=muted_since).run()
     return []
 
 
@@ -160,13 +162,17 @@ class _Transition:
         situation: Situation,
         *,
         was_follower: bool,
+        muted_since: float,
     ) -> None:
         self._notice = notice
         self._rule = rule
-        self._followers = followers if rule.act.mode is Mode.PAGING else ()
+        # When a cause gets a cause itself, its followers move there too. Their notices may not show that yet.
+        can_have_followers = rule.act.mode is Mode.PAGING and situation.alarm.cause is None
+        self._followers = followers if can_have_followers else ()
         self._situation = situation
         self._alarm, self._alert, self._now = situation.alarm, situation.alert, situation.now
         self._was_follower = was_follower
+        self._muted_since = muted_since
         self._after = min(rule.act.after, FLAPPING_DELAY) if situation.is_flapping else rule.act.after
 
     def run(self) -> list[Escalator]:
@@ -177,8 +183,9 @@ class _Transition:
             self._follow_cause()
             return []
 
-        # Acknowledging or snoozing the alarm ends its runs, and so does the end of that.
-        _end_runs(notice, [run for run in notice.runs if run.muted_at != self._muted_at])
+        _end_runs(notice, [run for run in notice.runs if self._has_mute_changed(run)])
+        for run in notice.runs:
+            run.muted_at = self._muted_at
 
         own_hold = self._own_hold()
         group_hold = self._group_hold() if self._followers else None
@@ -214,6 +221,14 @@ class _Transition:
     def _muted_at(self) -> float | None:
         """When the alarm was muted, if it can have followers. A follower's marks may have come with its cause."""
         return _last_mute_time(self._alarm) if self._alarm.cause is None else None
+
+    def _has_mute_changed(self, run: EscalationRun) -> bool:
+        """Whether the alarm was acknowledged or snoozed since the run last advanced, or such a mute has ended."""
+        before, now = run.muted_at, self._muted_at
+        if before is None or now is None or now >= before:
+            return before != now
+        # The later of two mutes has ended. That matters only for followers that the earlier one does not cover.
+        return any(now < problem.changed_at <= before for problem in self._followers)
 
     @property
     def _is_concerned(self) -> bool:
@@ -251,6 +266,7 @@ class _Transition:
             due_at=self._due_at or 0.0,
             changed_at=max(joined_at, notice.worsened_at),
             muting=muting,
+            muted_at=0.0 if muting is Muting.NONE else self._muted_since or self._now,
         )
 
     # The alarm as a follower
@@ -259,8 +275,11 @@ class _Transition:
         notice, cause = self._notice, self._situation.cause
         if self._rule.act.mode is not Mode.PAGING or self._alarm.cause is None:
             return False
-        began_earlier = cause is not None and notice.since is not None and notice.since < cause.updated - self._lead
-        return not (notice.runs and began_earlier)
+        if not notice.runs or cause is None or notice.since is None:
+            return True
+        # The problem can be older than the rule that measures it.
+        began_at = min(notice.since, self._alarm.updated)
+        return began_at >= cause.updated - self._lead
 
     @property
     def _lead(self) -> float:
@@ -308,7 +327,8 @@ class _Transition:
     @property
     def _followers_due_at(self) -> float:
         began = max(self._alarm.created, self._notice.since or 0.0)
-        first_due_at = min(problem.due_at for problem in self._followers)
+        # A muted follower that is OK has no due time.
+        first_due_at = min((problem.due_at for problem in self._followers if problem.due_at), default=began)
         return max(first_due_at, min(began + self._after, first_due_at + self._after + MAX_EXTRA_CAUSE_WAIT))
 
     def _grouping_hold(self, demands: dict[Owners, _Demand]) -> Verdict | None:
@@ -340,7 +360,8 @@ class _Transition:
         for problem in self._followers if include_followers else ():
             demand = demands.setdefault(self._relevant_owners(problem.owners), _Demand())
             was_in_group_then = muted_at is not None and problem.changed_at <= muted_at
-            demand.has_newly_muted |= problem.muting is not Muting.NONE and not was_in_group_then
+            if not was_in_group_then:
+                demand.follower_muted_at = max(demand.follower_muted_at, problem.muted_at)
             if problem.muting is Muting.BY_ITSELF:
                 continue
             if problem.muting is Muting.WITH_CAUSE or was_in_group_then:
@@ -373,19 +394,21 @@ class _Transition:
                     self._retire_run(run, demand)
                 continue
 
-            # While nobody has been reached, a run for late followers also serves those that are acknowledged.
+            # While nobody has been reached, a run whose problems have recovered also serves the acknowledged ones.
             if run is not None and run.escalates != escalates and not _awaits_return(run, demand):
                 _end_runs(notice, [run])
                 run = None
             if run is None:
                 run = self._start_run(owners, escalates=escalates)
             run.paused_at = None
+            if escalates:
+                run.follower_muted_at = demand.follower_muted_at
             problems = demand.active + demand.acknowledged if needs_announcement else demand.active
             escalators.append(Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation))
         return escalators
 
     def _retire_run(self, run: EscalationRun, demand: _Demand) -> None:
-        """End a run whose problems are all muted. If its late followers have only recovered, they may come back."""
+        """End a run whose last problem was muted. If that problem has only recovered, pause the run."""
         if _awaits_return(run, demand):
             _pause_runs([run], self._now)
         else:
@@ -437,8 +460,8 @@ class _Transition:
 
 
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
-    """Whether a run without active problems is for late followers that have recovered, and were not muted."""
-    return run.escalates and run.muted_at is not None and not demand.has_newly_muted
+    """Whether a run lost its last active problem through a recovery, and not because somebody muted it."""
+    return run.escalates and demand.follower_muted_at <= run.follower_muted_at
 
 
 def _last_mute_time(alarm: Alarm) -> float | None:
