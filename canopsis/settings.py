@@ -11,7 +11,7 @@ from typing import Annotated
 from msgspec import Meta
 
 
-def setting(  # noqa: PLR0913 - optional keywords
+def setting(
     doc: str,
     kind: str = "",
     *arguments: object,

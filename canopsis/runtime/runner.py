@@ -51,7 +51,7 @@ _LONGEST_PAUSE = 10.0
 class Runner:
     """Runs the engines of one process until ``stop`` is set. For one thread."""
 
-    def __init__(  # noqa: PLR0913 - the parts of a process
+    def __init__(
         self,
         settings: ProcessSettings,
         registry: Registry,

@@ -97,7 +97,7 @@ def names(db: Store, query: MetricQuery) -> Page:
     return fetch(db, _NAMES_LIST, condition, members.narrowed(db, query))
 
 
-def window(  # noqa: PLR0913 - a series and a window
+def window(
     db: Store,
     entity_id: str,
     metric: str,

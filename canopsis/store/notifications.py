@@ -169,7 +169,7 @@ def key_of(rule: str, alarm_id: str, event_id: str) -> str:
     return notification_id(rule, alarm_id, event_id)
 
 
-def waiting(  # noqa: PLR0913
+def waiting(
     rule: str,
     alert: Mapping[str, Any],
     happened: Sequence[str],

@@ -51,7 +51,7 @@ class ConfirmingPublisher:
         """How many messages are sent and not confirmed."""
         return self._sent - self._low - len(self._early)
 
-    def send(  # noqa: PLR0913 - what a message has
+    def send(
         self,
         exchange: str,
         routing_key: str,

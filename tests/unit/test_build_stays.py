@@ -37,9 +37,7 @@ def demand(tmp_path, package, after, outcome):
         ("erlang", "3.10.8-1.1", "25.2.3", True, "goes"),
     ],
 )
-def test_b12_a_broker_stays_that_the_next_release_could_not_follow(  # noqa: PLR0917 - a row each
-    tmp_path, package, before, after, data, outcome
-):
+def test_b12_a_broker_stays_that_the_next_release_could_not_follow(tmp_path, package, before, after, data, outcome):
     records = tmp_path / "var/lib/packages"
     records.mkdir(parents=True)
     for name, version in {"erlang": "25.2.3-abc", "rabbitmq-server": before}.items():

@@ -34,7 +34,7 @@ ACTING = frozenset(_ACTS)
 """The structs of events that may do something to an alarm."""
 
 
-def apply(  # noqa: PLR0913 - all that an alarm depends on
+def apply(
     event: Event,
     alarm: Alarm | None,
     rules: LifecycleRules,

@@ -91,7 +91,7 @@ def find_runbook(alert: Mapping[str, Any]) -> str:
     return next(filter(is_web_url, candidates), "")
 
 
-def describe_alarm(  # noqa: PLR0913
+def describe_alarm(
     alert: Mapping[str, Any],
     *,
     subject: str,

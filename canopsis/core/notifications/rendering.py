@@ -22,7 +22,7 @@ MOST_SUBJECT = 500
 """The maximum number of characters in a subject."""
 
 
-def render_message(  # noqa: PLR0913
+def render_message(
     notification_id: str,
     stored_alert: Mapping[str, Any],
     *,

@@ -60,7 +60,7 @@ class RoundResult:
     marks: dict[str, dict[str, Unnotified]] = field(default_factory=dict)
 
 
-def run_round(  # noqa: PLR0913
+def run_round(
     records: Records,
     *,
     rules: Mapping[str, ActiveRule],

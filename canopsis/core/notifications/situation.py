@@ -50,7 +50,7 @@ class Situation:
     def is_flapping(self) -> bool:
         return self.alarm.unstable is not None and self.alarm.unstable.status == FLAPPING
 
-    def queue(  # noqa: PLR0913
+    def queue(
         self,
         notice: Notice,
         destination: Destination,

@@ -103,7 +103,7 @@ def test_what_is_not_confirmed_is_tried_again(kind, service):
         ("pagerduty", 200, {"status": "throttle event"}, True, 0),
     ],
 )
-def test_the_body_of_an_answer_can_refuse(kind, service, status, said, again, after):  # noqa: PLR0917
+def test_the_body_of_an_answer_can_refuse(kind, service, status, said, again, after):
     service.script = [Said(status, said)]
     error = failure(kind, PROBLEM, service.settings())
     assert (error.again, error.after) == (again, after)
