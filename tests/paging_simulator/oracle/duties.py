@@ -18,7 +18,7 @@ from paging_simulator.oracle.model import AlarmModel, DayModel, Membership, Rule
 from paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
 from paging_simulator.oracle.staff import Roster, merge_rosters
 from paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above
-from paging_simulator.scenario import Rule
+from paging_simulator.scenario import STATE_NAMES, Rule
 
 SURELY_SHORT = SHORT_BREAK - 2 * BEAT
 SURELY_LONG = SHORT_BREAK + 2 * BEAT
@@ -28,6 +28,13 @@ def matching_periods(rule: Rule, alarm: AlarmModel) -> Periods:
     if rule.team and rule.team != alarm.host.team:
         return NEVER
     return alarm.in_states(rule.states) if rule.states else alarm.active
+
+
+def shown_state(message: Message) -> int:
+    """Return the worst state that a message shows. The subject about a cause may show that of a follower."""
+    label = message.subject.partition(" ")[0].lower()
+    labelled = STATE_NAMES.index(label) if label in STATE_NAMES else message.state
+    return max(message.state, labelled, key=SEVERITY.get)
 
 
 def find_duties(model: DayModel) -> dict[str, list[Duty]]:
@@ -209,7 +216,7 @@ class Duty:
             if message.delivered < inf and message.destination in roster:
                 valid = between(message.delivered, next_after(expiries, message.delivered))
                 severity_matters = subject is self.alarm and not self.rule.terse
-                severe_enough = self.alarm.no_worse_than(message.state) if severity_matters else ALWAYS
+                severe_enough = self.alarm.no_worse_than(shown_state(message)) if severity_matters else ALWAYS
                 found.append(valid & counts & severe_enough & roster[message.destination])
         return union(found)
 

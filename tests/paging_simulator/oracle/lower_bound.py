@@ -58,8 +58,10 @@ def check_somebody_is_reached(alarm: AlarmModel, duties: list[Duty], report: Rep
         return
     reached = union((duty.reached | duty.taken_over) & duty.applies for duty in duties)
     marked = alarm.unnotified | union(each.cause.unnotified & each.periods for each in alarm.memberships)
+    # Once any rule pages for a follower through its cause, the cause's escalation decides about the mark.
+    waiting_for_cause = union(duty.may_wait & duty.may_notify & alarm.grouped for duty in duties)
     for duty in needing:
-        unreached = duty.must_notify - duty.may_wait - reached
+        unreached = duty.must_notify - duty.may_wait - waiting_for_cause - reached
         messages = [message for each in related_alarms(alarm) for message in each.messages] if unreached else []
         retried = Periods((each.created, min(each.delivered, each.failed)) for each in messages).longer_than(BEAT)
         unreached = split_at(unreached, bound_restarts(alarm, duties)) if unreached else NEVER
