@@ -1,4 +1,4 @@
-"""``python -m canopsis`` is ``canopsis``, for a playbook that knows only the controller's Python."""
+"""Runs the ``canopsis`` command as ``python -m canopsis``, for playbooks that know only the Python interpreter."""
 
 import sys
 

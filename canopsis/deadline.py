@@ -1,4 +1,4 @@
-"""A deadline for a complete exchange. A socket timeout is not enough: every byte restarts it."""
+"""An overall deadline for a network request. A socket timeout is not enough, because every byte restarts it."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ _RECHECK_SECONDS = 0.05
 
 @contextmanager
 def ended_after(seconds: float, sock_of: Callable[[], socket.socket | None]) -> Iterator[threading.Event]:
-    """Shut down the socket that ``sock_of`` returns after ``seconds``. The failure that follows is a TimeoutError.
+    """Shut down a socket if the block takes longer than ``seconds``, and raise the resulting error as TimeoutError.
 
-    A reader may take the shutdown for a normal end of the data. The event that is yielded is set if the time ran out.
+    A reader may mistake the shutdown for the end of the data, so the yielded event is set when the time runs out.
     """
     finished, expired = threading.Event(), threading.Event()
 

@@ -1,25 +1,4 @@
-"""The exception hierarchy.
-
-::
-
-    CanopsisError
-    ├── InputError            what somebody sent or typed is wrong: field, value, allowed
-    │   ├── InvalidEvent      an event that no engine can take (HTTP 4xx, or a dead letter)
-    │   ├── InvalidPattern    a match pattern that cannot be compiled
-    │   └── InvalidRule       a rule that cannot be used: rule, field, value, allowed
-    ├── RuleFailure           a rule could not do on an event what it says; the event goes on as the rule says
-    ├── DeliveryError         a notification was not delivered: why, and whether trying again makes sense
-    ├── HttpError             an outgoing HTTP request got no response: why, and whether it was sent
-    ├── ConfigError           a configuration file is wrong: file, section, key, what to do
-    ├── TransportError        the broker did not take or give a message (try again)
-    ├── StoreError            the database did not answer (try again)
-    │   └── Fenced            a guarded write is refused: another instance holds the partition now
-    ├── LoginServerError      a login server does not answer, or not so that it is of use (try again)
-    ├── RequestError          an HTTP request is refused for its sender or its target, not for its content
-    └── SiteError             a command of the operator's cannot be done: what, why, what next
-        ├── KeyRejectedError  the API does not accept the key in etc/client.conf
-        └── SiteAwayError     the API does not answer, or cannot do it now (try again)
-"""
+"""The exceptions that Canopsis raises. All derive from ``CanopsisError``."""
 
 from __future__ import annotations
 
@@ -28,11 +7,11 @@ from collections.abc import Mapping, Sequence
 
 
 class CanopsisError(Exception):
-    """Root of every error that Canopsis raises itself."""
+    """Base class of all exceptions that Canopsis raises itself."""
 
 
 class InputError(CanopsisError):
-    """Input that is refused. ``field`` is a path such as ``perf_data_array[2].value``."""
+    """Invalid input from a user or a client. ``field`` is a path such as ``perf_data_array[2].value``."""
 
     def __init__(self, field: str, value: object, allowed: str, text: str = "") -> None:
         self.field = field
@@ -41,16 +20,16 @@ class InputError(CanopsisError):
         super().__init__(text or f"{field}: {self.value} is refused; allowed: {allowed}")
 
 
-class InvalidEvent(InputError):  # noqa: N818 - the name says what it is
-    """An event that no engine can take."""
+class InvalidEvent(InputError):  # noqa: N818 - public name
+    """An event that cannot be processed. It results in an HTTP 4xx response or a dead letter."""
 
 
-class InvalidPattern(InputError):  # noqa: N818 - the name says what it is
+class InvalidPattern(InputError):  # noqa: N818 - public name
     """A match pattern that cannot be compiled."""
 
 
-class InvalidRule(InputError):  # noqa: N818 - the name says what it is
-    """A rule that cannot be used. ``rule`` is its id, or where it stands when it has none."""
+class InvalidRule(InputError):  # noqa: N818 - public name
+    """A rule that fails validation. ``rule`` is its id, or its position if it has no id."""
 
     def __init__(self, rule: str, field: str, value: object, allowed: str) -> None:
         self.rule = rule
@@ -60,21 +39,24 @@ class InvalidRule(InputError):  # noqa: N818 - the name says what it is
 
     @classmethod
     def of(cls, rule: str, error: InputError) -> InvalidRule:
-        """Return ``error`` as one of the rule ``rule``."""
+        """Wrap an input error so that its message names the rule."""
         made = cls(rule, error.field, None, error.allowed)
         made.value = error.value
         made.args = (f"rule {rule}: {error}",)
         return made
 
 
-class RuleFailure(CanopsisError):  # noqa: N818 - the name says what it is
-    """A rule could not do on an event what it says."""
+class RuleFailure(CanopsisError):  # noqa: N818 - public name
+    """A rule's action failed on an event. The rule's settings decide what happens to the event."""
 
 
 class DeliveryError(CanopsisError):
-    """A notification was not delivered. ``again``: whether trying again makes sense, not before ``after`` seconds.
+    """A notification could not be delivered.
 
-    ``reached`` are those of several receivers who have it: the next attempt is for the others.
+    Attributes:
+        again: Whether a retry could succeed.
+        after: The minimum seconds to wait before retrying.
+        reached: The recipients who did receive it, and whom a retry skips.
     """
 
     def __init__(self, reason: str, *, again: bool, after: float = 0.0, reached: Sequence[str] = ()) -> None:
@@ -85,7 +67,7 @@ class DeliveryError(CanopsisError):
 
 
 class HttpError(CanopsisError):
-    """An outgoing request got no response. If it was ``sent``, the server may have acted. ``tls``: TLS failed."""
+    """An outgoing HTTP request got no response. If ``sent`` is true, the server may still have processed it."""
 
     def __init__(self, reason: str, *, sent: bool, tls: bool = False) -> None:
         self.sent = sent
@@ -94,25 +76,25 @@ class HttpError(CanopsisError):
 
 
 class ConfigError(CanopsisError):
-    """A configuration file is wrong; the text names file, section and key."""
+    """A configuration file is invalid. The message names the file, section and key."""
 
 
 class TransportError(CanopsisError):
-    """The broker did not take or give a message; the caller tries again."""
+    """Publishing to or consuming from the message broker failed. The caller should retry."""
 
 
 class StoreError(CanopsisError):
-    """The database did not answer in time; the caller tries again."""
+    """The database did not respond in time. The caller should retry."""
 
 
-class Fenced(StoreError):  # noqa: N818 - the name says what it is
-    """A guarded write is refused: another instance holds the partition now, or what is written is not known."""
+class Fenced(StoreError):  # noqa: N818 - public name
+    """A database write was rejected because another instance now owns the partition, or its outcome is unknown."""
 
 
 class LoginServerError(CanopsisError):
-    """A login server does not answer, or not so that it is of use; the text says why, and holds no secret.
+    """An authentication server is unreachable or sent an unusable response. The message contains no secrets.
 
-    ``cure`` is what to set there, empty where it may help to wait. Who logs in reads it too.
+    ``cure`` suggests a configuration fix, and is shown to the user too. It is empty if a retry may help.
     """
 
     def __init__(self, text: str, cure: str = "") -> None:
@@ -121,7 +103,7 @@ class LoginServerError(CanopsisError):
 
 
 class RequestError(CanopsisError):
-    """An HTTP request is refused; ``status`` is the answer's, ``members`` and ``headers`` are added to it."""
+    """An API request is rejected with an HTTP status. ``members`` are extra fields for the response body."""
 
     def __init__(
         self,
@@ -138,19 +120,19 @@ class RequestError(CanopsisError):
 
 
 class SiteError(CanopsisError):
-    """A command cannot be done; the text says what, why and what to do next."""
+    """An operator's command failed. The message explains what happened and what to do next."""
 
 
 class KeyRejectedError(SiteError):
-    """The API does not accept the key that the command uses."""
+    """The API rejected the command's API key, which is set in ``etc/client.conf``."""
 
 
 class SiteAwayError(SiteError):
-    """The API does not answer, or cannot do it now; the same request may succeed later."""
+    """The API is unreachable or temporarily unavailable. The same request may succeed later."""
 
 
-class _Brief(reprlib.Repr):
-    """A repr that no value can break: nesting, length and the digits of integers are bounded."""
+class _BoundedRepr(reprlib.Repr):
+    """A ``repr`` that is safe for any value, because it limits nesting, length and the size of integers."""
 
     def __init__(self, limit: int) -> None:
         super().__init__()
@@ -158,18 +140,18 @@ class _Brief(reprlib.Repr):
         self.maxstring = self.maxother = limit
 
     def repr_int(self, x: int, level: int) -> str:
-        """Return the digits of ``x``, or how large it is where Python refuses to write them out."""
+        """Describe a huge integer by its bit length, because Python may raise an error when printing it."""
         return super().repr_int(x, level) if x.bit_length() < 1024 else f"an integer of {x.bit_length()} bits"
 
 
 def shorten(value: object, limit: int = 80) -> str:
-    """Return ``repr(value)`` cut to ``limit`` characters, fit for an error text."""
-    text = _Brief(limit).repr(value)
+    """Return ``repr(value)``, truncated to ``limit`` characters for an error message."""
+    text = _BoundedRepr(limit).repr(value)
     return text if len(text) <= limit else text[: limit - 1] + "…"
 
 
 def bounded(text: str, limit: int = 500) -> str:
-    """Return ``text``; of a long one the beginning and the end, ``limit`` characters in all."""
+    """Shorten a text to ``limit`` characters by cutting out its middle."""
     if len(text) <= limit:
         return text
     end = limit // 3
@@ -178,5 +160,5 @@ def bounded(text: str, limit: int = 500) -> str:
 
 
 def reason_of(error: BaseException) -> str:
-    """Return what kind of error it is, and why, in at most 500 characters."""
+    """Return an exception's type and message, in at most 500 characters."""
     return bounded(f"{type(error).__name__}: {error}")

@@ -24,30 +24,30 @@ _FAILURES = (
     OSError,
     CanopsisError,
 )
-"""What the import of a package that is wrong, or wrongly installed, raises."""
+"""The exceptions that importing a faulty or badly installed package can raise."""
 
 
 @dataclass(slots=True)
 class Found(Generic[T]):
-    """Things by name; ``broken`` are those that cannot be loaded, with the reason."""
+    """The loaded extensions by name, and the error message for each extension that failed to load."""
 
     things: dict[str, T] = field(default_factory=dict)
     broken: dict[str, str] = field(default_factory=dict)
 
 
 def in_package(package: str, attribute: str, kind: type[T]) -> Iterator[T]:
-    """Yield the ``attribute`` of each module in and below ``package`` that has one of this ``kind``, in order."""
+    """Import every module under a package, and yield its ``attribute`` if that is an instance of ``kind``."""
     for found in pkgutil.walk_packages(importlib.import_module(package).__path__, f"{package}."):
-        thing = getattr(importlib.import_module(found.name), attribute, None)
-        if isinstance(thing, kind):
-            yield thing
+        extension = getattr(importlib.import_module(found.name), attribute, None)
+        if isinstance(extension, kind):
+            yield extension
 
 
 def of_site(group: str, kind: type[T], taken: dict[str, T], name: str) -> Found[T]:
-    """Return what installed packages give under ``group``, beside those ``taken`` by our own.
+    """Load the extensions in an entry point group, and return them together with the built-in ones (``taken``).
 
-    An entry point has the name of its thing, which is the thing's attribute ``name``. A package that cannot be loaded
-    takes nothing else with it.
+    An entry point's name must equal the attribute of its object that ``name`` specifies. A package that fails to load
+    does not affect the others.
     """
     found: Found[T] = Found(dict(taken))
     for point in sorted(entry_points(group=group), key=lambda point: (point.name, point.value)):
@@ -57,15 +57,15 @@ def of_site(group: str, kind: type[T], taken: dict[str, T], name: str) -> Found[
             found.broken[f"{point.name} ({where})"] = f"the name is already taken{of_ours}"
             continue
         try:
-            thing = point.load()
+            extension = point.load()
         except _FAILURES as error:
             found.broken[point.name] = f"{where}: {reason_of(error)}"
             continue
-        if not isinstance(thing, kind):
-            found.broken[point.name] = f"{where} is a {type(thing).__name__}, not a {kind.__name__}"
-        elif getattr(thing, name) != point.name:
-            own = getattr(thing, name)
+        if not isinstance(extension, kind):
+            found.broken[point.name] = f"{where} is a {type(extension).__name__}, not a {kind.__name__}"
+        elif getattr(extension, name) != point.name:
+            own = getattr(extension, name)
             found.broken[point.name] = f"{where} is called {own}: its entry point needs that name, not {point.name}"
         else:
-            found.things[point.name] = thing
+            found.things[point.name] = extension
     return found

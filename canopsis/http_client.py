@@ -34,7 +34,7 @@ logging.getLogger("urllib3").setLevel(logging.ERROR)
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """A response of any status.
+    """An HTTP response, with any status code.
 
     Attributes:
         retry_after: The seconds that the server asks us to wait, or None.
@@ -51,7 +51,7 @@ class Response:
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """How to send requests. Times are in seconds.
+    """An HTTP client and its settings. Times are in seconds.
 
     Attributes:
         timeout: The limit for connecting, and then again for the complete exchange.
@@ -76,7 +76,7 @@ class Client:
     def request(
         self, method: str, url: str, body: bytes | None = None, headers: Mapping[str, str] | None = None
     ) -> Response:
-        """Return the response. Of headers that differ only in case, the last is sent. Raises HttpError."""
+        """Send a request and return the response. Raises HttpError. Of duplicate headers, the last is sent."""
         parts = urlsplit(url)
         target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
         given = [("User-Agent", f"canopsis/{__version__}"), *(headers or {}).items()]
@@ -165,7 +165,6 @@ class Client:
 
     @contextmanager
     def _http_errors(self, url: str, timeout: float, *, sent: bool) -> Iterator[None]:
-        """Turn the errors of sockets, TLS and HTTP into HttpError."""
         try:
             yield
         except TimeoutError:
@@ -178,7 +177,7 @@ class Client:
             raise HttpError(f"HTTP protocol error: {type(error).__name__}{self._route(url)}", sent=sent) from None
 
     def _route(self, url: str) -> str:
-        """Return the end of an error message: the proxy, if one is involved."""
+        """Return a suffix for error messages that names the proxy, if the URL uses one."""
         return f" (through the proxy {host_of(self.proxy.url)})" if self.proxy.applies_to(url) else ""
 
 

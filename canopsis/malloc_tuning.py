@@ -1,26 +1,26 @@
-"""Returns the memory of large messages and requests to the operating system.
+"""Tunes glibc's malloc so that the memory of large messages and requests returns to the operating system.
 
-glibc has a heap for each of many threads, and after the first large block that is freed it puts large blocks
-there too, up to 32 MiB: each then keeps the size of the largest that it ever had, and what stands behind.
+By default glibc uses many per-thread heaps, and after the first large block is freed it allocates blocks of up to 32
+MiB there too. Each heap then stays at its peak size.
 """
 
 from __future__ import annotations
 
 import ctypes
 
-LARGE = 256 << 10
-"""Bytes from which a block has pages of its own, which go when it is freed."""
+MMAP_THRESHOLD_BYTES = 256 << 10
+"""Blocks of at least this many bytes are allocated with mmap, so freeing them releases the memory."""
 
-HEAPS = 2
+MAX_ARENAS = 2
 
 _MMAP_THRESHOLD, _ARENA_MAX = -3, -8
-"""``mallopt``'s names of both, from ``malloc.h``."""
+"""The ``mallopt`` parameter numbers, from ``malloc.h``."""
 
 
 def give_back() -> bool:
-    """Have this process give large blocks back; before it has threads. False where the C library cannot be told."""
+    """Tune malloc to release large blocks. Call this before starting threads. Return False if it is unsupported."""
     try:
         mallopt = ctypes.CDLL(None).mallopt
     except (OSError, AttributeError):
         return False
-    return bool(mallopt(_MMAP_THRESHOLD, LARGE)) and bool(mallopt(_ARENA_MAX, HEAPS))
+    return bool(mallopt(_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES)) and bool(mallopt(_ARENA_MAX, MAX_ARENAS))

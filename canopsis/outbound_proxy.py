@@ -16,7 +16,7 @@ from urllib.parse import quote, urlsplit
 from canopsis.settings import setting
 
 LOOPBACK = ("localhost", "127.0.0.0/8", "::1")
-"""Never proxied: for the proxy, these would mean its own host."""
+"""Loopback addresses are never proxied, because the proxy would connect to its own host."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,14 +32,12 @@ class ProxySettings:
     ] = ()
 
     def applies_to(self, url: str) -> bool:
-        """Return whether a request for ``url`` goes through the proxy."""
         if not self.url:
             return False
         host = (urlsplit(url).hostname or "").removesuffix(".")
         return not any(_covers(entry, host) for entry in (*LOOPBACK, *self.no_proxy))
 
     def login_headers(self) -> dict[str, str]:
-        """Return the headers that are meant for the proxy alone."""
         if not self.user:
             return {}
         credentials = b64encode(f"{self.user}:{self.password}".encode()).decode()

@@ -20,18 +20,20 @@ def setting(
     required: bool = False,
     secret: bool = False,
 ) -> Meta:
-    """Return the meaning of a field and how a file gives it.
+    """Return the metadata that declares a configuration setting. A setting without a default is always required.
 
-    ``kind`` names a function of ``ops.configuration.value_types``, which gets ``arguments``; without it the field's
-    type decides. ``section`` is for a class that spans several sections, ``key`` for a different name in the file.
-    A file must give a field that has no default, or is ``required``.
+    Args:
+        kind: The name of a parser in ``ops.configuration.value_types``. By default the field's type decides.
+        arguments: Passed to that parser.
+        section: The section in the file, for a class that spans several.
+        key: The name in the file, if it differs from the field name.
     """
     place = {"section": section, "key": key, "required": required}
     return Meta(description=doc, extra={"kind": kind, "arguments": arguments, "secret": secret, **place})
 
 
 def time_limit(doc: str) -> Meta:
-    """Return the meaning of a timeout in seconds."""
+    """Declare a timeout setting, from 0.1 to 600 seconds."""
     return setting(doc, "duration", 0.1, 600)
 
 

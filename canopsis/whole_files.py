@@ -1,4 +1,4 @@
-"""Files that are whole, or as they were, after a power cut."""
+"""Atomic file writes: after a power cut, a file has either its old or its new content."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from pathlib import Path
 
 
 def write_whole(path: Path, content: bytes) -> None:
-    """Put ``content`` in the place of ``path``, readable by its owner only. Raises OSError."""
+    """Atomically replace a file's content, and make it readable only by its owner. Raises OSError."""
     handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     try:
         with os.fdopen(handle, "wb") as file:
             if os.geteuid() == 0 and path.exists():
-                # Root deploys a local site whose user reads the file.
+                # Keep the owner: root may deploy a local site whose own user must read the file.
                 os.fchown(handle, path.stat().st_uid, path.stat().st_gid)
             file.write(content)
             file.flush()
@@ -26,7 +26,7 @@ def write_whole(path: Path, content: bytes) -> None:
 
 
 def sync_folder(folder: Path) -> None:
-    """Have the names in ``folder`` on the disk. Raises OSError."""
+    """Flush a directory's entries to disk with fsync. Raises OSError."""
     descriptor = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(descriptor)

@@ -16,11 +16,11 @@ import msgspec
 PATH = "/ack"
 
 LIFETIME = 24 * 3600.0
-"""Seconds for which a link works after its message was sent."""
+"""Seconds for which an acknowledgement link works after its message was sent."""
 
 _ID_LENGTH = 10
 _SIGNATURE_LENGTH = 16
-"""Letters and digits, which is about 95 bits."""
+"""The number of letters and digits in a signature, which gives about 95 bits."""
 
 _TOKEN = re.compile(rf"[\w-]{{{_ID_LENGTH + _SIGNATURE_LENGTH}}}", re.ASCII)
 _SLASH = r"(?:\\*/|%(?:25)*2[fF])"
@@ -29,14 +29,14 @@ _TOKEN_IN_URL = re.compile(rf"({_SLASH}ack{_SLASH})[\w-]{{{_ID_LENGTH + 1},}}", 
 
 
 class LinkUse(msgspec.Struct, frozen=True):
-    """Who used a link, and whether to ``ack`` or to ``snooze``."""
+    """Records who used an acknowledgement link, and for which action (``ack`` or ``snooze``)."""
 
     author: str
     action: str
 
 
 class AckLink(msgspec.Struct, frozen=True, kw_only=True):
-    """The stored part of a link.
+    """The database record of an acknowledgement link.
 
     Attributes:
         id: The first part of the token. It is no secret.
@@ -57,30 +57,28 @@ class AckLink(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def derive_link_id(message_id: str, destination: str) -> str:
-    """Return the id of a message's link. It is stable, so every delivery attempt carries the same link."""
+    """Return the id of a message's acknowledgement link. It is stable, so every retry carries the same link."""
     digest = hashlib.sha256(msgspec.json.encode([message_id, destination])).digest()
     return _encode(digest)[:_ID_LENGTH]
 
 
 def sign_link(link: AckLink, key: bytes) -> str:
-    """Return the token of a link."""
     # The expiry is not signed, because each delivery attempt moves it.
     claims = msgspec.json.encode([link.id, link.alarm_id, link.destination, link.contact])
     return link.id + _encode(hmac.digest(key, claims, "sha256"))[:_SIGNATURE_LENGTH]
 
 
 def parse_link_id(token: str) -> str | None:
-    """Return the id in a token, or None if the token is malformed."""
+    """Return the id in an acknowledgement link's token, or None if the token is malformed."""
     return token[:_ID_LENGTH] if _TOKEN.fullmatch(token) else None
 
 
 def verify_token(token: str, link: AckLink, key: bytes) -> bool:
-    """Return whether ``token`` is the token of ``link``."""
     return hmac.compare_digest(token.encode(), sign_link(link, key).encode())
 
 
 def mask_tokens(text: str, mask: str) -> str:
-    """Return ``text`` with ``mask`` in place of the token of each link, also in JSON and in percent-encoding."""
+    """Replace the token of each acknowledgement link in a text with ``mask``, even in JSON or percent-encoding."""
     return _TOKEN_IN_URL.sub(rf"\1{mask}", text)
 
 

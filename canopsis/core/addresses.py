@@ -1,4 +1,4 @@
-"""Checks that an address is safe for secrets: encrypted, or on this host."""
+"""Checks whether secrets can safely be sent to a URL."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ ENCRYPTED = ("https", "ldaps")
 
 
 def is_this_host(host: str) -> bool:
-    """Tell whether a name or an address is of this host itself: what is sent there travels nowhere."""
     try:
         return host == "localhost" or ip_address(host).is_loopback
     except ValueError:
@@ -17,6 +16,6 @@ def is_this_host(host: str) -> bool:
 
 
 def keeps_secrets(url: str) -> bool:
-    """Tell whether nobody on the way can read what is sent to a URL. Raises ValueError for one that is none."""
+    """Return whether a URL is encrypted or local, so that secrets can be sent to it. Raises ValueError if invalid."""
     parts = urlsplit(url)
     return parts.scheme in ENCRYPTED or is_this_host(parts.hostname or "")

@@ -18,13 +18,13 @@ from math import inf
 from canopsis.errors import CanopsisError, InputError
 
 MAX_STEPS = 10_000_000
-"""The budget of one request. Importing a calendar of 10,000 weekly series takes about two thirds of it."""
+"""The work limit of one API request. Importing a calendar of 10,000 weekly series uses about two thirds of it."""
 
 _REMEDY = "fewer events or rules at once, simpler recurrence rules, or a shorter time range"
 
 
 class _BudgetExhaustedError(CanopsisError):
-    """Stops the whole request. An InputError would be caught as the fault of one item, and the loop would go on."""
+    """Aborts a request that exceeds its work limit. It is no InputError, which per-item handlers would catch."""
 
 
 @dataclass(slots=True)
@@ -36,7 +36,7 @@ _current: ContextVar[_Budget | None] = ContextVar("budget", default=None)
 
 
 def spend(steps: int) -> None:
-    """Count work against the current budget, if there is one."""
+    """Count steps against the current request's work limit, if there is one."""
     budget = _current.get()
     if budget is not None:
         budget.steps_left -= steps
@@ -46,7 +46,7 @@ def spend(steps: int) -> None:
 
 @contextmanager
 def limited(steps: float = MAX_STEPS) -> Iterator[None]:
-    """Run a block with a budget of its own. Raises InputError as soon as the block exceeds it."""
+    """Run a block with its own work limit. Raises InputError as soon as the block exceeds it."""
     token = _current.set(_Budget(steps))
     try:
         yield
@@ -59,6 +59,6 @@ def limited(steps: float = MAX_STEPS) -> Iterator[None]:
 
 @contextmanager
 def unlimited() -> Iterator[None]:
-    """Run a block that must not stop half way, and whose input has already been accepted."""
+    """Run a block without a work limit, for input that is already accepted and must be processed completely."""
     with limited(inf):
         yield

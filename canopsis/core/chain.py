@@ -1,7 +1,7 @@
-"""Validates a chain of engines, for the application and for the Ansible roles.
+"""Validates the configured chain of engines, for the application and for the Ansible roles.
 
-Nothing but the standard library: ``plugins/module_utils/canopsis_core_chain.py`` is a link to this file, so that
-preflight refuses on the controller what an engine process would refuse on its host.
+Use only the standard library here. ``plugins/module_utils/canopsis_core_chain.py`` links to this file, so that the
+preflight check on the controller rejects the same chains as an engine process would.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from difflib import get_close_matches
 from graphlib import CycleError, TopologicalSorter
 
 WORKER = "worker"
-"""The process of an engine that names none."""
+"""The process in which an engine runs by default."""
 
-_CLOSE = 0.6
+_MIN_SIMILARITY = 0.6
 
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """One engine of the chain as configured: who gets what it lets through, where it runs, how often on each host."""
+    """One engine's settings in the chain: the engines that follow it, its process and its instances per host."""
 
     name: str
     next: tuple[str, ...] = ()
@@ -30,7 +30,7 @@ class Link:
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """One thing that is wrong: at which ``engine`` and key (both may be empty), what was found, what is needed."""
+    """An error in the engine chain: the engine and setting (either may be empty), what was found and what is needed."""
 
     engine: str
     key: str
@@ -42,24 +42,24 @@ class Fault:
         return f"{where}{where and ': '}{self.text()}"
 
     def text(self) -> str:
-        """Return the fault without its place."""
+        """Return the error message without the engine and setting."""
         return f"{self.found}; needed: {self.needed}"
 
 
 def faults(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str] | None = None) -> list[Fault]:
-    """Return everything that is wrong with ``chain``.
+    """Validate a chain of engines and return all errors.
 
-    ``known`` are the engines there are; ``broken`` those that cannot be loaded, with the reason.
+    ``known`` lists the installed engines. ``broken`` maps those that failed to load to the reason.
     """
     if not chain:
         return [Fault("", "", "there is no engine to process events", "at least one")]
-    return [*_names(chain, known, broken or {}), *_missing(chain), *_circles(chain), *_unequal(chain)]
+    return [*_names(chain, known, broken or {}), *_missing(chain), *_cycles(chain), *_instance_mismatches(chain)]
 
 
 def nearest(name: str, known: Iterable[str]) -> str:
-    """Return the name that is near to ``name``, else all there are."""
+    """Return a suggestion for a misspelt name: the closest known name, or else a list of all of them."""
     names = sorted(known)
-    return next(iter(get_close_matches(name, names, 1, _CLOSE)), "one of " + ", ".join(names))
+    return next(iter(get_close_matches(name, names, 1, _MIN_SIMILARITY)), "one of " + ", ".join(names))
 
 
 def _names(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str]) -> Iterator[Fault]:
@@ -81,15 +81,15 @@ def _missing(chain: Sequence[Link]) -> Iterator[Fault]:
                 yield Fault(link.name, "next", found, nearest(target, names))
 
 
-def _circles(chain: Sequence[Link]) -> Iterator[Fault]:
+def _cycles(chain: Sequence[Link]) -> Iterator[Fault]:
     try:
         TopologicalSorter({link.name: link.next for link in chain}).prepare()
     except CycleError as error:
-        circle = list(reversed(error.args[1]))
-        yield Fault(circle[0], "next", f"events go in a circle: {' -> '.join(circle)}", "an end")
+        cycle = list(reversed(error.args[1]))
+        yield Fault(cycle[0], "next", f"events go in a circle: {' -> '.join(cycle)}", "an end")
 
 
-def _unequal(chain: Sequence[Link]) -> Iterator[Fault]:
+def _instance_mismatches(chain: Sequence[Link]) -> Iterator[Fault]:
     counts: dict[str, set[int]] = {}
     for link in chain:
         own = counts.setdefault(link.process, {link.instances})

@@ -8,45 +8,42 @@ from datetime import UTC, datetime
 from typing import Any, Literal
 
 Severity = Literal["warning", "starting", "degraded", "down"]
-"""``down``: no event is accepted, or none is worked off. ``starting``: time alone is needed.
-``warning``: somebody has something to correct, but the site is well.
-"""
+"""``down``: events are not accepted or not processed. ``starting``: temporary. ``warning``: the site is healthy."""
 
-SILENT_AFTER = 10.0
-"""Seconds without a word after which the other instances, and so we, take an instance for dead."""
+HEARTBEAT_TIMEOUT = 10.0
+"""Seconds without a heartbeat after which an engine instance counts as dead."""
 
 STARTING_FOR = 30.0
-"""Seconds that a process may need until it reads its queues."""
+"""Seconds that a starting process may take before it consumes its queues."""
 
 RESTARTS, RESTARTS_WITHIN = 3, 300.0
-"""A process that starts so often within so many seconds, with no orderly end between, keeps dying."""
+"""A process is in a crash loop if it starts this often within this many seconds, without a clean shutdown."""
 
 UNREAD_FOR = 20.0
-"""RabbitMQ says of a queue whose leader is busy that it is empty and unread: once or twice is no proof."""
+"""Seconds that an empty queue may lack consumers. RabbitMQ briefly reports that when the queue's leader is busy."""
 
 BACKLOG, BACKLOG_FOR = 1000, 60.0
-"""So many messages that have not become fewer for so many seconds are a backlog."""
+"""A queue has a backlog if it holds this many messages and has not shrunk for this many seconds."""
 
 BEHIND = 2.0
-"""Seconds that events wait before large posts and upkeep give way. Messages tell their time to the second."""
+"""Seconds of event lag at which bulk posts and housekeeping pause. Message timestamps are in whole seconds."""
 
-WAITED = 30.0
-"""Seconds that an event may wait: a message holds one event or thousands, so the length of a queue tells little."""
+MAX_EVENT_LAG = 30.0
+"""Maximum healthy event lag, in seconds. Queue length is a poor measure: one message can hold thousands of events."""
 
-LETTERS, LETTERS_WITHIN = 10, 300.0
-"""So many dead letters within so many seconds are no accident."""
+DEAD_LETTER_THRESHOLD, LETTERS_WITHIN = 10, 300.0
+"""This many dead letters within this many seconds are reported as a problem."""
 
 SEVERITIES: Sequence[Severity] = ("down", "degraded", "starting", "warning")
-"""The worst first."""
 
 NAMED_RULES = 20
-"""Unusable rules of one kind that are named; their list shows all."""
+"""Maximum number of unusable rules of one kind that the health report names."""
 
 NAMED_SOURCES = 20
-"""Silent sources that each get a line of their own."""
+"""Maximum number of silent sources that the health report lists individually."""
 
 MAX_UNNOTIFIED_FINDINGS = 20
-"""Combinations of a rule and a reason that each get a line of their own."""
+"""Maximum number of "nobody notified" findings (by rule and reason) that the health report lists individually."""
 
 _RUNNING = "running"
 
@@ -64,7 +61,7 @@ _UNNOTIFIED_REASONS = {
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One thing that is wrong: how bad, where, what, and what to do about it."""
+    """A health problem of the site: its severity, location, description and suggested remedy."""
 
     severity: Severity
     where: str
@@ -73,19 +70,21 @@ class Problem:
 
     @property
     def is_fault(self) -> bool:
-        """Whether the site is not well because of it."""
         return self.severity != "warning"
 
     def text(self) -> str:
-        """Return it as one line."""
         return f"{self.where}: {self.what}" + (f"; {self.todo}" if self.todo else "")
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """A server of the site. ``error``: why it does not answer; ``blocked``: why the broker takes no messages;
-    ``missing``: exchanges that the broker shall have and has not; ``away``: those of its hosts that do not answer,
-    with the reason.
+    """The status of a service that the site depends on, such as MongoDB or RabbitMQ.
+
+    Attributes:
+        error: Why it is unreachable.
+        blocked: Why the broker accepts no messages.
+        missing: The required exchanges that the broker lacks.
+        away: Its unreachable hosts, each with the reason.
     """
 
     name: str
@@ -99,7 +98,7 @@ class Server:
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """An engine process that the chain has. ``partitions`` is how many its instances share, 0 for none."""
+    """A configured engine process, with its queues and the number of partitions that its instances share (or 0)."""
 
     name: str
     queues: tuple[str, ...] = ()
@@ -108,8 +107,9 @@ class Process:
 
 @dataclass(frozen=True, slots=True)
 class Queue:
-    """A queue. ``messages`` is None when there is no such queue; ``unread_for`` and ``standing_for`` say for how
-    many seconds it was seen without a reader, and not becoming shorter.
+    """The status of a RabbitMQ queue. ``messages`` is None if the queue does not exist.
+
+    ``unread_for`` is the seconds without a consumer, and ``standing_for`` the seconds without shrinking.
     """
 
     name: str
@@ -121,9 +121,14 @@ class Queue:
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """A running copy of a process that has not said goodbye. ``age`` is seconds since its last word, ``starts``
-    are seconds since each of its starts, ``error`` is what ended it the last time, ``beats`` is why those of its
-    engines' beats fail that do, ``waited`` for how many seconds the events that it handles now were on their way.
+    """The last reported status of an engine process instance that has not shut down cleanly.
+
+    Attributes:
+        age: Seconds since its last heartbeat.
+        starts: Seconds since each of its starts.
+        error: The error that last terminated it.
+        beats: The errors of its failing periodic tasks, by engine.
+        waited: The lag of the events that it is processing, in seconds.
     """
 
     id: str
@@ -140,28 +145,27 @@ class Instance:
 
     @property
     def alive(self) -> bool:
-        """Whether the others count on it."""
-        return not self.ended and self.age <= SILENT_AFTER
+        """Whether the instance has not ended and has sent a heartbeat recently."""
+        return not self.ended and self.age <= HEARTBEAT_TIMEOUT
 
     @property
     def running(self) -> bool:
-        """Whether it works."""
         return self.alive and self.state == _RUNNING
 
     @property
     def young(self) -> bool:
-        """Whether it may still be starting."""
+        """Whether the instance started so recently that it may not be ready yet."""
         return self.alive and min(self.starts, default=STARTING_FOR) < STARTING_FOR
 
     @property
     def restarts(self) -> int:
-        """How often it started lately without an orderly end before."""
+        """The number of recent starts that no clean shutdown preceded."""
         return sum(start <= RESTARTS_WITHIN for start in self.starts)
 
 
 @dataclass(frozen=True, slots=True)
 class Letters:
-    """Dead letters of the last ``LETTERS_WITHIN`` seconds, and the reason of the newest."""
+    """The number of recent dead letters, and the reason for the newest one."""
 
     count: int = 0
     reason: str = ""
@@ -169,7 +173,7 @@ class Letters:
 
 @dataclass(frozen=True, slots=True, order=True)
 class UnusableRule:
-    """An enabled rule that this release cannot use. The reason quotes it, so only readers of rules get that."""
+    """An enabled rule that this release cannot use. The reason is omitted, because it may quote the rule's content."""
 
     kind: str
     id: str
@@ -185,7 +189,6 @@ class SilentSource:
 
     @property
     def name(self) -> str:
-        """The source as people write it."""
         return f"{self.connector}/{self.connector_name}"
 
 
@@ -200,10 +203,9 @@ class UnnotifiedAlarms:
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What is known of a site. ``instances`` and ``queues`` are None when nobody could be asked.
+    """The status data from which a site's health is computed. Data that could not be fetched is None.
 
-    ``schema`` is the version of the database and the one this release needs. ``logins`` are the servers that know who
-    somebody is.
+    ``schema`` holds the database's schema version and the required one. ``logins`` are the authentication servers.
     """
 
     servers: Sequence[Server] = ()
@@ -218,12 +220,11 @@ class Facts:
     unnotified: Sequence[UnnotifiedAlarms] = ()
 
     def of_process(self, name: str) -> list[Instance]:
-        """Return the instances of a process."""
         return [each for each in self.instances or () if each.process == name]
 
 
 def processes(documents: Mapping[str, Any]) -> tuple[Process, ...]:
-    """Return the processes of a chain that is kept as ``{name: {"queues": […], "partitions": N}}``."""
+    """Parse the stored engine processes, which have the form ``{name: {"queues": […], "partitions": N}}``."""
     return tuple(
         Process(name, tuple(found.get("queues", ())), int(found.get("partitions", 0)))
         for name, found in documents.items()
@@ -231,21 +232,20 @@ def processes(documents: Mapping[str, Any]) -> tuple[Process, ...]:
 
 
 def problems(facts: Facts) -> tuple[Problem, ...]:
-    """Return everything that is wrong, the worst first."""
     found = [*_of_servers(facts.servers), *_of_schema(*facts.schema), *_of_logins(facts.logins)]
     if facts.instances is not None:
         found += [*_of_processes(facts), *_of_hosts(facts.instances)]
     if facts.queues is not None:
         found += _of_queues(facts)
-    found += [*_of_letters(facts.letters), *_of_unnotified(facts.unnotified)]
+    found += [*_of_dead_letters(facts.letters), *_of_unnotified(facts.unnotified)]
     found += [*_of_sources(facts.silent), *_of_rules(facts.unusable)]
     return tuple(sorted(found, key=lambda problem: SEVERITIES.index(problem.severity)))
 
 
 def refusals(servers: Sequence[Server], entry: Queue | None, idle_for: float, grace: float) -> list[str]:
-    """Return why a web server is not ready, in words that anybody may read; nothing when it is.
+    """Return the reasons why a web server is not ready, or an empty list. They are safe to show without a login.
 
-    ``entry`` is the queue that new events come to (None: not known), ``idle_for`` how many seconds nobody has read it.
+    ``entry`` is the queue of incoming events (None if unknown), and ``idle_for`` its seconds without a consumer.
     """
     found = [f"{server.name} away" for server in servers if server.error]
     found += [f"{server.name} takes no messages" for server in servers if server.blocked and not server.error]
@@ -258,7 +258,7 @@ def refusals(servers: Sequence[Server], entry: Queue | None, idle_for: float, gr
 
 
 def is_unread(queue: Queue) -> bool:
-    """Whether nobody reads a queue. An empty one may only seem so: then it takes a while to be sure."""
+    """Return whether a queue has no consumer. An empty queue counts only after a delay, to avoid false reports."""
     return queue.consumers == 0 and (bool(queue.messages) or queue.unread_for > UNREAD_FOR)
 
 
@@ -278,7 +278,7 @@ def login_remedy(server: str, accounts: Sequence[str]) -> str:
 
 
 def worst(found: Sequence[Problem]) -> str:
-    """Return the state of a site in one word: well, starting, degraded, down."""
+    """Return the overall health of a site: "well", "starting", "degraded" or "down"."""
     return min((each.severity for each in found if each.is_fault), key=SEVERITIES.index, default="well")
 
 
@@ -313,25 +313,25 @@ def _of_logins(servers: Sequence[Server]) -> Iterator[Problem]:
             yield Problem("degraded", where, f"{host} does not answer, others do: {why}", todo)
 
 
-def _of_schema(there: int, needed: int) -> Iterator[Problem]:
-    if there < needed:
-        what = f"has version {there}, this release needs {needed}: engines wait"
+def _of_schema(current: int, needed: int) -> Iterator[Problem]:
+    if current < needed:
+        what = f"has version {current}, this release needs {needed}: engines wait"
         yield Problem("down", "the database", what, "do: canopsis migrate")
-    elif there > needed:
-        what = f"has version {there}, the web server's release knows {needed}"
+    elif current > needed:
+        what = f"has version {current}, the web server's release knows {needed}"
         yield Problem("degraded", "the database", what, "install the newer release on every host")
 
 
 def _of_processes(facts: Facts) -> Iterator[Problem]:
     names = [process.name for process in facts.chain]
     for process in facts.chain:
-        living = [each for each in facts.of_process(process.name) if each.alive]
-        if not living:
+        alive = [each for each in facts.of_process(process.name) if each.alive]
+        if not alive:
             todo = "see: service amqp2engines status, and var/log/engines/"
             yield Problem("down", f"process {process.name}", "no instance is running", todo)
             continue
         if process.partitions:
-            yield from _of_partitions(process, living)
+            yield from _of_partitions(process, alive)
     if not facts.chain and not any(each.alive for each in facts.instances or ()):
         yield Problem("down", "engines", "no engine process is running", "see: service amqp2engines status")
     others = {each.process for each in facts.instances or ()} - set(names)
@@ -339,13 +339,13 @@ def _of_processes(facts: Facts) -> Iterator[Problem]:
         yield from _of_instances(facts.of_process(name))
 
 
-def _of_partitions(process: Process, living: Sequence[Instance]) -> Iterator[Problem]:
-    free = sorted(set(range(process.partitions)).difference(*(each.partitions for each in living)))
+def _of_partitions(process: Process, alive: Sequence[Instance]) -> Iterator[Problem]:
+    free = sorted(set(range(process.partitions)).difference(*(each.partitions for each in alive)))
     if not free:
         return
     numbers = ", ".join(map(str, free))
     severity: Severity = "down" if len(free) == process.partitions else "degraded"
-    if any(each.young for each in living):
+    if any(each.young for each in alive):
         yield Problem("starting", f"process {process.name}", f"no process works on partitions {numbers} yet")
         return
     todo = "see: service amqp2engines status, and var/log/engines/"
@@ -370,7 +370,7 @@ def _of_instances(instances: Sequence[Instance]) -> Iterator[Problem]:
         elif each.alive and each.state != _RUNNING:
             severity: Severity = "starting" if each.young else bad
             yield Problem(severity, where, each.state, "" if severity == "starting" else log)
-        if each.running and each.waited > WAITED:
+        if each.running and each.waited > MAX_EVENT_LAG:
             what = f"the events that it handles now have waited {each.waited:.0f} s"
             yield Problem(
                 "degraded", where, what, "add instances or hosts for its engines, or send fewer events at once"
@@ -411,8 +411,8 @@ def _of_queues(facts: Facts) -> Iterator[Problem]:
             yield Problem("degraded", f"queue {queue.name}", what, todo)
 
 
-def _of_letters(letters: Letters) -> Iterator[Problem]:
-    if letters.count >= LETTERS:
+def _of_dead_letters(letters: Letters) -> Iterator[Problem]:
+    if letters.count >= DEAD_LETTER_THRESHOLD:
         what = f"{letters.count} in {LETTERS_WITHIN / 60:.0f} minutes, the newest: {letters.reason}"
         yield Problem("degraded", "dead letters", what, "see: canopsis dead-letters list")
 

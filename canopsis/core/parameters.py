@@ -1,6 +1,6 @@
-"""Types of query parameters, for ``Annotated`` in the struct of a query.
+"""Types of API query parameters, used with ``Annotated`` in a query struct.
 
-One declaration reads the text of a request, says what is allowed, and is the schema in the OpenAPI document.
+One declaration provides the parser, the description of allowed values and the OpenAPI schema.
 """
 
 from __future__ import annotations
@@ -17,19 +17,17 @@ from canopsis.core.schedules import durations
 from canopsis.core.schedules.dates import parse_date
 
 Reader = Callable[[str, float], Any]
-"""From the text of a parameter and the time now to its value; raises ValueError."""
+"""A function that parses a query parameter, given its text and the current time. It raises ValueError."""
 
 MAX_TEXT = 1024
 
 ANY_KEY = ".NAME"
-"""Ends the name of a parameter that stands for many: ``infos.NAME`` takes ``infos.site``. Its values are pairs of the
-key (``site``) and what was read."""
+"""The suffix of a parameter family: ``infos.NAME`` accepts ``infos.site``. It yields (key, value) pairs."""
 
 UNSEEN = r"\u0000-\u001f\u007f-\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff\ufffd"
-"""What cannot be seen but a blank, for a class of characters."""
+"""Invisible characters other than the space, for use in a regular expression's character class."""
 
 PRINTABLE = rf"^[^{UNSEEN}]*$"
-"""Texts of parameters: nothing that cannot be seen but a blank."""
 
 _STATE_WORD = "[oO][kK]|[wW][aA][rR][nN][iI][nN][gG]|[cC][rR][iI][tT][iI][cC][aA][lL]|[uU][nN][kK][nN][oO][wW][nN]"
 _STATE = rf"\s*({_STATE_WORD})\s*"
@@ -46,9 +44,9 @@ _FLAGS = {"true": True, "1": True, "false": False, "0": False}
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """A kind of query parameter. ``schema`` is its JSON schema; ``many`` takes several values, with commas.
+    """The type of a query parameter, with its parser and JSON schema. ``many`` allows several values.
 
-    ``name`` and ``default`` are those of the field of the struct that it annotates.
+    ``name`` and ``default`` are copied from the struct field that it annotates.
     """
 
     description: str
@@ -61,18 +59,17 @@ class Parameter:
 
 
 def declared_name(given: str, names: Collection[str]) -> str | None:
-    """Return which of the parameters ``names`` a request means by ``given``; None if it is none of them."""
+    """Return the declared parameter that a name in a request matches, such as ``infos.NAME``, or None."""
     family, dot, _ = given.partition(".")
     name = family + ANY_KEY if dot else given
     return name if name in names else None
 
 
-def _text(least: int, most: int, pattern: str) -> dict[str, object]:
-    return {"type": "string", "minLength": least, "maxLength": most, "pattern": pattern}
+def _text(min_length: int, max_length: int, pattern: str) -> dict[str, object]:
+    return {"type": "string", "minLength": min_length, "maxLength": max_length, "pattern": pattern}
 
 
 def text(description: str, limit: int = MAX_TEXT) -> Parameter:
-    """Return the kind of free text."""
 
     def read(value: str, _now: float) -> str:
         if not 0 < len(value) <= limit or not value.isprintable() or "\ufffd" in value:
@@ -84,33 +81,31 @@ def text(description: str, limit: int = MAX_TEXT) -> Parameter:
 
 
 def words(description: str) -> Parameter:
-    """Return the kind of words that are searched."""
     return text(description, limit=200)
 
 
 def terms(description: str) -> Parameter:
-    """Return the kind of searches that may be given several times."""
-    return _again(words(description))
+    """Declare a repeatable query parameter for short search texts."""
+    return _repeatable(words(description))
 
 
 def texts(description: str) -> Parameter:
-    """Return the kind of free texts that may be given several times; a comma is a part of one."""
-    return _again(text(description))
+    """Declare a repeatable free-text query parameter. Commas do not separate values."""
+    return _repeatable(text(description))
 
 
-def _again(one: Parameter) -> Parameter:
+def _repeatable(one: Parameter) -> Parameter:
     schema = {"type": "array", "items": one.schema}
     return replace(one, read=lambda value, now: [one.read(value, now)], schema=schema, many=True)
 
 
 def flag(description: str) -> Parameter:
-    """Return the kind that is true or false."""
     allowed = "true or false, in a search yes or no"
     return Parameter(description, allowed, lambda value, _now: _pick(_FLAGS, value), {"type": "boolean"})
 
 
 def scale(description: str) -> Parameter:
-    """Return the kind that is a scale of states."""
+    """Declare a query parameter for a state scale, which maps a source's state numbers to Canopsis states."""
 
     def read(value: str, _now: float) -> str:
         if len(value) > MAX_TEXT or not is_scale(value):
@@ -121,22 +116,20 @@ def scale(description: str) -> Parameter:
 
 
 def integer(description: str, low: int, high: int) -> Parameter:
-    """Return the kind that is a whole number within bounds."""
     schema = {"type": "integer", "minimum": low, "maximum": high}
-    return Parameter(description, f"{low} to {high}", lambda value, _now: _whole(value, low, high), schema)
+    return Parameter(description, f"{low} to {high}", lambda value, _now: _parse_integer(value, low, high), schema)
 
 
 def choice(description: str, names: Sequence[str]) -> Parameter:
-    """Return the kind that is one of ``names``."""
     known = {each: each for each in names}
     schema = {"type": "string", "enum": list(names)}
     return Parameter(description, ", ".join(names), lambda value, _now: _pick(known, value), schema)
 
 
 def several(description: str, values: Sequence[str | int], names: Iterable[str] = ()) -> Parameter:
-    """Return the kind that is some of ``values``, separated by commas or given several times.
+    """Declare a query parameter that takes several of the given values, comma-separated or repeated.
 
-    ``names`` are what a search may call them.
+    ``names`` are the aliases of those values in searches.
     """
     known = {str(each): each for each in values}
     kind = "integer" if isinstance(values[0], int) else "string"
@@ -150,19 +143,19 @@ def several(description: str, values: Sequence[str | int], names: Iterable[str] 
 
 
 def repeated(description: str, allowed: str) -> Parameter:
-    """Return the kind of texts that may be given several times; a comma is a part of one."""
+    """Declare a repeatable query parameter whose values are not validated here. Commas do not separate values."""
     schema = {"type": "array", "items": {"type": "string"}}
     return Parameter(description, allowed, lambda value, _now: [value], schema, many=True)
 
 
 def moment(description: str) -> Parameter:
-    """Return the kind that is a time: seconds since the epoch, ISO 8601 with its zone, or ``-15m`` for before now."""
+    """Declare a time query parameter: epoch seconds, ISO 8601 with a zone, or a relative time such as ``-15m``."""
     allowed = "seconds since the epoch, a date such as 2026-02-28T12:00:00Z, or -15m, -1h30m, -7d, -2w (before now)"
     return Parameter(description, allowed, read_moment, {"type": "string", "pattern": _MOMENT})
 
 
 def seconds(description: str, low: float, high: float) -> Parameter:
-    """Return the kind that is a number of seconds within bounds, or a duration (``5m``)."""
+    """Declare a query parameter for a bounded duration, given in seconds or with units (``5m``)."""
     allowed = f"{low:g} to {high:g} seconds, or a time such as 90s, 15m, 1h30m or 2d"
 
     def read(value: str, _now: float) -> float:
@@ -176,7 +169,7 @@ def seconds(description: str, low: float, high: float) -> Parameter:
 
 
 def read_moment(value: str, now: float) -> float:
-    """Return a time in seconds since the epoch. Raises ValueError."""
+    """Parse epoch seconds, an ISO 8601 time or a relative time (``-15m``) into epoch seconds. Raises ValueError."""
     if _NUMBER.fullmatch(value):
         found = float(value)
     elif value.startswith("-") and durations.has_unit(value[1:]):
@@ -197,7 +190,7 @@ def _pick(known: Mapping[str, Any], value: str) -> Any:  # noqa: ANN401 - the va
     return known[value]
 
 
-def _whole(value: str, low: int, high: int) -> int:
+def _parse_integer(value: str, low: int, high: int) -> int:
     if not re.fullmatch(r"[0-9]{1,18}", value) or not low <= int(value) <= high:
         raise ValueError(value)
     return int(value)

@@ -1,4 +1,4 @@
-"""The header ``Retry-After`` of HTTP."""
+"""Parses the HTTP ``Retry-After`` header."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from email.utils import parsedate_to_datetime
 
 
 def seconds_to_wait(given: str, now: float) -> float | None:
-    """Return the seconds that the header asks for, as a number or as a date; None where it is neither."""
+    """Return the delay in seconds for a ``Retry-After`` value (a number or a date), or None if it is invalid."""
     if given.strip().isdecimal():
         return float(given)
     try:

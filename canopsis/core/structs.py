@@ -15,12 +15,11 @@ S = TypeVar("S", bound=msgspec.Struct)
 _TextReader = Callable[[str, inspect.Type], object]
 
 STEPS = re.compile(r"\.([^.\[\]]+)|\[(\d+)\]")
-"""The steps of a path in msgspec's errors, ``$.actions[0].type``: a name or an index each."""
+"""Matches one field name or list index in a msgspec error path such as ``$.actions[0].type``."""
 
 HIDDEN = "(a secret)"
-"""What an error says in place of what nobody may read."""
 
-_OWN = re.compile(r"Object (contains unknown|missing required) field `(.*)`", re.DOTALL)
+_FIELD_ERROR = re.compile(r"Object (contains unknown|missing required) field `(.*)`", re.DOTALL)
 _AT = re.compile(r"(.*?)(?: - at `\$([^`]*)`)?\Z", re.DOTALL)
 _INTEGER = re.compile(r"[+-]?[0-9]{1,18}")
 _DECIMAL = re.compile(r"[+-]?[0-9]{1,18}\.[0-9]{1,18}")
@@ -29,27 +28,27 @@ _BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False,
 
 
 def prepare(*types: type[msgspec.Struct]) -> None:
-    """Have msgspec build its tables of ``types`` now, once, while one thread runs.
+    """Make msgspec build its type information for these structs now, before other threads start.
 
-    It builds them when a type is first converted, and lets other threads in while it does: a second thread that
-    converts to the same type then reads a table half made, and the process ends with SIGSEGV (msgspec 0.22).
+    msgspec 0.22 builds it on first use without a lock, so a second thread can read it half built and crash with
+    SIGSEGV.
     """
     for each in types:
         msgspec.json.Decoder(each)
 
 
 def convert_leniently(document: object, struct: type[S]) -> S:
-    """Convert a document that a person wrote. Raises msgspec.ValidationError.
+    """Convert a document that a person wrote to a struct, coercing strings. Raises msgspec.ValidationError.
 
-    A field that cannot hold a text accepts one that spells its value: ``'5'``, ``'yes'`` or ``2027-03-04 24:00Z``.
-    A choice may be in any letter case. A valid document pays nothing for this.
+    Non-string fields accept strings such as ``'5'``, ``'yes'`` or ``2027-03-04 24:00Z``, and choices ignore case.
+    Coercion is tried only after a strict conversion fails.
     """
-    return _convert(document, struct, _spelled_value)
+    return _convert(document, struct, _parse_value)
 
 
 def convert_with_dates(document: object, struct: type[S]) -> S:
-    """Convert strictly, except that a date may have any form of ``dates``. Raises msgspec.ValidationError."""
-    return _convert(document, struct, _spelled_date)
+    """Convert a document to a struct strictly, but accept all supported date formats. Raises ValidationError."""
+    return _convert(document, struct, _parse_date)
 
 
 def _convert(document: object, struct: type[S], read: _TextReader) -> S:
@@ -60,7 +59,7 @@ def _convert(document: object, struct: type[S], read: _TextReader) -> S:
 
 
 def _coerced(value: object, types: Sequence[inspect.Type], read: _TextReader) -> object:
-    """Return ``value`` with each text replaced by what it spells, where ``types`` require that."""
+    """Recursively convert the strings in a document to the types that its schema expects, where possible."""
     if not types:
         return value
     if isinstance(value, Mapping):
@@ -79,8 +78,8 @@ def _coerced(value: object, types: Sequence[inspect.Type], read: _TextReader) ->
     return value
 
 
-def _spelled_value(text: str, wanted: inspect.Type) -> object:
-    """Return the value of the type ``wanted`` that a text spells, or None."""
+def _parse_value(text: str, wanted: inspect.Type) -> object:
+    """Parse a string as the wanted type, such as a number or a boolean. Return None if that fails."""
     # Spreadsheets and some programs write 3 as 3.0.
     word = _ZERO_FRACTION.sub("", text.strip().lower())
     if isinstance(wanted, inspect.IntType | inspect.FloatType) and _INTEGER.fullmatch(word):
@@ -91,29 +90,29 @@ def _spelled_value(text: str, wanted: inspect.Type) -> object:
         return _BOOLEANS.get(word)
     if isinstance(wanted, inspect.LiteralType):
         return next((choice for choice in wanted.values if str(choice).lower() == word), None)
-    return _spelled_date(text, wanted)
+    return _parse_date(text, wanted)
 
 
-def _spelled_date(text: str, wanted: inspect.Type) -> object:
+def _parse_date(text: str, wanted: inspect.Type) -> object:
     return as_iso(text) if isinstance(wanted, inspect.DateTimeType) else None
 
 
 def refusal(error: msgspec.ValidationError, document: object, struct: type[msgspec.Struct]) -> tuple[str, object, str]:
-    """Return which field is wrong (none: the whole), what was given and what is allowed.
+    """Return the field path (empty for the root), the given value and the allowed values for a validation error.
 
-    msgspec says it in its text alone: ``what - at `$.path```, where *what* may name a field that is missing or unknown.
+    msgspec provides these details only in its message, so the message is parsed.
     """
     what, path = _AT.findall(str(error))[0]
-    # Of a key of an object msgspec tells nothing but ``[...]``.
+    # msgspec reports a dict key only as ``[...]``.
     path = path.partition("[...]")[0]
-    own = _OWN.fullmatch(what)
-    whole, path = path, f"{path}.{own[2]}" if own else path
-    if own and own[1] == "contains unknown":
-        # The name is the user's: a dot or a bracket in it is no step.
-        value = _value_at(document, [*STEPS.findall(whole), (own[2], "")])
-        return path.removeprefix("."), value, "the fields " + ", ".join(_names(struct, whole))
-    said = str(_extra(struct, path).get("allowed", ""))
-    allowed = said or ", ".join(choices(struct, path)) or what[:1].lower() + what[1:]
+    field_error = _FIELD_ERROR.fullmatch(what)
+    parent_path, path = path, f"{path}.{field_error[2]}" if field_error else path
+    if field_error and field_error[1] == "contains unknown":
+        # The user chose this name, so a dot or a bracket in it is not a path separator.
+        value = _value_at(document, [*STEPS.findall(parent_path), (field_error[2], "")])
+        return path.removeprefix("."), value, "the fields " + ", ".join(_names(struct, parent_path))
+    declared = str(_extra(struct, path).get("allowed", ""))
+    allowed = declared or ", ".join(choices(struct, path)) or what[:1].lower() + what[1:]
     value = HIDDEN if _extra(struct, path).get("secret") else _value_at(document, STEPS.findall(path))
     return path.lstrip("."), value, allowed
 
@@ -129,7 +128,7 @@ def _value_at(document: object, steps: Sequence[tuple[str, str]]) -> object:
 
 
 def choices(struct: type[msgspec.Struct], path: str) -> list[str]:
-    """Return what may stand at ``path`` of ``struct``, where only certain words may."""
+    """Return the allowed literal values of the struct field at ``path``, or an empty list."""
     kinds = _kinds_at(struct, STEPS.findall(path))
     return [str(value) for kind in kinds if isinstance(kind, inspect.LiteralType) for value in kind.values]
 
@@ -142,13 +141,12 @@ def _kinds_at(struct: type[msgspec.Struct], steps: Sequence[tuple[str, str]]) ->
 
 
 def _names(struct: type[msgspec.Struct], path: str) -> dict[str, None]:
-    """Return the names of the fields of what may stand at ``path``."""
     kinds = _kinds_at(struct, STEPS.findall(path))
     return {each.encode_name: None for kind in kinds if isinstance(kind, inspect.StructType) for each in kind.fields}
 
 
 def _extra(struct: type[msgspec.Struct], path: str) -> Mapping[str, Any]:
-    """Return the extra of the ``msgspec.Meta`` of the field at ``path``: ``allowed`` and ``secret``."""
+    """Return the ``extra`` metadata (``allowed`` and ``secret``) of the struct field at ``path``."""
     *before, (last, _) = STEPS.findall(path) or [("", "")]
     for kind in _kinds_at(struct, before):
         for each in kind.fields if isinstance(kind, inspect.StructType) else ():
@@ -158,7 +156,7 @@ def _extra(struct: type[msgspec.Struct], path: str) -> Mapping[str, Any]:
 
 
 def _plain(kind: inspect.Type) -> Iterator[inspect.Type]:
-    """Yield the types that ``kind`` may be, without what is said about them."""
+    """Yield the members of a union type, or the type itself, without ``Annotated`` metadata."""
     if isinstance(kind, inspect.Metadata):
         yield from _plain(kind.type)
     elif isinstance(kind, inspect.UnionType):

@@ -7,39 +7,38 @@ import unicodedata
 from typing import TypeGuard
 
 MAX_NAME = 255
-"""Characters of a name, an author, a tag or a metric."""
+"""Maximum characters of a name, an author, a tag or a metric name."""
 
 NAMES = f"a text of 1 to {MAX_NAME} visible characters, without control characters"
 
-_LONGEST_GIVEN = 4 * MAX_NAME
-"""Characters that are looked at: composing takes time that grows faster than the text."""
+_MAX_INPUT_LENGTH = 4 * MAX_NAME
+"""Longer input is rejected before Unicode normalisation, whose cost grows faster than linearly."""
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
-_HALVES = re.compile(r"[\ud800-\udfff]")
-_UNSEEN = frozenset("\u034f\u115f\u1160\u17b4\u17b5\u2800\u3164\uffa0")
-"""Fillers and blanks that Unicode does not count as such."""
+_SURROGATES = re.compile(r"[\ud800-\udfff]")
+_INVISIBLE = frozenset("\u034f\u115f\u1160\u17b4\u17b5\u2800\u3164\uffa0")
+"""Invisible filler characters that Unicode does not classify as spaces or format characters."""
 
-_UNSEEN_KINDS = frozenset({"Cf", "Zs", "Zl", "Zp"})
+_INVISIBLE_CATEGORIES = frozenset({"Cf", "Zs", "Zl", "Zp"})
 
 
 def whole(text: str) -> str:
-    """Return ``text`` with U+FFFD for each half of a surrogate pair; a byte that is not UTF-8 is decoded to one."""
+    """Replace each lone surrogate, which stands for an invalid UTF-8 byte, with U+FFFD."""
     if text.isascii():
         return text
     try:
         text.encode()
     except UnicodeEncodeError:
-        return _HALVES.sub("\ufffd", text)
+        return _SURROGATES.sub("\ufffd", text)
     return text
 
 
 def has_control(text: str) -> bool:
-    """Tell whether there are control characters in ``text``."""
     return _CONTROL.search(text) is not None
 
 
 def is_name(value: object) -> TypeGuard[str]:
-    """Tell whether ``value`` is a name as it is kept: trimmed, composed, and all that ``name_of`` asks."""
+    """Return whether a value is a valid name that is already trimmed and Unicode-normalised."""
     if type(value) is not str or not 0 < len(value) <= MAX_NAME:
         return False
     if value.isprintable() and value[0] != " " != value[-1] and (value.isascii() or _is_composed(value)):
@@ -49,16 +48,15 @@ def is_name(value: object) -> TypeGuard[str]:
 
 def _is_composed(text: str) -> bool:
     ends = text[0], text[-1]
-    return _UNSEEN.isdisjoint(ends) and unicodedata.is_normalized("NFC", text)
+    return _INVISIBLE.isdisjoint(ends) and unicodedata.is_normalized("NFC", text)
 
 
 def name_of(text: str) -> str:
-    """Return ``text`` as a name, or an empty text when it can be none.
+    """Normalise a text to a valid name, or return an empty string if that is impossible.
 
-    What cannot be seen at both ends is cut off (blanks, zero-width and direction characters), letters and
-    accents are composed (NFC), halves of surrogate pairs are replaced.
+    Invisible characters are trimmed from both ends, lone surrogates are replaced, and NFC is applied.
     """
-    text = _trimmed(text) if len(text) <= _LONGEST_GIVEN else ""
+    text = _trimmed(text) if len(text) <= _MAX_INPUT_LENGTH else ""
     if not text or has_control(text):
         return ""
     found = unicodedata.normalize("NFC", whole(text))
@@ -67,12 +65,12 @@ def name_of(text: str) -> str:
 
 def _trimmed(text: str) -> str:
     start, end = 0, len(text)
-    while start < end and _is_unseen(text[start]):
+    while start < end and _is_invisible(text[start]):
         start += 1
-    while start < end and _is_unseen(text[end - 1]):
+    while start < end and _is_invisible(text[end - 1]):
         end -= 1
     return text[start:end]
 
 
-def _is_unseen(letter: str) -> bool:
-    return letter.isspace() or letter in _UNSEEN or unicodedata.category(letter) in _UNSEEN_KINDS
+def _is_invisible(char: str) -> bool:
+    return char.isspace() or char in _INVISIBLE or unicodedata.category(char) in _INVISIBLE_CATEGORIES

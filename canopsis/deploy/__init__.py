@@ -1,1 +1,1 @@
-"""The controller: a site's folder, its secrets and its playbooks. Ansible runs as a subprocess."""
+"""Deployment support on the Ansible controller: a site's folder, secrets and playbooks."""

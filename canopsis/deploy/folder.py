@@ -1,4 +1,4 @@
-"""``init``: create a site's folder with hosts, variables and an ``ansible.cfg`` that finds the roles."""
+"""Implements ``canopsis-deploy init``, which creates a site's folder with hosts, variables and ``ansible.cfg``."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ HOSTS = "hosts.yml"
 SECRETS = Path("group_vars", "canopsis", "secrets.yml")
 VARIABLES = Path("group_vars", "canopsis", "main.yml")
 MAKES_ITS_OWN = "local"
-"""The sample whose file of secrets holds none: it reads those that the host itself makes."""
+"""The sample inventory whose secrets file is safe to copy: it only refers to secrets that the host generates."""
 
 _LOGIN = re.compile(r"(?m)^ansible_user: .*$")
 PATHS = {
@@ -30,23 +30,22 @@ PATHS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Laid:
-    """What ``init`` did: the files it wrote and those it kept, relative to the folder."""
+class InitResult:
+    """The files that ``canopsis-deploy init`` wrote and those that it kept, relative to the site's folder."""
 
     wrote: list[str]
     kept: list[str]
 
 
 def samples(home: Path) -> list[str]:
-    """Return the names of the sample inventories."""
     return sorted(path.parent.name for path in (home / "inventories").glob(f"*/{HOSTS}"))
 
 
-def init(home: Path, folder: Path, sample: str, user: str = "") -> Laid:
-    """Lay the sample in ``folder`` unless hosts are there, and (re)write its ``ansible.cfg``.
+def init(home: Path, folder: Path, sample: str, user: str = "") -> InitResult:
+    """Copy a sample inventory into a folder that has none yet, and create or update its ``ansible.cfg``.
 
-    ``user`` is who logs in at the hosts; empty leaves what the sample says. Raises InputError for an unknown sample or
-    a user that cannot be put in, SiteError when the folder has an ``ansible.cfg`` of somebody else's.
+    ``user`` is the SSH user, or empty for the sample's default. Raises InputError for an unknown sample or an unusable
+    user, and SiteError if the folder has an ``ansible.cfg`` that this command did not create.
     """
     if sample not in samples(home):
         raise InputError("--inventory", sample, ", ".join(samples(home)))
@@ -55,8 +54,8 @@ def init(home: Path, folder: Path, sample: str, user: str = "") -> Laid:
     config = folder / CONFIG
     if config.exists() and MARK not in config.read_text(encoding="utf-8"):
         raise SiteError(f"{config} was not created by canopsis-deploy: choose an empty folder, or move that file away")
-    _refuse_colon(home)
-    laid = Laid([], [])
+    _reject_colon(home)
+    result = InitResult([], [])
     fresh = not (folder / HOSTS).exists()
     for name, path in _files(home / "inventories" / sample):
         if fresh and not (folder / name).exists():
@@ -64,18 +63,18 @@ def init(home: Path, folder: Path, sample: str, user: str = "") -> Laid:
             shutil.copyfile(path, folder / name)
             if user and name == VARIABLES:
                 _put_user(folder / name, user)
-            laid.wrote.append(str(name))
+            result.wrote.append(str(name))
         elif (folder / name).exists():
-            laid.kept.append(str(name))
+            result.kept.append(str(name))
     folder.mkdir(parents=True, exist_ok=True)
     before = config.read_text(encoding="utf-8") if config.exists() else (home / CONFIG).read_text(encoding="utf-8")
     config.write_text(configuration(before, home), encoding="utf-8")
-    laid.wrote.append(CONFIG)
-    return laid
+    result.wrote.append(CONFIG)
+    return result
 
 
 def _check_user(sample: Path, folder: Path, user: str) -> None:
-    """Raise InputError unless ``user`` is a name, and ``init`` writes the file that it stands in."""
+    """Raise InputError unless the SSH user name is valid and ``init`` will write the file that sets it."""
     if not re.fullmatch(r"[a-z_][a-z0-9_.-]*", user):
         raise InputError("--user", user, "a user name: lower-case letters, digits, _ . and -")
     if not _LOGIN.search((sample / VARIABLES).read_text(encoding="utf-8")):
@@ -88,13 +87,12 @@ def _put_user(path: Path, user: str) -> None:
     path.write_text(_LOGIN.sub(f"ansible_user: {user}", path.read_text(encoding="utf-8")), encoding="utf-8")
 
 
-def _refuse_colon(home: Path) -> None:
+def _reject_colon(home: Path) -> None:
     if ":" in str(home):
         raise SiteError(f"{home}: Ansible cannot use a path with a colon; install Canopsis in another folder")
 
 
 def logs_in_as(folder: Path) -> str:
-    """Return who logs in at the hosts of ``folder`` by SSH, empty where its variables do not say."""
     path = folder / VARIABLES
     found = _LOGIN.search(path.read_text(encoding="utf-8")) if path.is_file() else None
     return found[0].partition(": ")[2] if found else ""
@@ -103,13 +101,13 @@ def logs_in_as(folder: Path) -> str:
 def _files(sample: Path) -> Iterator[tuple[Path, Path]]:
     for path in sorted(sample.rglob("*")):
         name = path.relative_to(sample)
-        # A checkout may hold secrets that were made in it: they are of another site.
+        # Skip secrets that were generated in a checkout: they belong to another site.
         if path.is_file() and (name != SECRETS or sample.name == MAKES_ITS_OWN):
             yield name, path
 
 
 def configuration(text: str, home: Path) -> str:
-    """Return the ``ansible.cfg`` in ``text`` with the paths of ``home``; everything else in it stays."""
+    """Update the role and plugin paths in the text of an ``ansible.cfg``, keeping the other settings."""
     lines = text.splitlines()
     for key, path in PATHS.items():
         lines = [re.sub(rf"^{key}\s*=.*", lambda _, k=key, p=path: f"{k} = {home / p}", line) for line in lines]  # type: ignore[misc]

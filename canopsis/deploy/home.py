@@ -1,4 +1,4 @@
-"""Find the roles and playbooks: beside this package in a checkout, inside it in an installed wheel."""
+"""Locates the roles, the playbooks and a site's ``ansible.cfg``, and runs Ansible's programs."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ GET_ANSIBLE = (
 
 
 def find_home(package: Path = PACKAGE) -> Path:
-    """Return the folder with ``roles`` and ``playbooks``. Raises SiteError where there is none."""
+    """Return the folder that contains ``roles`` and ``playbooks``. Raises SiteError if there is none."""
     for folder in (package / "deploy" / "share", package.parent):
         if (folder / "playbooks" / "site.yml").is_file() and (folder / "roles").is_dir():
             return folder
@@ -36,7 +36,7 @@ def find_home(package: Path = PACKAGE) -> Path:
 
 
 def find_program(name: str, environ: Mapping[str, str] = os.environ) -> str:
-    """Return the path of one of Ansible's programs: beside this Python, else in PATH. Raises SiteError without it."""
+    """Find an Ansible program next to this Python interpreter or in PATH. Raises SiteError if it is missing."""
     beside = Path(sys.executable).parent / name
     found = str(beside) if beside.is_file() else shutil.which(name, path=environ.get("PATH", ""))
     if not found:
@@ -45,15 +45,14 @@ def find_program(name: str, environ: Mapping[str, str] = os.environ) -> str:
 
 
 def locale_for(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return what has to be set so that Ansible, which refuses anything but UTF-8, begins; nothing when it does."""
+    """Return the environment variables needed to give Ansible the UTF-8 locale that it requires, if any."""
     named = next((value for name in ("LC_ALL", "LC_CTYPE", "LANG") if (value := environ.get(name))), "")
-    if UTF8.search(named) and _is_known(named):
+    if UTF8.search(named) and _locale_exists(named):
         return {}
-    return {"LC_ALL": next(filter(_is_known, LOCALES), LOCALES[0])}
+    return {"LC_ALL": next(filter(_locale_exists, LOCALES), LOCALES[0])}
 
 
-def _is_known(name: str) -> bool:
-    """Whether this machine has the locale ``name``."""
+def _locale_exists(name: str) -> bool:
     before = locale.setlocale(locale.LC_CTYPE)
     try:
         locale.setlocale(locale.LC_CTYPE, name)
@@ -65,13 +64,13 @@ def _is_known(name: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """A site's folder on the controller: its ``ansible.cfg`` (absolute) says where everything else is."""
+    """A site's folder on the Ansible controller, identified by the absolute path of its ``ansible.cfg``."""
 
     config: Path
 
     @classmethod
     def find(cls, folder: Path, environ: Mapping[str, str] = os.environ) -> Site:
-        """Return the site that ``ANSIBLE_CONFIG`` names, else the one in ``folder``. Raises ConfigError without one."""
+        """Find the site's ``ansible.cfg`` through ``ANSIBLE_CONFIG`` or in ``folder``. Raises ConfigError."""
         config = Path(environ.get("ANSIBLE_CONFIG") or folder / CONFIG).absolute()
         if config.is_dir():
             config /= CONFIG
@@ -80,7 +79,7 @@ class Site:
         return cls(config)
 
     def paths(self, key: str) -> list[Path]:
-        """Return the paths of ``key`` in section ``[defaults]``, absolute. Raises ConfigError when it is not INI."""
+        """Return the absolute paths of a setting in ``[defaults]`` of ``ansible.cfg``. Raises ConfigError."""
         parser = configparser.ConfigParser(interpolation=None)
         try:
             parser.read_string(self.config.read_text(encoding="utf-8"))
@@ -91,7 +90,7 @@ class Site:
         return [self.config.parent / Path(word.strip()).expanduser() for word in words if word.strip()]
 
     def check(self, home: Path) -> None:
-        """Raise ConfigError when the configuration points at roles that are not those in ``home``."""
+        """Raise ConfigError unless ``roles_path`` in ``ansible.cfg`` includes the roles of this release."""
         roles = self.paths("roles_path")
         if (home / "roles").resolve() not in [path.resolve() for path in roles]:
             shown = ":".join(map(str, roles)) or "nothing"
@@ -101,27 +100,23 @@ class Site:
             )
 
     def inventory(self) -> Path:
-        """Return the inventory that the configuration names. Raises ConfigError when it names none."""
+        """Return the inventory path from ``ansible.cfg``. Raises ConfigError if it is not set."""
         found = self.paths("inventory")
         if not found:
             raise ConfigError(f"{self.config}, [defaults]: inventory is missing; give --inventory")
         return found[0]
 
     def environ(self) -> dict[str, str]:
-        """Return the environment that Ansible's programs need."""
         return {**os.environ, **locale_for(os.environ), "ANSIBLE_CONFIG": str(self.config)}
 
 
 def ask(site: Site, name: str, arguments: Sequence[str], text: str | None = None) -> str:
-    """Run one of Ansible's programs with ``text`` on its standard input, return what it says.
-
-    Raises SiteError with its own words when it fails.
-    """
+    """Run an Ansible program with optional standard input, and return its output. Raises SiteError on failure."""
     environ = {**site.environ(), "ANSIBLE_NOCOLOR": "1", "ANSIBLE_DEPRECATION_WARNINGS": "0"}
     done = subprocess.run(
         [find_program(name), *arguments], input=text, capture_output=True, text=True, env=environ, check=False
     )
     if done.returncode:
-        said = (done.stderr.strip() or done.stdout.strip()).replace("\n\n", "\n")
-        raise SiteError(f"{name} failed:\n{said}")
+        output = (done.stderr.strip() or done.stdout.strip()).replace("\n\n", "\n")
+        raise SiteError(f"{name} failed:\n{output}")
     return done.stdout

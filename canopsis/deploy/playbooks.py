@@ -1,4 +1,4 @@
-"""Build, print and run the ansible-playbook command line for each verb."""
+"""Lists the playbooks and builds the ``ansible-playbook`` command line for each ``canopsis-deploy`` subcommand."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from canopsis.deploy.home import Site, find_program, locale_for
 
 @dataclass(frozen=True, slots=True)
 class Playbook:
-    """A playbook: ``verb`` is its name, ``about`` the comment that it begins with (Purpose, Usage and so on)."""
+    """A playbook that is offered as a subcommand. ``verb`` is its name, and ``about`` is its header comment."""
 
     verb: str
     path: Path
@@ -22,19 +22,17 @@ class Playbook:
 
     @property
     def purpose(self) -> str:
-        """The first sentence of its purpose."""
+        """The first sentence of the "Purpose" section in the playbook's header comment."""
         text = " ".join(line.strip() for line in self.about.splitlines()).removeprefix("Purpose").lstrip()
         return re.split(r"[.:;] |  ", text, maxsplit=1)[0].rstrip(".")
 
 
 def playbooks(home: Path) -> dict[str, Playbook]:
-    """Return the playbooks by verb."""
     found = (Playbook(path.stem, path, about(path)) for path in sorted((home / "playbooks").glob("*.yml")))
     return {playbook.verb: playbook for playbook in found}
 
 
 def about(path: Path) -> str:
-    """Return the comment that a file begins with, after the ``---``."""
     lines: list[str] = []
     for line in path.read_text(encoding="utf-8").splitlines():
         if line.startswith("#"):
@@ -46,7 +44,7 @@ def about(path: Path) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A command line and the variables that it needs, so that it can be typed again in any folder."""
+    """An ``ansible-playbook`` command. It prints with its environment variables, so it can be rerun from any folder."""
 
     config: Path
     arguments: tuple[str, ...]
@@ -59,5 +57,5 @@ class Call:
 
 
 def call(site: Site, playbook: Playbook, arguments: Sequence[str]) -> Call:
-    """Return the call of ``playbook`` with the operator's ``arguments``. Raises SiteError without ansible-playbook."""
+    """Build the command that runs a playbook with extra arguments. Raises SiteError if Ansible is missing."""
     return Call(site.config, (find_program("ansible-playbook"), str(playbook.path), *arguments))

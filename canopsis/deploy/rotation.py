@@ -1,4 +1,4 @@
-"""``rotate-secrets``: makes new secrets, runs the playbook, and forgets the old ones when every host has moved."""
+"""Implements ``rotate-secrets``: generates new secrets, deploys them, then deletes the old ones."""
 
 from __future__ import annotations
 
@@ -20,17 +20,23 @@ from canopsis.errors import SiteError
 VERB = "rotate-secrets"
 PLANNING = Path("playbooks", "parts", "rotation-plan.yml")
 PREVIOUS = "rotate_previous."
-"""Begins the name of a value that is being replaced, as the planner reads the file."""
+"""The name prefix under which the secrets file keeps an old value during a rotation."""
 
 _STOPPED = (
-    "The rotation is not finished, and the site goes on. Mend what failed or bring the host back, then run the same "
-    "command again: it goes on with the same values."
+    "The rotation is not finished, but the site keeps running. Fix what failed or bring the host back, then run the "
+    "same command again. It resumes with the same values."
 )
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
-    """What the playbook says: digests of the secrets ``lacking`` a new value, steps ``left``, a local site's file."""
+class RotationReport:
+    """The report that the rotation playbook writes.
+
+    Attributes:
+        lacking: The digests of the secrets that still need a new value, by name.
+        left: The remaining steps.
+        file: The secrets file of a local site, or empty.
+    """
 
     lacking: Mapping[str, str]
     left: list[str]
@@ -40,7 +46,7 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Rotation:
-    """The rotation that ``call`` does and ``planning`` plans; ``file`` has the secrets of its inventory."""
+    """A rotation of a site's secrets. ``planning`` and ``call`` are the commands that plan it and perform it."""
 
     home: Path
     vault: Vault
@@ -50,24 +56,24 @@ class Rotation:
     say: Callable[[str], None]
 
     def run(self) -> int:
-        """Do it, or in a dry run only plan it; return the exit code of Ansible. Raises SiteError."""
-        with _alone(self.vault.site.config):
+        """Rotate the secrets, or only plan that in a dry run. Return Ansible's exit code. Raises SiteError."""
+        with _exclusive_lock(self.vault.site.config):
             code, plan = self._play(self.planning, {"rotate_until": "plan"})
             if plan is None or plan.dry:
                 return code
             file = Path(plan.file or self.file)
-            self._make(file, plan.lacking)
+            self._generate_secrets(file, plan.lacking)
             code, done = self._play(self.call, {}) if plan.left else (code, plan)
             if done is None:
                 self.say(_STOPPED)
             elif done.left:
                 self.say(f"Steps left: {', '.join(done.left)}. Finish with: canopsis-deploy {VERB}")
             else:
-                self._forget(file)
+                self._drop_old_secrets(file)
             return code
 
-    def _play(self, call: Call, variables: Mapping[str, str]) -> tuple[int, Report | None]:
-        """Return the exit code of the playbook, and its report when it got to its end."""
+    def _play(self, call: Call, variables: Mapping[str, str]) -> tuple[int, RotationReport | None]:
+        """Run a playbook. Return its exit code and its report, which is None if it did not finish."""
         with tempfile.TemporaryDirectory(prefix="canopsis-rotation.") as folder:
             path = Path(folder, "report.json")
             more = json.dumps({**variables, "rotate_report": str(path)})
@@ -75,17 +81,17 @@ class Rotation:
             code = subprocess.run(command, env=self.vault.site.environ(), check=False).returncode
             if code or not path.exists():
                 return max(code, 1), None
-            return code, Report(**json.loads(path.read_text(encoding="utf-8")))
+            return code, RotationReport(**json.loads(path.read_text(encoding="utf-8")))
 
-    def _make(self, file: Path, lacking: Mapping[str, str]) -> None:
+    def _generate_secrets(self, file: Path, lacking: Mapping[str, str]) -> None:
         if lacking:
             planner = load_planner(self.home)
             self.vault.write(file, planner.render(renewed(planner, read(planner, self.vault, file), lacking, file)))
             self.say(f"{file}: made new values of {', '.join(lacking)}; the old ones stay there until the end")
 
-    def _forget(self, file: Path) -> None:
+    def _drop_old_secrets(self, file: Path) -> None:
         planner = load_planner(self.home)
-        # A file of the operator's own may be any YAML.
+        # A file that the operator wrote may be YAML that the planner cannot parse.
         text = self.vault.read(file)
         try:
             secrets = planner.parse(text)
@@ -98,9 +104,9 @@ class Rotation:
 
 
 def renewed(planner: Planner, secrets: Mapping[str, str], lacking: Mapping[str, str], file: Path) -> dict[str, str]:
-    """Return ``secrets`` with new values for ``lacking``, and the old beside them.
+    """Return the secrets with new values for those in ``lacking``. The old values are kept under a prefix.
 
-    ``lacking`` has the digests of the values in effect. Raises SiteError where those are not the ones of ``file``.
+    ``lacking`` holds the digests of the deployed values. Raises SiteError if they do not match the secrets file.
     """
     foreign = [name for name, digest in lacking.items() if planner.digest(name, secrets.get(name, "")) != digest]
     if foreign:
@@ -114,8 +120,8 @@ def renewed(planner: Planner, secrets: Mapping[str, str], lacking: Mapping[str, 
 
 
 @contextmanager
-def _alone(config: Path) -> Iterator[None]:
-    """Keep a second command from making other values meanwhile. Raises SiteError."""
+def _exclusive_lock(config: Path) -> Iterator[None]:
+    """Lock the site so that two rotations cannot run at once. Raises SiteError if it is already locked."""
     with config.open("rb") as opened:
         try:
             fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)

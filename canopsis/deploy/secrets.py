@@ -17,11 +17,11 @@ from canopsis.deploy.vault import MODE, Vault, is_open, is_vaulted
 from canopsis.errors import InputError, SiteError
 
 GENERATES = "environment_secrets_generate"
-"""A host with this variable makes its own secrets (the local site)."""
+"""The variable that marks a host that generates its own secrets, as a local site does."""
 
 
 class Planner(Protocol):
-    """``plugins/module_utils/canopsis_secrets.py``, which Ansible's own module uses too."""
+    """The interface of ``plugins/module_utils/canopsis_secrets.py``, which parses and generates secrets."""
 
     def needed(self, groups: Iterable[str], amqp_url: str, mongodb_url: str) -> dict[str, str]: ...
     def digest(self, name: str, *values: str) -> str: ...
@@ -33,7 +33,7 @@ class Planner(Protocol):
 
 
 def load_planner(home: Path) -> Planner:
-    """Return the planner of the plugins; Ansible puts them in no package, so it is loaded by its path."""
+    """Import the secrets helper of the Ansible plugins by its path, because it is not in a Python package."""
     path = home / "plugins" / "module_utils" / "canopsis_secrets.py"
     spec = importlib.util.spec_from_file_location("canopsis_secrets", path)
     if spec is None or spec.loader is None:
@@ -45,14 +45,13 @@ def load_planner(home: Path) -> Planner:
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """What ``ansible-inventory`` says: the variables of each host, and its groups."""
+    """An Ansible inventory: the variables and the groups of each host."""
 
     variables: Mapping[str, Mapping[str, Any]]
     groups: Mapping[str, frozenset[str]]
 
     @classmethod
     def read(cls, vault: Vault, path: Path) -> Inventory:
-        """Return the inventory at ``path``. Raises SiteError when Ansible cannot read it or it has no host."""
         text = ask(vault.site, "ansible-inventory", ["--inventory", str(path), "--list", *vault.options])
         data = json.loads(text)
         hosts: dict[str, set[str]] = {}
@@ -67,20 +66,19 @@ class Inventory:
         )
 
     def hosts(self) -> list[str]:
-        """Return the hosts that need secrets from the inventory."""
+        """Return the hosts that take their secrets from the inventory instead of generating them."""
         return sorted(host for host in self.groups if self.variables[host].get(GENERATES) is not True)
 
 
 @dataclass(frozen=True, slots=True)
 class Specs:
-    """The options of the roles: by role those that are secret and have no default, and the names of all."""
+    """The options that the Ansible roles declare: the required secrets of each role, and all option names."""
 
     secrets: Mapping[str, frozenset[str]]
     options: frozenset[str]
 
     @classmethod
     def read(cls, site: Site, home: Path) -> Specs:
-        """Return what the ``argument_specs`` of all roles in ``home`` declare."""
         roles = sorted(path.name for path in (home / "roles").iterdir() if path.is_dir())
         data = json.loads(
             ask(site, "ansible-doc", ["--type", "role", "--json", "--roles-path", str(home / "roles"), *roles])
@@ -99,14 +97,16 @@ def _is_secret(option: Mapping[str, object]) -> bool:
 
 
 def defaults_of(role: Path) -> frozenset[str]:
-    """Return the names that a role has defaults for."""
     path = role / "defaults" / "main.yml"
     return frozenset(re.findall(r"(?m)^([a-z_0-9]+):", path.read_text(encoding="utf-8")) if path.exists() else ())
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """How the secrets are. ``missing``: hosts by name; ``unknown``: names in the file that no role declares."""
+    """The result of checking a site's secrets.
+
+    ``missing`` maps each missing secret to the hosts that need it. ``unknown`` lists secrets that no role declares.
+    """
 
     file: Path
     vaulted: bool
@@ -117,13 +117,12 @@ class Report:
 
     @property
     def ok(self) -> bool:
-        """Whether a deployment can use them."""
         return not (self.missing or self.unknown or self.open_to_others)
 
 
 @dataclass(frozen=True, slots=True)
 class Secrets:
-    """The secrets of the inventory at ``path``."""
+    """Checks and generates the secrets of the Ansible inventory at ``path``."""
 
     home: Path
     vault: Vault
@@ -131,11 +130,10 @@ class Secrets:
 
     @property
     def file(self) -> Path:
-        """Where ``init`` writes them."""
         return file_of(self.path)
 
     def check(self) -> Report:
-        """Return the report. Raises SiteError when the inventory or the file cannot be read."""
+        """Look for missing, unknown or exposed secrets. Raises SiteError if the inventory or file is unreadable."""
         inventory, specs = self._inventory(), Specs.read(self.vault.site, self.home)
         if not inventory.hosts():
             return Report(self.file, is_vaulted(self.file), own=True)
@@ -146,9 +144,9 @@ class Secrets:
         return Report(self.file, is_vaulted(self.file), missing(planner, specs, inventory), unknown, is_open(self.file))
 
     def init(self) -> list[str]:
-        """Make what is missing, keep what is there, return the names that were made.
+        """Generate the missing secrets and return their names. Existing secrets are kept.
 
-        Raises SiteError when the inventory or the file cannot be read, or a role declares what cannot be made.
+        Raises SiteError if the inventory or the file is unreadable, or a required secret cannot be generated.
         """
         inventory, specs = self._inventory(), Specs.read(self.vault.site, self.home)
         if not inventory.hosts():
@@ -175,12 +173,10 @@ class Secrets:
 
 
 def file_of(inventory: Path) -> Path:
-    """Return the file of secrets that belongs to an inventory."""
     return (inventory if inventory.is_dir() else inventory.parent) / SECRETS
 
 
 def read(planner: Planner, vault: Vault, file: Path) -> dict[str, str]:
-    """Return the secrets in ``file`` by name. Raises SiteError."""
     try:
         return planner.parse(vault.read(file))
     except ValueError as error:
@@ -188,14 +184,14 @@ def read(planner: Planner, vault: Vault, file: Path) -> dict[str, str]:
 
 
 def missing(planner: Planner, specs: Specs, inventory: Inventory) -> dict[str, list[str]]:
-    """Return, by name, the hosts that need a secret and have no value for it."""
+    """Map the name of each missing secret to the hosts that need it."""
     found: dict[str, list[str]] = {}
     for host in inventory.hosts():
         groups, variables = inventory.groups[host], inventory.variables[host]
         urls = [str(variables.get(f"canopsis_{kind}_url") or "") for kind in ("amqp", "mongodb")]
-        theirs = set(planner.needed(groups, "", "")) - set(planner.needed(groups, *urls))
+        external = set(planner.needed(groups, "", "")) - set(planner.needed(groups, *urls))
         declared = frozenset[str]().union(*(specs.secrets.get(group, frozenset()) for group in groups))
-        for name in sorted((declared | set(planner.needed(groups, *urls))) - theirs):
+        for name in sorted((declared | set(planner.needed(groups, *urls))) - external):
             if not variables.get(name):
                 found.setdefault(name, []).append(host)
     return dict(sorted(found.items()))

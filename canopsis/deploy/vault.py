@@ -1,4 +1,4 @@
-"""A file that may be encrypted by Ansible Vault: its clear text is in memory only, never in a file."""
+"""Reads and writes files that may be encrypted with Ansible Vault. Decrypted text is never written to disk."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ MODE = 0o600
 
 @dataclass(frozen=True, slots=True)
 class Vault:
-    """How to open a vault: ``options`` are those of Ansible's programs (``--vault-id``, ``--vault-password-file``)."""
+    """Reads and writes Ansible Vault files. ``options`` are command-line options such as ``--vault-id``."""
 
     site: Site
     options: Sequence[str] = field(default_factory=tuple)
 
     def read(self, path: Path) -> str:
-        """Return the clear text of ``path``, empty when there is no file. Raises SiteError when it cannot be opened."""
+        """Return a file's decrypted text, or an empty string if it does not exist. Raises SiteError."""
         try:
             text = path.read_text(encoding="utf-8")
         except FileNotFoundError:
@@ -35,9 +35,9 @@ class Vault:
         return ask(self.site, "ansible-vault", ["decrypt", *self.options, "--output", "-", str(path)])
 
     def write(self, path: Path, clear: str) -> None:
-        """Replace ``path``, mode 0600: encrypted when it was, or when it is new and a vault is given.
+        """Write a file with mode 0600. Raises SiteError.
 
-        Raises SiteError when it cannot be encrypted or written.
+        The file is encrypted if it was before, or if it is new and vault options were given.
         """
         text = self._encrypt(path, clear) if self.closes(path) else clear
         try:
@@ -46,7 +46,6 @@ class Vault:
             raise SiteError(f"{path} cannot be written: {error}") from error
 
     def closes(self, path: Path) -> bool:
-        """Whether ``path`` is, or as a new file will be, encrypted."""
         return is_vaulted(path) if path.exists() else bool(self.options)
 
     def _encrypt(self, path: Path, clear: str) -> str:
@@ -56,12 +55,11 @@ class Vault:
 
 
 def is_vaulted(path: Path) -> bool:
-    """Whether a file is encrypted."""
     return path.exists() and path.read_text(encoding="utf-8", errors="replace").startswith(MAGIC)
 
 
 def label_of(path: Path) -> str:
-    """Return the vault id that a file was encrypted with, empty when its header names none."""
+    """Return the vault id in an encrypted file's header, or an empty string if there is none."""
     if not is_vaulted(path):
         return ""
     header = path.read_text(encoding="utf-8").splitlines()[0].split(";")
@@ -69,11 +67,11 @@ def label_of(path: Path) -> str:
 
 
 def is_open(path: Path) -> bool:
-    """Whether anybody but its owner may read or write a clear file."""
+    """Return whether a file is unencrypted and has permissions beyond 0600."""
     return path.exists() and not is_vaulted(path) and bool(stat.S_IMODE(path.stat().st_mode) & ~MODE)
 
 
 def replace(path: Path, text: str) -> None:
-    """Put ``text`` in the place of ``path``, whole or not at all, readable by its owner only."""
+    """Write a file atomically, readable only by its owner, creating its folder if necessary."""
     path.parent.mkdir(parents=True, exist_ok=True)
     write_whole(path, text.encode())

@@ -1,7 +1,7 @@
 """Converts collectd's ``PUTVAL`` lines and JSON into ``perf`` events.
 
-Component is the host, resource the plugin with its instance. A metric is named by its type, or by
-its type instance where it has one; several values of one type add ``-name``. Counters become rates.
+The host becomes the component, and the plugin with its instance the resource. A metric is named after its type
+instance, or else its type, plus ``-name`` if the type has several values. Counters become rates.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ _SYNTAX = "PUTVAL host/plugin[-instance]/type[-instance] [interval=seconds] time
 _VALUES = "numbers, or U for an unknown one"
 
 Value = int | float | None
-"""None is an unknown one."""
+"""A collectd value. None means unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class ValueList:
-    """Values of one identifier at one time, in seconds. ``sources`` are given by JSON, else by types.db."""
+    """A collectd value list: the values of one identifier at one time. Without ``sources``, types.db is used."""
 
     host: str
     plugin: str
@@ -50,17 +50,19 @@ class ValueList:
 
     @property
     def identifier(self) -> str:
-        """``host/plugin[-instance]/type[-instance]``."""
         kind = f"{self.type}-{self.type_instance}" if self.type_instance else self.type
         return f"{self.host}/{self.plugin}/{kind}"
 
 
 @dataclass(frozen=True, slots=True)
 class Mapped:
-    """What became of one list of values, or of one line that is none.
+    """The result of converting one collectd value list or input line.
 
-    ``event`` is None when no value is left; ``warnings`` say why values are missing, each with its
-    metric; ``error`` says what is wrong, and then there is nothing else. ``source`` is what it came from.
+    Attributes:
+        source: The input line, or the identifier or index of the JSON element.
+        event: The perf event, or None if no value was usable.
+        warnings: Why individual metrics were dropped.
+        error: Set if the input was invalid.
     """
 
     source: str
@@ -70,17 +72,16 @@ class Mapped:
 
 
 def map_message(body: bytes, now: float, types: Types, counters: Counters) -> list[Mapped]:
-    """Return what became of each list of values in ``body``; ``counters`` remember their values.
+    """Convert a collectd message, returning one result per value list. Invalid input gives a result with an error.
 
-    ``now`` is the time of receipt in seconds: that of values whose time is ``N``. Nothing is raised:
-    what is wrong with a line, or with an element of the JSON array, is said in its place.
+    ``counters`` is updated for computing rates. ``now`` is the time of receipt, used for values whose time is ``N``.
     """
     read = _read_json(body, now) if body.lstrip()[:1] in {b"[", b"{"} else _read_text(body, now)
     return [item if isinstance(item, Mapped) else _mapped(source, item, now, types, counters) for source, item in read]
 
 
 def parse_putval(line: str, now: float) -> list[ValueList]:
-    """Return the lists of values of one ``PUTVAL`` line. Raises InvalidEvent naming the part that is wrong."""
+    """Parse one ``PUTVAL`` line into value lists. Raises InvalidEvent, which names the invalid part."""
     words = _words(line.strip())
     if len(words) < 3 or words[0].upper() != "PUTVAL":
         raise InvalidEvent("PUTVAL", line, _SYNTAX)
@@ -105,7 +106,7 @@ def _read_text(body: bytes, now: float) -> Iterator[tuple[str, ValueList | Mappe
     for line in lines:
         text = line.decode(errors="replace").strip()
         try:
-            # Decoded again: a replaced character would be a host or a plugin that does not exist.
+            # Decode again strictly: a replacement character would create a host or a plugin that does not exist.
             for item in parse_putval(_utf8(line).strip(), now):
                 yield text, item
         except InvalidEvent as error:
@@ -140,22 +141,24 @@ def _identifier(text: str) -> tuple[str, str, str, str]:
 
 
 def _check_option(option: str, value: str) -> None:
-    """Refuse what cannot be an option; ``interval`` and ``meta:…`` change nothing here."""
-    if option == "interval" and not (_NUMBER.fullmatch(_pointed(value)) and float(_pointed(value)) > 0):
+    """Validate a ``PUTVAL`` option. The valid ones, ``interval`` and ``meta:…``, are ignored."""
+    if option == "interval" and not (
+        _NUMBER.fullmatch(_with_decimal_point(value)) and float(_with_decimal_point(value)) > 0
+    ):
         raise InvalidEvent("PUTVAL interval", value, "seconds above 0")
     if option != "interval" and not option.startswith("meta:"):
         raise InvalidEvent("PUTVAL option", option, "interval=seconds, meta:name=value")
 
 
 def _timed_values(word: str, now: float) -> tuple[float, tuple[Value, ...]]:
-    time, *values = map(_pointed, word.split(":"))
+    time, *values = map(_with_decimal_point, word.split(":"))
     if not values or not (time == "N" or _NUMBER.fullmatch(time)):
         raise InvalidEvent("PUTVAL values", word, "time:value[:value…], where time is in seconds, or N for now")
     return now if time == "N" else float(time), tuple([_value(text) for text in values])
 
 
-def _pointed(text: str) -> str:
-    """Return ``text`` with a point for the comma that collectd writes under a locale such as de_DE."""
+def _with_decimal_point(text: str) -> str:
+    """Replace the decimal comma, which collectd writes in locales such as de_DE, with a point."""
     return text.replace(",", ".") if text.count(",") == 1 and "." not in text else text
 
 
@@ -219,7 +222,7 @@ def _text(raw: dict[str, Any], name: str, default: str | None = None) -> str:
 
 
 def _json_sources(raw: dict[str, Any]) -> tuple[DataSource, ...] | None:
-    """Return the data sources that the JSON names itself (``gauge`` where collectd made the rate), or None."""
+    """Return the data sources declared in a collectd JSON value list (``dsnames`` and ``dstypes``), or None."""
     names, kinds = raw.get("dsnames"), raw.get("dstypes")
     if names is None or kinds is None:
         return None
@@ -235,7 +238,7 @@ def _json_sources(raw: dict[str, Any]) -> tuple[DataSource, ...] | None:
 def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Counters) -> Mapped:
     try:
         sources = _sources_of(item, types)
-        # Twice: a refused list must leave no trace in the counters.
+        # Validate first without the values, so that a rejected list does not update the counters.
         normalise(_event(item, []), now)
         _check_time(item.time, now)
         measured, warnings = _measure(item, sources, counters)
@@ -249,14 +252,13 @@ def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Co
 
 
 def _check_time(time: float, now: float) -> None:
-    """Raise InvalidEvent for a time of which no rate can be made."""
     if not EARLIEST <= time <= now + _DAY:
         allowed = "seconds since the epoch (UTC), from 2000-01-01 to one day from now; not milliseconds"
         raise InvalidEvent("timestamp", time, allowed)
 
 
 def _sources_of(item: ValueList, types: Types) -> tuple[DataSource, ...]:
-    sources = types.get(item.type) if item.sources is None else _bounded(item.sources, types.get(item.type))
+    sources = types.get(item.type) if item.sources is None else _with_bounds(item.sources, types.get(item.type))
     if sources is None:
         raise InvalidEvent("type", item.type, "a type of types.db; add your own with collectd_types_db")
     if len(sources) != len(item.values):
@@ -265,8 +267,7 @@ def _sources_of(item: ValueList, types: Types) -> tuple[DataSource, ...]:
     return sources
 
 
-def _bounded(given: Sequence[DataSource], known: Sequence[DataSource] | None) -> tuple[DataSource, ...]:
-    """Return ``given`` with the bounds of types.db where that knows the same source."""
+def _with_bounds(given: Sequence[DataSource], known: Sequence[DataSource] | None) -> tuple[DataSource, ...]:
     by_name = {(source.name, source.kind): source for source in known or ()}
     return tuple([by_name.get((source.name, source.kind), source) for source in given])
 
@@ -301,10 +302,10 @@ def _measure(
 
 
 def _measured(item: ValueList, source: DataSource, value: Value, counters: Counters) -> float | str:
-    """Return the gauge or the rate of ``value``, or why there is none."""
+    """Return a gauge's value or a counter's rate, or a string that explains why there is none."""
     if value is None:
         return UNKNOWN
-    # Counters are whole numbers: where one is not, collectd was told to make rates of them (StoreRates).
+    # Counters are integers. A float means that collectd already converted it to a rate (StoreRates).
     if source.kind == "GAUGE" or counters.is_rate(item.identifier, value, item.time):
         return value
     return counters.rate(item.identifier, source, value, item.time)

@@ -18,7 +18,7 @@ _BITS_64 = 1 << 64
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """The last value of a counter, its time in seconds, and what it gave: a rate or the reason why none."""
+    """A counter's last value and time, with the computed rate or the reason why there was none."""
 
     value: float
     time: float
@@ -31,17 +31,17 @@ class Counters:
 
     samples: dict[tuple[str, str], Sample] = field(default_factory=dict)
     rates: dict[str, float] = field(default_factory=dict)
-    """What comes as rates already, by identifier, with the time of the last one."""
+    """The identifiers that collectd already sends as rates, each with the time of its last value."""
 
     def is_rate(self, identifier: str, value: float, time: float) -> bool:
-        """Tell whether ``value`` is a rate: a broken number, or one of what sent some before."""
+        """Return whether a value is already a rate: it is a float, or its identifier has sent floats before."""
         if isinstance(value, float) or identifier in self.rates:
             self.rates[identifier] = time
             return True
         return False
 
     def rate(self, identifier: str, source: DataSource, value: float, time: float) -> float | str:
-        """Return the rate since the last value, or why there is none; the same value again gives the same."""
+        """Record a counter value and return its rate, or the reason why there is none. A resend gives the same."""
         key = (identifier, source.name)
         last = self.samples.get(key)
         if last is not None and time <= last.time:
@@ -58,22 +58,24 @@ class Counters:
 
 def _rate(source: DataSource, value: float, time: float, last: Sample) -> float | str:
     if source.kind == "ABSOLUTE":
-        moved = value
+        increase = value
     else:
-        moved = value - last.value
-        if moved < 0 and source.kind == "COUNTER":
-            moved = _wrapped(value, last.value)
-    rate = moved / (time - last.time)
-    if source.kind != "ABSOLUTE" and moved < 0 and (source.kind == "COUNTER" or source.min is not None):
-        return WENT_BACK
-    least = -MAX_FLOAT if source.min is None else source.min
-    most = MAX_FLOAT if source.max is None else source.max
-    return rate if least <= rate <= most else OUT_OF_RANGE
+        increase = value - last.value
+        if increase < 0 and source.kind == "COUNTER":
+            increase = _wrapped(value, last.value)
+    rate = increase / (time - last.time)
+    if increase < 0 and source.kind != "ABSOLUTE":
+        must_not_decrease = source.kind == "COUNTER" or source.min is not None
+        if must_not_decrease:
+            return WENT_BACK
+    lowest = -MAX_FLOAT if source.min is None else source.min
+    highest = MAX_FLOAT if source.max is None else source.max
+    return rate if lowest <= rate <= highest else OUT_OF_RANGE
 
 
 def _wrapped(value: float, last: float) -> float:
-    """Return how far a counter went that wrapped at 32 or 64 bits, or a negative number when it was reset."""
+    """Return the increase of a counter that wrapped at 32 or 64 bits, or a negative number if it was reset."""
     size = _BITS_32 if last < _BITS_32 else _BITS_64
-    moved = size - last + value
-    # A true wrap moves by little; a counter that starts again at 0 would seem to have moved by a lot.
-    return moved if moved < size // 2 else value - last
+    increase = size - last + value
+    # A real wrap gives a small increase. A reset to 0 would look like a huge one.
+    return increase if increase < size // 2 else value - last

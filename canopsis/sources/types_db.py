@@ -15,12 +15,11 @@ from canopsis.core.events.perfdata import MetricType
 from canopsis.errors import ConfigError
 
 KINDS: dict[str, MetricType] = {"GAUGE": "GAUGE", "COUNTER": "COUNTER", "DERIVE": "DERIVE", "ABSOLUTE": "ABSOLUTE"}
-"""The kinds of values by their names in types.db."""
 
 
 @dataclass(frozen=True, slots=True)
 class DataSource:
-    """One value of a type. ``min`` and ``max`` bound the gauge or the rate; None is no bound."""
+    """One value of a collectd type. ``min`` and ``max`` limit the gauge or the rate, and None means no limit."""
 
     name: str
     kind: MetricType
@@ -32,7 +31,7 @@ Types = Mapping[str, tuple[DataSource, ...]]
 
 
 def parse_types(text: str, file: str = "types.db") -> dict[str, tuple[DataSource, ...]]:
-    """Return the data sources of each type in the text of a types.db. Raises ConfigError naming ``file`` and line."""
+    """Parse the text of a types.db into the data sources of each type. Raises ConfigError with file and line."""
     types: dict[str, tuple[DataSource, ...]] = {}
     for number, line in enumerate(text.splitlines(), 1):
         words = line.split("#", 1)[0].replace(",", " ").split()
@@ -59,14 +58,13 @@ def _bound(text: str) -> float | None:
 
 @cache
 def default_types() -> Types:
-    """Return the types that come with Canopsis."""
     return parse_types(files("canopsis.sources").joinpath("types.db").read_text("utf-8"))
 
 
 def types_with(paths: Iterable[str]) -> Types:
-    """Return the types that come with Canopsis and those of own files; a later line replaces an earlier one.
+    """Return the bundled collectd types plus those in custom types.db files. Later definitions win.
 
-    Raises ConfigError for a file that cannot be read, or a line of it that is none.
+    Raises ConfigError if a file is unreadable or invalid.
     """
     types = dict(default_types())
     for path in paths:

@@ -1,4 +1,4 @@
-"""The declaration of a webhook source; its route and its entry in lists are made from it."""
+"""Classes for declaring a webhook source. Its API route and its documentation are derived from the declaration."""
 
 from __future__ import annotations
 
@@ -13,18 +13,22 @@ from canopsis.core.rules.rule_set import Kind, RuleSet
 from canopsis.errors import InputError, InvalidEvent
 
 GROUP = "canopsis.sources"
-"""The group of entry points under which a site's own package gives its sources: ``NAME = package.module:SOURCE``."""
+"""The entry point group in which third-party packages register sources: ``NAME = package.module:SOURCE``."""
 
 Raw = dict[str, Any]
-"""An event as a client would send it; ``connector`` and ``connector_name`` come from the path of the request."""
+"""An event as a JSON object, before validation. Its connector fields are taken from the request path."""
 
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """How a payload came: ``now`` in seconds since the epoch; ``name`` is the last part of the address.
+    """The context of a webhook request.
 
-    ``labels`` shall tell things of one name apart, and the first of ``component`` that an alert has say what it is
-    about; without them the source knows. ``rules`` are those in force of the kind that the source declares.
+    Attributes:
+        now: The time of receipt, in seconds since the epoch.
+        labels: The labels that distinguish alerts with the same name. Empty means the source's default.
+        name: The last segment of the URL path.
+        rules: The active rules of the kind that the source declares.
+        component: The labels that can name the component, in order of preference. Empty means the default.
     """
 
     now: float
@@ -36,26 +40,28 @@ class Arrival:
 
 @dataclass(frozen=True, slots=True)
 class ByRule:
-    """An event that the rule of this id made, or why it could not: it is counted for the rule. Empty: of no rule."""
+    """An event or an error, with the id of the rule that produced it (or empty), for the rule's statistics."""
 
     rule: str
     found: Raw | InvalidEvent
 
 
 Map = Callable[[Any, Arrival], Iterator[Raw | InvalidEvent | ByRule]]
-"""From a decoded payload to events. Pure; raises InputError for a payload of another kind.
+"""A pure function that converts a decoded webhook payload to events. It raises InputError for a wrong format.
 
-An event that lacks what it needs is yielded all the same: it is refused like any other, and the answer says why. An
-error in place of an event is such a refusal.
+Yield incomplete events too: validation rejects them and explains why. Yield an error to reject one event directly.
 """
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """A source. ``kind`` is its name in the address and the ``connector`` of its events. ``decode`` reads a body.
+    """The declaration of a webhook source, such as Alertmanager.
 
-    ``suffixes`` are what its senders put behind the address themselves. ``rules`` is the kind of the rules that it goes
-    by, where it does, as ``webhooks/generic.py``.
+    Attributes:
+        kind: Its name in the URL, and the ``connector`` of its events.
+        suffixes: Paths that the sending tool appends to the URL by itself.
+        rules: The kind of rules that it uses, if any. See ``webhooks/generic.py``.
+        decode: Decodes the request body.
     """
 
     kind: str
@@ -68,20 +74,20 @@ class Source:
 
 @cache
 def sources() -> extensions.Found[Source]:
-    """Return the sources by kind: those of ``canopsis.sources.webhooks``, and a site's own."""
+    """Return the built-in and third-party webhook sources, by name."""
     own = {each.kind: each for each in extensions.in_package("canopsis.sources.webhooks", "SOURCE", Source)}
     return extensions.of_site(GROUP, Source, own, "kind")
 
 
 def object_of(found: object, name: str) -> Mapping[str, Any]:
-    """Return an object of a payload. Raises InputError naming it."""
+    """Return a payload value if it is a JSON object. Otherwise raise InputError for the field ``name``."""
     if isinstance(found, dict):
         return found
     raise InputError(name, found, "an object")
 
 
 def list_of(found: object, name: str) -> list[Any]:
-    """Return a list of a payload. Raises InputError naming it."""
+    """Return a payload value if it is a list. Otherwise raise InputError for the field ``name``."""
     if isinstance(found, list):
         return found
     raise InputError(name, found, "a list")

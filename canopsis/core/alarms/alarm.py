@@ -1,4 +1,4 @@
-"""The alarm document and its steps, as plain data; ``lifecycle.py`` changes it."""
+"""Data structures of an alarm and its history. The logic that changes an alarm is in ``lifecycle.py``."""
 
 from __future__ import annotations
 
@@ -9,19 +9,18 @@ from typing import Any, Literal, get_args
 import msgspec
 
 SYSTEM = "canopsis"
-"""Author of what no operator and no source did."""
+"""The author name for changes that Canopsis makes itself."""
 
 
 TEST = "canopsis:test"
-"""A tag of alarms that try the site, as after a deployment: nobody is told of them, and they are resolved at once."""
+"""The tag of test alarms, such as those sent after a deployment. They notify nobody and are resolved immediately."""
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """One entry in an alarm's history. ``e`` is the id of its event, which identifies repeats.
+    """One entry in an alarm's history. ``e`` is the id of the event that caused it. A muted step notifies nobody.
 
-    A ``statecounter`` stands for the steps before it, which are kept beside the alarm: ``value`` says how
-    many there are, ``counts`` how many of each type and of each state (``state0`` to ``state3``).
-    A ``muted`` step notifies nobody.
+    A step of type ``statecounter`` summarises older steps, which are stored separately. Its ``value`` is their number,
+    and its ``counts`` are their numbers by type and by state (``state0`` to ``state3``).
     """
 
     type: str
@@ -43,13 +42,13 @@ class Mark(msgspec.Struct, frozen=True):
 
 
 class Snoozed(Mark, frozen=True):
-    """The author and the end of a snooze."""
+    """A snooze on an alarm: who set it, and when it ends."""
 
     until: float
 
 
 class Ticket(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A ticket in another system. ``number`` is empty while it is declared and not known."""
+    """A ticket in an external system. ``number`` is empty if the ticket was declared without one."""
 
     author: str
     message: str
@@ -80,7 +79,7 @@ class Maintenance(msgspec.Struct, frozen=True):
 
 
 class Silence(msgspec.Struct, frozen=True):
-    """The entity has sent nothing ``since``. ``state`` and ``output`` are those that the alarm had before."""
+    """Marks an alarm whose entity has stopped sending events. It saves the state and output from before the silence."""
 
     since: float
     rule: str
@@ -89,7 +88,7 @@ class Silence(msgspec.Struct, frozen=True):
 
 
 class Unstable(msgspec.Struct, frozen=True):
-    """The alarm has the ``status`` flapping or stealthy, by ``rule``, ``until`` this time unless it changes again."""
+    """Marks an alarm as flapping or stealthy (very short-lived). The mark expires unless the state changes again."""
 
     status: int
     rule: str
@@ -97,7 +96,13 @@ class Unstable(msgspec.Struct, frozen=True):
 
 
 class Swings(msgspec.Struct, frozen=True):
-    """When the state lately turned worse or better, whether it is ``rising`` now, and when the problem ``began``."""
+    """Recent state changes of an alarm, for flap detection.
+
+    Attributes:
+        turns: The times at which the state changed direction.
+        rising: Whether the last change raised the state.
+        began: When the problem started.
+    """
 
     turns: tuple[float, ...]
     rising: bool
@@ -105,7 +110,7 @@ class Swings(msgspec.Struct, frozen=True):
 
 
 class Muted(msgspec.Struct, frozen=True):
-    """The alarm notifies nobody. People last heard of this ``state`` (null: of nothing) and unstable ``status``."""
+    """Marks an alarm as muted. It holds the state (null if none) and the unstable status that were last notified."""
 
     state: int | None
     status: int = 0
@@ -118,13 +123,17 @@ class Assignee(Mark, frozen=True):
 
 
 Link = Literal["parent", "host", "cause", "field", "hand"]
-"""Why an alarm follows another: its parent or host is down, a rule names a cause or a shared field, or by hand."""
+"""Why an alarm is grouped: its parent or host is down, a rule matched a cause or a field, or an operator chose it."""
 
 
 class Cause(msgspec.Struct, frozen=True):
-    """The alarm that leads the group of this one ``since`` a time; ``name`` is its host, or host/service.
+    """The root cause that an alarm is grouped under.
 
-    It follows the alarm ``via``, which is the cause or follows it. ``detail`` is the host, rule or person of ``by``.
+    Attributes:
+        name: The host, or host/service, of the root cause.
+        by: The kind of link to the direct cause.
+        detail: The host, rule or person responsible for that link.
+        via: The id of the direct cause: the root cause itself, or another alarm in its group.
     """
 
     alarm_id: str
@@ -136,10 +145,13 @@ class Cause(msgspec.Struct, frozen=True):
 
 
 class Followers(msgspec.Struct, frozen=True):
-    """The open alarms that this one is the cause of, and their hosts besides its own.
+    """A summary of the open alarms that are grouped under a root cause.
 
-    ``burning`` of them are neither OK nor cancelled, the worst with this ``state``. ``by`` and ``detail`` say why most
-    of those next to it follow it.
+    Attributes:
+        hosts: The number of their hosts, excluding the host of the cause.
+        burning: The number that are active (neither OK nor cancelled).
+        state: The worst state among the active ones.
+        by, detail: The most common reason for a direct link to the cause.
     """
 
     alarms: int
@@ -151,7 +163,7 @@ class Followers(msgspec.Struct, frozen=True):
 
 
 class Placed(Mark, frozen=True):
-    """An operator has put an alarm behind the alarm ``cause``; if that is empty, out of all groups."""
+    """An operator's manual grouping of an alarm. ``cause`` is an alarm id, or empty to keep it out of all groups."""
 
     cause: str
 
@@ -178,24 +190,28 @@ class Unnotified(msgspec.Struct, frozen=True):
 class Alarm(msgspec.Struct, kw_only=True, gc=False):
     """One problem of one entity, from its first non-OK check until it is resolved.
 
-    Times are seconds since the epoch: ``updated`` that of the last change of state or status,
-    ``last_event`` that of the newest check. ``open`` and ``entity_id`` carry the invariant of the
-    database: one open alarm an entity. ``rev`` counts the writes; who writes raises it, and notes
-    in ``written_by`` the ids of all events on the entity that it had in hand, without effect too.
-    ``steps`` are the newest ones; ``older`` is the id of the segment before them, empty for none.
-    ``state_lock`` is who set the state: checks do not move it until one is OK.
-    ``alerts`` are those that burn, where its source tells them apart: the alarm is as bad as the worst.
-    ``alert_labels`` combines the labels that those alerts were sent with, for silences.
-    ``wake_at`` is when the next thing happens to it by itself: who looks for what is due finds it by that.
-    ``events_count`` is how many checks were counted when it last changed: not one of those that were lost or repeated
-    in a crash.
-    ``infos``, ``team``, ``owner``, ``parents`` and the ``entity_tags`` among its ``tags`` follow its entity while it is
-    open. Its problem does not count before ``pending_until``. ``resolve_delay`` is that of a delay rule, in seconds.
-    ``needs`` are the ``parents`` that a service has itself, not from its host. An alarm has a ``cause`` or
-    ``followers``, never both; a resolved one keeps them. ``with_cause`` names those of its marks that it only got
-    along with its cause.
-    ``mark_states`` has the state at which each of ``ack``, ``snooze`` and ``cancel`` was set: a worse state ends that
-    mark, except for an acknowledgement with ``ack_until_ok``.
+    Times are seconds since the epoch. An entity has at most one open alarm. While the alarm is open, its infos, team,
+    owner, parents and entity tags are kept in sync with the entity.
+
+    Attributes:
+        rev: The revision, which every write increments.
+        updated: The time of the last change of state or status.
+        last_event: The time of the newest check.
+        events_count: The number of checks as of the last change, without those lost or repeated in a crash.
+        wake_at: When the next timer is due, such as the end of a snooze.
+        mark_states: The state at which ``ack``, ``snooze`` and ``cancel`` were each set. A worse state ends them.
+        ack_until_ok: The acknowledgement survives a worse state.
+        state_lock: Set when an operator chose the state. Only an OK check changes it then.
+        alerts: The firing alerts, if the source distinguishes several. The worst one sets the state.
+        alert_labels: The combined labels of those alerts, for matching silences.
+        needs: The parents that a service declares itself, as opposed to those of its host.
+        cause, followers: The alarm's place in a group. At most one is set, and a resolved alarm keeps it.
+        with_cause: The marks, such as ``ack``, that it received only through an action on its whole group.
+        pending_until: The problem notifies nobody before this time.
+        resolve_delay: The seconds from recovery to resolution, if a delay rule sets them.
+        steps: The newest history entries.
+        older: The id of the segment with the previous history entries, or empty.
+        written_by: The ids of all the entity's events that the last write processed, even those without effect.
     """
 
     id: str = msgspec.field(name="_id")
@@ -262,11 +278,10 @@ def _is_plain(kind: object) -> bool:
 
 
 _NESTED = frozenset(each.name for each in msgspec.structs.fields(Alarm) if not _is_plain(each.type))
-"""Fields whose values are no plain objects."""
+"""The alarm fields that hold a struct or a container instead of a scalar."""
 
 
 def builtins_of(alarm: Alarm, names: Iterable[str]) -> dict[str, Any]:
-    """Return fields of an alarm as plain objects, by name."""
     found = {name: getattr(alarm, name) for name in names}
     for name in found.keys() & _NESTED:
         if found[name] is not None:

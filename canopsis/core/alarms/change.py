@@ -1,7 +1,7 @@
 """Builds the change that an event makes to an alarm. Alarms are never changed in place.
 
-Clocks differ, and one that was ahead may have left its times behind: a time after ``now`` is no
-measure of anything, and nothing is stamped later than ``now``.
+A clock that ran ahead may have left future timestamps in an alarm. They are not trusted, and no new timestamp is later
+than ``now``.
 """
 
 from __future__ import annotations
@@ -21,24 +21,23 @@ from canopsis.core.alarms.status import status_of
 from canopsis.core.events.event import Event
 
 MAX_MESSAGE = 1024
-"""Bytes of UTF-8 in the message of a step that a source made; the event itself has the whole text."""
+"""Maximum UTF-8 bytes of a source's message in an alarm's history. The event itself keeps the full text."""
 
 DISPLAY_NAME = re.compile("[A-Z2-7]{4}-[A-Z2-7]{4}")
-"""What :func:`display_name` returns."""
 
 WITH_CAUSE = "with_cause"
-"""The extra field of an action that an alarm gets only because it was for its whole group."""
+"""The extra field that marks an action as applied to an alarm's whole group, not to that alarm specifically."""
 
 ChangeType = Literal["opened", "changed", "seen", "repeat", "resolved"]
 
 MarkName = Literal["ack", "assignee", "cancel", "snooze"]
 
-_UNMARKING = {"ack": "ackremove", "assignee": "unassign", "cancel": "uncancel", "snooze": "unsnooze"}
+_REMOVAL_STEP_TYPES = {"ack": "ackremove", "assignee": "unassign", "cancel": "uncancel", "snooze": "unsnooze"}
 
 
 @dataclass(frozen=True, slots=True)
 class LifecycleRules:
-    """Seconds an alarm stays open once it is back to OK, or cancelled; whether soft states count."""
+    """Settings of the alarm life cycle: seconds until an OK or cancelled alarm resolves, and if soft states count."""
 
     resolve_delay: float
     cancel_resolve_delay: float
@@ -47,11 +46,11 @@ class LifecycleRules:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What an event did to ``alarm`` (the new one). ``fields`` are the names of what changed but steps.
+    """The effect of an event on an alarm: the updated alarm, its new history steps and the names of changed fields.
 
-    ``steps`` are new ones. Two kinds are not to be written: ``seen`` (only ``last_event`` moved:
-    keep it in memory so that late checks are known, tell nobody) and ``repeat`` (the event came
-    before: ``steps`` are those it made then, tell again).
+    Two kinds are not written to the database:
+        seen: A check changed nothing. The alarm is only cached, so that late checks can be detected.
+        repeat: The event was already applied. Its original steps are published again.
     """
 
     kind: ChangeType
@@ -61,18 +60,18 @@ class Change:
 
 
 def alarm_id(entity_id: str, event_id: str) -> str:
-    """Return the id of the alarm that the event opens: the same one when the event comes again."""
+    """Return the id of the alarm that an event opens. It is deterministic, so a redelivery gives the same id."""
     return blake2b(f"{entity_id}\0{event_id}".encode(), digest_size=16).hexdigest()
 
 
 def display_name(alarm_id: str) -> str:
-    """Return a short name that people can say, such as ``K7QX-27AB``; it follows from the id."""
+    """Derive from an alarm's id a short name that people can read aloud, such as ``K7QX-27AB``."""
     digits = b32encode(blake2b(alarm_id.encode(), digest_size=5).digest()).decode()
     return f"{digits[:4]}-{digits[4:]}"
 
 
 def is_ahead(alarm: Alarm, now: float) -> bool:
-    """Tell whether a clock that was ahead left a time from which a delay would be counted."""
+    """Return whether the alarm has a timestamp in the future, which would postpone its timers."""
     return alarm.updated > now or any(mark is not None and mark.t > now for mark in (alarm.cancel, alarm.snooze))
 
 
@@ -83,7 +82,7 @@ class Draft:
         self.event = event
         self.alarm = alarm
         self.now = now
-        # Clocks differ: nothing happens before what it follows, unless that is yet to come.
+        # Keep the history in order despite clock skew, but ignore timestamps in the future.
         before = [alarm.updated, *(step.t for step in alarm.steps[-1:])]
         self.t = max([min(event.timestamp, now), *(t for t in before if t <= now)])
         self.fields: dict[str, Any] = {}
@@ -92,36 +91,36 @@ class Draft:
 
     @classmethod
     def going_on(cls, event: Event, change: Change, now: float) -> Draft:
-        """Return a draft that adds to the ``change`` of ``event``, and may replace its steps."""
+        """Return a draft that extends an existing change to an alarm, and may replace its steps."""
         alarm = change.alarm
         draft = cls(event, alarm, now)
         draft.steps = list(change.steps)
         draft._earlier = change.fields, alarm.steps[: len(alarm.steps) - len(change.steps)]
         return draft
 
-    def now_has(self, name: str) -> Any:  # noqa: ANN401 - of that field
-        """Return a field of the alarm as the draft has it."""
+    def now_has(self, name: str) -> Any:  # noqa: ANN401 - the type depends on the field
+        """Return the value of an alarm field, including the draft's pending changes."""
         return self.fields[name] if name in self.fields else getattr(self.alarm, name)
 
     def current(self) -> Alarm:
-        """Return the alarm with the fields of the draft."""
+        """Return the alarm with the draft's pending field changes applied."""
         return structs.replace(self.alarm, **self.fields) if self.fields else self.alarm
 
     def set(self, **fields: object) -> None:
-        """Set those ``fields`` that differ."""
+        """Record new values for alarm fields, skipping those that equal the alarm's values."""
         alarm = self.alarm
         for name, value in fields.items():
             if getattr(alarm, name) != value:
                 self.fields[name] = value
 
     def mark(self, name: MutingMark, mark: Mark) -> None:
-        """Set a mark that mutes the alarm. Record the present state, and whether the mark came ``WITH_CAUSE``."""
+        """Acknowledge, snooze or cancel the alarm. Record its state, and whether the action was on its whole group."""
         others = [each for each in self.alarm.with_cause if each != name]
         self.set(**{name: mark}, with_cause=[*others, name] if self.event.extra.get(WITH_CAUSE) else others)
         self.set(mark_states=self.alarm.mark_states | {name: self.alarm.state})
 
     def unmark(self, name: MarkName, author: str, message: str | None = None) -> None:
-        """Remove a mark and what was recorded about it, and add the step that says so."""
+        """Remove an acknowledgement, assignee, cancellation or snooze, and add a history step for that."""
         self.set(**{name: None})
         self.set(
             mark_states={mark: state for mark, state in self.now_has("mark_states").items() if mark != name},
@@ -129,10 +128,10 @@ class Draft:
         )
         if name == "ack":
             self.set(ack_until_ok=False)
-        self.step(_UNMARKING[name], author, self.now_has("state"), message)
+        self.step(_REMOVAL_STEP_TYPES[name], author, self.now_has("state"), message)
 
     def put_right(self) -> None:
-        """Set times that are yet to come to the present: delays are counted from them."""
+        """Reset the alarm's future timestamps to the present, because its timers count from them."""
         alarm, t = self.alarm, self.t
         if is_ahead(alarm, self.now):
             cancel = alarm.cancel and Mark(alarm.cancel.author, alarm.cancel.message, min(alarm.cancel.t, t))
@@ -142,12 +141,12 @@ class Draft:
             self.set(created=min(alarm.created, t), updated=min(alarm.updated, t), cancel=cancel, snooze=snooze)
 
     def step(self, kind: str, author: str, value: int, message: str | None = None) -> None:
-        """Add a step in which an operator says something, by default the output of the event."""
+        """Add a step to the alarm's history. The message defaults to the output of the event."""
         text = self.event.output if message is None else message
         self.steps.append(Step(kind, self.t, author, text, value, self.event.event_id))
 
     def move(self, name: Literal["state", "status"], value: int) -> None:
-        """Set the state or the status, with a step."""
+        """Set the alarm's state or status, and add a history step if it changed."""
         old: int = getattr(self.alarm, name)
         if value == old:
             return
@@ -156,13 +155,13 @@ class Draft:
         self.steps.append(Step(kind, self.t, speaker(event), shortened(event.output), value, event.event_id))
 
     def follow_status(self) -> None:
-        """Set the status that follows from the state and the marks."""
+        """Recompute the alarm's status, such as ongoing or cancelled, from the draft's pending changes."""
         alarm, get = self.alarm, self.fields.get
         is_cancelled, is_silent = get("cancel", alarm.cancel) is not None, get("silence", alarm.silence) is not None
         self.move("status", status_of(get("state", alarm.state), is_cancelled, is_silent, alarm.unstable))
 
     def settle(self, said: int) -> None:
-        """Set the state to what its source ``said``, unless an operator set it: that holds until the source says OK."""
+        """Apply the state that the source reported. A state set by an operator stays until the source reports OK."""
         alarm = self.alarm
         lock = alarm.state_lock if said else None
         state = said if lock is None else alarm.state
@@ -174,7 +173,7 @@ class Draft:
             self.end_marks(marks_ended_by(state, alarm))
 
     def end_marks(self, reasons: Mapping[MutingMark, str]) -> None:
-        """Remove marks in the name of the system, and update the status. ``reasons`` are the messages of the steps."""
+        """Remove acknowledgements, snoozes or cancellations automatically. ``reasons`` has the history messages."""
         # The status depends on the cancellation, and its step comes before those of the marks.
         if "cancel" in reasons:
             self.set(cancel=None)
@@ -183,14 +182,13 @@ class Draft:
             self.unmark(name, SYSTEM, reason)
 
     def change(self, kind: ChangeType = "changed") -> Change:
-        """Return the change."""
         fields, (changed, steps) = self.fields, self._earlier
         alarm = structs.replace(self.alarm, steps=steps + self.steps if self.steps else steps, **fields)
         return Change(kind, alarm, tuple(self.steps), changed.union(fields))
 
 
 def unmarking(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    """Return the change by which ``event`` takes a mark away; None where the alarm has no such mark."""
+    """Return the change that removes a mark, such as an acknowledgement, or None if the alarm does not have it."""
     if getattr(alarm, name) is None:
         return None
     draft = Draft(event, alarm, now)
@@ -201,7 +199,7 @@ def unmarking(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules
 
 
 def opening(event: Event, state: int, now: float, **more: Any) -> Change:  # noqa: ANN401 - fields of Alarm
-    """Return the change that opens an alarm in ``state``, with ``more`` fields."""
+    """Return the change that opens a new alarm. Keyword arguments set further alarm fields."""
     author, output, t = speaker(event), event.output, min(event.timestamp, now)
     status = status_of(state, cancelled=False, silent="silence" in more)
     message = shortened(output)
@@ -246,12 +244,11 @@ MOVES: dict[tuple[str, bool], str] = {
 
 
 def speaker(event: Event) -> str:
-    """Return who is the author of a step that ``event`` makes."""
+    """Return the author to record for an event: its ``author`` field, or else the name of its connector."""
     return event.author or f"{event.connector}.{event.connector_name}"
 
 
 def shortened(text: str) -> str:
-    """Return the message of a step that a source made: at most ``MAX_MESSAGE`` bytes."""
     if 4 * len(text) <= MAX_MESSAGE:
         return text
     encoded = text.encode()

@@ -1,6 +1,6 @@
-"""What an alarm gets from around it whenever it changes: its entity's facts, maintenance, delays and flapping.
+"""Applies an alarm's context whenever the alarm changes: entity attributes, maintenance, delays and flap detection.
 
-Each is worked out from how things are now, so a ``wake`` event puts any alarm right, however often it comes.
+Everything is recomputed from current data, so a ``wake`` event updates any alarm and is safe to repeat.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _STATUS_STEPS = (MOVES["status", True], MOVES["status", False])
 
 @dataclass(frozen=True, slots=True)
 class TimingRules:
-    """The rules that an alarm meets when it changes."""
+    """The maintenance windows, flapping rules and delay rules that are evaluated when an alarm changes."""
 
     windows: Windows = field(default_factory=RuleSet)
     flapping: RuleSet[FlappingRule, Limits] = field(default_factory=RuleSet)
@@ -34,7 +34,7 @@ class TimingRules:
 
 
 class Circumstances(NamedTuple):
-    """Those of one entity. ``swings`` are those of its last alarm that ended: flapping goes on across alarms."""
+    """The context of an entity's alarm. ``swings`` comes from its previous alarm, because flapping spans alarms."""
 
     rules: TimingRules = TimingRules()
     known: KnownEntity = UNKNOWN
@@ -45,23 +45,26 @@ NONE = Circumstances()
 
 
 def adjusted(change: Change, before: Alarm | None, event: Event, around: Circumstances, now: float) -> Change:
-    """Return ``change`` with what follows from the circumstances. ``before`` is None if it opens the alarm."""
+    """Extend an alarm change with entity attributes, maintenance, delays, flapping and muting.
+
+    ``before`` is the alarm before the change, or None for a new alarm.
+    """
     alarm = change.alarm
-    if _is_plain(alarm, around):
+    if _has_no_context(alarm, around):
         return change
     draft = Draft.going_on(event, change, now)
     if alarm.open:
-        _take_facts(draft, around.known)
+        _copy_entity_facts(draft, around.known)
         subject = draft.current()
-        _time(draft, subject, 0 if before is None else before.state, around)
-        _restate(draft, 0 if before is None else before.status)
-        _cover(draft, covering(around.rules.windows, subject, now))
+        _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
+        _update_unstable_status(draft, 0 if before is None else before.status)
+        _apply_maintenance(draft, covering(around.rules.windows, subject, now))
     mute(draft, draft.current(), before)
     return draft.change(change.kind)
 
 
-def _is_plain(alarm: Alarm, around: Circumstances) -> bool:
-    """Tell at little cost that there are no circumstances, and were none."""
+def _has_no_context(alarm: Alarm, around: Circumstances) -> bool:
+    """Return whether no rule or entity attribute applies to the alarm, or did before. This is the fast path."""
     rules = around.rules
     if around.known is not UNKNOWN or rules.windows.rules or rules.flapping.rules or rules.delays.rules:
         return False
@@ -69,15 +72,15 @@ def _is_plain(alarm: Alarm, around: Circumstances) -> bool:
     return not (has_facts or alarm.muted or alarm.unstable or alarm.swings or alarm.resolve_delay is not None)
 
 
-def _take_facts(draft: Draft, known: KnownEntity) -> None:
+def _copy_entity_facts(draft: Draft, known: KnownEntity) -> None:
     alarm = draft.alarm
     own = [tag for tag in alarm.tags if tag not in alarm.entity_tags] if alarm.entity_tags else alarm.tags
     added = [tag for tag in known.tags if tag not in own]
     draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added, "needs": [*known.needs]})
 
 
-def _time(draft: Draft, alarm: Alarm, state_before: int, around: Circumstances) -> None:
-    """Go by the time of the event, not by the present: a backlog then gives the same alarms as a live stream."""
+def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: Circumstances) -> None:
+    """Apply the delay and flapping rules. They use event time, so a backlog gives the same alarms as a live stream."""
     t = draft.t
     mark = alarm.unstable if alarm.unstable is not None and t < alarm.unstable.until else None
     pending = alarm.pending_until if alarm.state and t < (alarm.pending_until or 0.0) else None
@@ -95,8 +98,8 @@ def _time(draft: Draft, alarm: Alarm, state_before: int, around: Circumstances) 
     draft.set(unstable=mark, pending_until=pending)
 
 
-def _restate(draft: Draft, status_before: int) -> None:
-    """Give the alarm the status of its marks, in one step from the status before the event."""
+def _update_unstable_status(draft: Draft, status_before: int) -> None:
+    """Update the status if the alarm became or stopped being unstable, leaving at most one status step per event."""
     alarm = draft.alarm
     if draft.now_has("unstable") == alarm.unstable:
         return
@@ -108,7 +111,7 @@ def _restate(draft: Draft, status_before: int) -> None:
             draft.step(MOVES["status", status > status_before], SYSTEM, status, shortened(draft.event.output))
 
 
-def _cover(draft: Draft, mark: Maintenance | None) -> None:
+def _apply_maintenance(draft: Draft, mark: Maintenance | None) -> None:
     old = draft.alarm.maintenance
     draft.set(maintenance=mark)
     if (old and old.window) == (mark and mark.window):

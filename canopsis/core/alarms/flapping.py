@@ -1,4 +1,4 @@
-"""Finds alarms that flap, and problems that are over at once (stealthy)."""
+"""Detects alarms that flap, and problems that clear almost immediately (status "stealthy")."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ MOST_CHANGES = 100
 
 
 class Limits(NamedTuple):
-    """What a flapping rule says, times in seconds."""
+    """The thresholds of a flapping rule. Times are in seconds."""
 
     rule: str
     changes: int
@@ -22,18 +22,20 @@ class Limits(NamedTuple):
 
 
 def swung(swings: Swings | None, before: int, after: int, t: float, limits: Limits) -> Swings:
-    """Return ``swings`` with a change of state at ``t``. Changes in one direction count once."""
+    """Add a state change at time ``t`` to the flap history. Consecutive changes in one direction count once."""
     rises = after > before
     turns: Sequence[float] = () if swings is None else swings.turns
     if swings is None or swings.rising != rises:
         turns = (*turns, t)
-    began = t if not before else None if swings is None else swings.began
-    return Swings(tuple(each for each in turns if each > t - limits.within)[-limits.changes - 1 :], rises, began)
+    earlier_start = None if swings is None else swings.began
+    recent_turns = tuple(each for each in turns if each > t - limits.within)
+    return Swings(recent_turns[-limits.changes - 1 :], rises, began=earlier_start if before else t)
 
 
 def mark_of(mark: Unstable | None, swings: Swings, state: int, t: float, limits: Limits) -> Unstable | None:
-    """Return the mark of an alarm that had ``mark`` and changed to ``state`` at ``t``."""
-    if len(swings.turns) > limits.changes or (mark is not None and mark.status == FLAPPING):
+    """Return the alarm's flapping or stealthy mark after a state change, or None if the alarm is stable."""
+    already_flapping = mark is not None and mark.status == FLAPPING
+    if len(swings.turns) > limits.changes or already_flapping:
         return Unstable(FLAPPING, limits.rule, t + limits.within)
     if not state and swings.began is not None and t - swings.began < limits.shorter_than:
         return Unstable(STEALTHY, limits.rule, t + limits.shown_for)

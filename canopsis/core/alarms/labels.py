@@ -14,14 +14,14 @@ from collections.abc import Mapping, Sequence
 from canopsis.core.alarms.alarm import Alert
 
 SENT_LABELS = "alert_labels"
-"""The extra field of a check, and the field of an alarm, that has the labels."""
+"""The name of the field that holds alert labels, both in a check's extra fields and in an alarm."""
 
 MAX_LENGTH = 8192
-"""Characters of one alert's labels. An alarm keeps up to a hundred alerts in one document."""
+"""Maximum characters of one alert's labels. An alarm stores up to a hundred alerts in one document."""
 
 
 def sent_labels(extra: Mapping[str, object]) -> tuple[str, ...]:
-    """Return the labels in the extra fields of a check, as ``name=value``; none if they are too long."""
+    """Return the alert labels of a check as ``name=value`` strings, or an empty tuple if they are too long."""
     labels = extra.get(SENT_LABELS)
     if not isinstance(labels, dict):
         return ()
@@ -30,12 +30,11 @@ def sent_labels(extra: Mapping[str, object]) -> tuple[str, ...]:
 
 
 def labels_by_name(texts: Sequence[str]) -> dict[str, str]:
-    """Return the values of texts such as ``name=value``, by name."""
     return {name: value for name, _, value in (text.partition("=") for text in texts)}
 
 
 def combined_labels(firing: Sequence[Alert], previous: list[str] | None) -> list[str] | None:
-    """Return the labels of an alarm whose alerts are now ``firing``."""
+    """Merge the labels of an alarm's firing alerts into one list that silences can match."""
     if not firing:
         # A silence also covers the recovery of the alerts that it matched.
         return previous

@@ -9,9 +9,9 @@ from canopsis.core.alarms.alarm import Alarm
 
 
 def is_late(timestamp: float, newest: float | None, now: float, alarm: Alarm | None = None) -> bool:
-    """Tell whether a check is older than the ``newest`` check, or than the last one that ``alarm`` has seen.
+    """Return whether a check is older than the newest check of its entity, or than the alarm's last check.
 
-    A time after ``now`` came from a clock that was ahead. It makes no check late, or the alarm would be stuck.
+    Future timestamps come from a clock that ran ahead. They are ignored, or the alarm would be stuck.
     """
     if alarm is not None and timestamp < alarm.last_event <= now:
         return True

@@ -1,9 +1,8 @@
-"""The life cycle: applies an event to an alarm. ``event_types`` defines the effect of each type.
+"""Applies an event to an alarm. The ``event_types`` package defines the effect of each type.
 
-A check that is not OK opens an alarm. Back to OK it stays open, with status off, until it is
-resolved; a check that is not OK again before that reopens it (a ``statusinc`` step). A late check
-(``late_checks.py``) changes nothing, nor does a soft one unless the rules say so.
-Operators act on an open alarm only: an action that has nothing to act on is no change.
+A non-OK check opens an alarm. After an OK check the alarm stays open, with status "off", until it is resolved. Another
+non-OK check in that time reactivates it. Late checks are ignored, and by default so are soft states. Operator actions
+affect only open alarms.
 """
 
 from __future__ import annotations
@@ -28,10 +27,8 @@ _ACTS = {each.struct: each.act for each in EVENT_TYPES.values() if each.act is n
 _OPENS = {each.struct: each.opens for each in EVENT_TYPES.values() if each.opens is not None}
 
 OPENING = frozenset(_OPENS)
-"""The structs of events that may open an alarm."""
 
 ACTING = frozenset(_ACTS)
-"""The structs of events that may do something to an alarm."""
 
 
 def apply(
@@ -43,16 +40,16 @@ def apply(
     *,
     around: Circumstances = NONE,
 ) -> Change | None:
-    """Return what ``event`` does to the open alarm of its entity, or None when it does nothing.
+    """Return the change that an event makes to the open alarm of its entity, or None if it has no effect.
 
-    ``newest`` is the time of the newest check of the entity, in seconds, None where there was none.
+    ``newest`` is the timestamp of the entity's newest check, or None if there was none.
     """
     act = _ACTS.get(type(event))
     if act is None:
         return None
-    made = made_by(event.event_id, alarm)
-    if alarm is not None and made:
-        return Change("repeat", alarm, made, frozenset())
+    earlier_steps = made_by(event.event_id, alarm)
+    if alarm is not None and earlier_steps:
+        return Change("repeat", alarm, earlier_steps, frozenset())
     if type(event) is Check and (is_late(event.timestamp, newest, now, alarm) or is_soft(event, rules)):
         return None
     if isinstance(event, Action) and alarm is not None and event.alarm_id not in ("", alarm.id):
@@ -60,24 +57,25 @@ def apply(
     if alarm is not None and alarm.open:
         change = act(event, alarm, rules, now)
         if change is None and event.author == SYSTEM:
-            # Woken by a delay that is another one now: else it would be woken for ever.
+            # The delay changed after the timer was set. Reschedule it, or the timer would fire forever.
             change = Change("changed", alarm, (), frozenset())
     else:
         opens, alarm = _OPENS.get(type(event)), None
         change = None if opens is None else opens(event, now)
     if change is None or change.kind == "seen":
         return change
-    return _timed(adjusted(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
+    return _with_next_wake(adjusted(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
 
 
-def _timed(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:
-    """Return a change with the time at which the alarm is to be looked at again; None when it changes nothing.
+def _with_next_wake(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:
+    """Add the time of the alarm's next timer to a change. Return None if nothing changes at all.
 
-    Unless ``exactly`` is asked for, one that is too early stays: to move it each time costs more than to look once.
+    Unless ``exactly`` is set, a wake-up that is too early is kept: one needless wake-up costs less than many updates.
     """
-    wake_at, known = next_wake(change.alarm, rules), change.alarm.wake_at
-    stays = change.alarm.open and not exactly and known is not None and (wake_at is None or known <= wake_at)
-    if wake_at != known and not stays:
+    wake_at, scheduled = next_wake(change.alarm, rules), change.alarm.wake_at
+    wakes_early_enough = scheduled is not None and (wake_at is None or scheduled <= wake_at)
+    keep_schedule = change.alarm.open and not exactly and wakes_early_enough
+    if wake_at != scheduled and not keep_schedule:
         timed = structs.replace(change.alarm, wake_at=wake_at)
         return Change(change.kind, timed, change.steps, change.fields | WAKE_AT)
     return change if change.steps or change.fields else None
@@ -85,11 +83,11 @@ def _timed(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> C
 
 WAKE_AT = frozenset({"wake_at"})
 UNTOLD = WAKE_AT | {"alerts", "last_event", "events_count", "muted", "swings", "resolve_delay", "followers", "needs"}
-"""The fields of a change that nobody is told of: when the alarm is to be looked at again, and what it is the sum of."""
+"""Bookkeeping fields of an alarm. A change to only these fields is not published."""
 
 
 def outcome_of(event: Action, alarm: Alarm | None, change: Change | None) -> str:
-    """Return what came of an action on ``alarm``, the open one of its entity: ``applied``, or why it had no effect."""
+    """Return the outcome of an operator's action on an alarm: ``applied``, or the reason why it had no effect."""
     if change is not None:
         return APPLIED
     if event.alarm_id and (alarm is None or alarm.id != event.alarm_id):
@@ -101,17 +99,16 @@ def outcome_of(event: Action, alarm: Alarm | None, change: Change | None) -> str
 
 
 def made_by(event_id: str, alarm: Alarm | None) -> tuple[Step, ...]:
-    """Return the steps that an event made, of those that the alarm has."""
     return tuple([step for step in alarm.steps if step.e == event_id]) if alarm is not None and event_id else ()
 
 
 def is_soft(event: Check, rules: LifecycleRules) -> bool:
-    """Tell whether a check is of a state that its source is not sure of, and is to do nothing."""
+    """Return whether a check must be ignored because its state is soft, that is, not yet confirmed by its source."""
     return not event.state_type and not rules.soft_states
 
 
 def is_quiet(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float) -> bool:
-    """Tell at little cost that ``event`` can change nothing but ``last_event``, and changed nothing before."""
+    """Return whether an event can skip the life cycle: it is no redelivery, and changes at most ``last_event``."""
     if type(event) is not Check:
         return alarm is None and type(event) is not Resolve and type(event) not in OPENING
     if is_soft(event, rules):
@@ -122,7 +119,7 @@ def is_quiet(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: floa
 
 
 def kind_of(steps: tuple[Step, ...], alarm: Alarm) -> ChangeType:
-    """Return what ``steps`` of ``alarm`` amount to: ``opened``, ``resolved`` or ``changed``."""
+    """Classify history steps of an alarm as ``opened``, ``resolved`` or ``changed``."""
     if any(alarm_id(alarm.entity_id, step.e) == alarm.id for step in steps):
         return "opened"
     return "resolved" if any(step.type == "resolve" for step in steps) else "changed"

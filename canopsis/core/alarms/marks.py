@@ -1,7 +1,6 @@
-"""Decides which of an operator's marks end when the source reports a new state.
+"""Decides when a new state ends an operator's acknowledgement, snooze or cancellation ("marks") of an alarm.
 
-An acknowledgement, a snooze or a cancellation is a decision about the problem that the operator saw. It does not
-cover a worse one.
+A mark is a decision about the problem that the operator saw, so it does not cover a worse one.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ _PARTICIPLES: dict[MutingMark, str] = {"ack": "acknowledged", "snooze": "snoozed
 
 
 def marks_ended_by(state: int, alarm: Alarm) -> dict[MutingMark, str]:
-    """Return the marks that end when the source moves ``alarm`` to ``state``, each with the message of its step."""
+    """Return the acknowledgement, snooze or cancellation that a new state ends, each with its history message."""
     ended: dict[MutingMark, str] = {}
     if state == alarm.state:
         return ended

@@ -1,8 +1,8 @@
-"""Which steps of an alarm notify people, and what they hear afterwards of those that did not.
+"""Decides which history steps of an alarm notify people, and catches up when the alarm is unmuted.
 
-An alarm is muted during maintenance, while its problem does not count yet, and after one word that it is unstable.
-When that ends, one step tells the difference: ``activate`` if nobody has heard of the alarm, ``resume`` if its state
-is not the last one that they heard of. The ``counts`` of these steps name what they stand for.
+An alarm is muted during maintenance, during its initial delay, and after one notification that it is unstable. On
+unmuting, one step is added: ``activate`` if the alarm was never notified, or ``resume`` if its state differs from the
+last notified state. The ``counts`` of that step list the step types that it replaces.
 """
 
 from __future__ import annotations
@@ -22,38 +22,39 @@ _MOVES = frozenset(MOVES.values())
 
 
 def mute(draft: Draft, alarm: Alarm, before: Alarm | None) -> None:
-    """Mark the steps of ``draft`` that notify nobody, and add those that catch up. ``alarm`` is as the draft has it."""
-    was = None if before is None else before.muted
-    known = was or Muted(None if before is None else before.state)
-    if not alarm.open and known.state is not None:
-        # Whoever heard of an alarm hears of its end, or an incident stays open somewhere for ever.
-        draft.steps = [*_catching_up(draft, alarm, known), *draft.steps]
+    """Flag the draft's steps that must not notify, and add catch-up steps. ``alarm`` is the draft's current alarm."""
+    previous_mute = None if before is None else before.muted
+    last_notified = previous_mute or Muted(None if before is None else before.state)
+    was_notified = last_notified.state is not None
+    if not alarm.open and was_notified:
+        # Always notify the resolution of a notified alarm, or an incident stays open in an external system.
+        draft.steps = [*_catch_up_steps(draft, alarm, last_notified), *draft.steps]
         return
-    if _stays_muted(alarm, known):
-        draft.set(muted=known)
-        draft.steps = [_muted(step) if _is_muted(step, alarm, known) else step for step in draft.steps]
+    if _stays_muted(alarm, last_notified):
+        draft.set(muted=last_notified)
+        draft.steps = [_muted(step) if _is_muted(step, alarm, last_notified) else step for step in draft.steps]
         return
-    if was is not None:
+    if previous_mute is not None:
         draft.steps = [_muted(step) if step.type in _MOVES else step for step in draft.steps]
-        draft.steps += _catching_up(draft, alarm, was)
+        draft.steps += _catch_up_steps(draft, alarm, previous_mute)
     mark = 0 if alarm.unstable is None else alarm.unstable.status
-    # Rules usually ask for a bad state, so the one word about flapping waits for one.
-    is_told = bool(alarm.state) if mark == FLAPPING else bool(mark)
-    draft.set(muted=Muted(alarm.state, mark) if is_told else None)
-    if is_told and mark == FLAPPING:
+    # Notification rules usually match only non-OK states, so the single flapping notification waits for one.
+    notifies_unstable = bool(alarm.state) if mark == FLAPPING else bool(mark)
+    draft.set(muted=Muted(alarm.state, mark) if notifies_unstable else None)
+    if notifies_unstable and mark == FLAPPING:
         draft.step(FLAPS, SYSTEM, alarm.state, "")
 
 
-def _stays_muted(alarm: Alarm, known: Muted) -> bool:
+def _stays_muted(alarm: Alarm, last_notified: Muted) -> bool:
     if alarm.maintenance is not None or alarm.pending_until is not None or not alarm.open:
         return True
-    if known.state is None:
+    if last_notified.state is None:
         return not alarm.state or alarm.snooze is not None or alarm.cancel is not None
-    return alarm.unstable is not None and alarm.unstable.status == known.status
+    return alarm.unstable is not None and alarm.unstable.status == last_notified.status
 
 
-def _is_muted(step: Step, alarm: Alarm, known: Muted) -> bool:
-    if known.state is None:
+def _is_muted(step: Step, alarm: Alarm, last_notified: Muted) -> bool:
+    if last_notified.state is None:
         return True
     return step.type != ENTER if alarm.maintenance is not None else step.type in _MOVES
 
@@ -62,11 +63,13 @@ def _muted(step: Step) -> Step:
     return structs.replace(step, muted=True)
 
 
-def _catching_up(draft: Draft, alarm: Alarm, known: Muted) -> Iterator[Step]:
-    if known.state == alarm.state:
+def _catch_up_steps(draft: Draft, alarm: Alarm, last_notified: Muted) -> Iterator[Step]:
+    if last_notified.state == alarm.state:
         return
-    rises = alarm.state > (known.state or 0)
-    words = [OPENED] if known.state is None else []
-    words += [MOVES["state", rises]] + ([] if known.state and alarm.state else [MOVES["status", rises]])
-    kind = ACTIVATE if known.state is None else RESUME
-    yield Step(kind, draft.t, SYSTEM, "", alarm.state, draft.event.event_id, dict.fromkeys(words, 1))
+    rises = alarm.state > (last_notified.state or 0)
+    replaced_types = [OPENED] if last_notified.state is None else []
+    replaced_types += [MOVES["state", rises]] + (
+        [] if last_notified.state and alarm.state else [MOVES["status", rises]]
+    )
+    kind = ACTIVATE if last_notified.state is None else RESUME
+    yield Step(kind, draft.t, SYSTEM, "", alarm.state, draft.event.event_id, dict.fromkeys(replaced_types, 1))

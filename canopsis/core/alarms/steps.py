@@ -1,6 +1,6 @@
-"""Keeps an alarm small: its document holds the newest steps, and separate segments hold the older ones.
+"""Keeps an alarm document small by moving the older steps of its history to separate segments.
 
-A segment is made once and never changed. What an alarm costs to write does not grow with what happened to it.
+Segments are immutable, so the cost of writing an alarm does not grow with its history.
 """
 
 from __future__ import annotations
@@ -13,19 +13,18 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 
 KEPT = 10
-"""Steps that stay in an alarm at most: those of its last write."""
+"""Maximum number of history steps that stay in the alarm document. They are those of its last write."""
 
 MOST = 100
-"""Steps of a segment."""
 
 _MOVES = frozenset({"stateinc", "statedec"})
 
 Name = Callable[[int], str]
-"""Gives a segment of so many steps its id."""
+"""A function that returns the id for a new history segment, given its number of steps."""
 
 
 class Segment(msgspec.Struct, kw_only=True):
-    """Steps of an alarm, oldest first; ``older`` is the id of the segment before, empty for none."""
+    """A part of an alarm's history, oldest step first. ``older`` is the id of the previous segment, or empty."""
 
     id: str = msgspec.field(name="_id")
     alarm_id: str
@@ -34,22 +33,22 @@ class Segment(msgspec.Struct, kw_only=True):
 
 
 def folded(alarm: Alarm, fresh: int, name: Name) -> tuple[Alarm, list[Segment]]:
-    """Return ``alarm`` with the newest of its steps, and the segments that took the others, oldest first.
+    """Move an alarm's older history steps into segments. Return the trimmed alarm and the segments, oldest first.
 
-    ``fresh`` is how many steps are new; without any nothing changes.
+    ``fresh`` is the number of new steps. If it is zero, nothing is moved.
     """
     counter, own = parts(alarm.steps)
-    cut = _cut(own, min(fresh, KEPT)) if fresh else 0
+    cut = _count_to_archive(own, min(fresh, KEPT)) if fresh else 0
     if not cut:
         return alarm, []
     old, kept = own[:cut], own[cut:]
     segments = list(_segments(alarm, old, name))
-    steps = [_counted(counter, old), *kept]
+    steps = [_add_to_counter(counter, old), *kept]
     return structs.replace(alarm, steps=steps, older=segments[-1].id), segments
 
 
-def _cut(steps: Sequence[Step], kept: int) -> int:
-    """Return how many of ``steps`` go: those of one event stay together."""
+def _count_to_archive(steps: Sequence[Step], kept: int) -> int:
+    """Return how many of the oldest steps to archive, without splitting the steps of one event."""
     cut = len(steps) - kept
     while 0 < cut < len(steps) and steps[cut].e and steps[cut - 1].e == steps[cut].e:
         cut += 1
@@ -57,7 +56,7 @@ def _cut(steps: Sequence[Step], kept: int) -> int:
 
 
 def parts(steps: list[Step]) -> tuple[Step | None, list[Step]]:
-    """Return the counter of older steps, if there is one, and the steps after it."""
+    """Split an alarm's history into the counter step that summarises archived steps (or None) and the other steps."""
     return (steps[0], steps[1:]) if steps and steps[0].type == "statecounter" else (None, steps)
 
 
@@ -70,8 +69,7 @@ def _segments(alarm: Alarm, old: Sequence[Step], name: Name) -> Iterator[Segment
         yield segment
 
 
-def _counted(counter: Step | None, old: Sequence[Step]) -> Step:
-    """Return ``counter`` with ``old`` counted in."""
+def _add_to_counter(counter: Step | None, old: Sequence[Step]) -> Step:
     counts = {} if counter is None else dict(counter.counts)
     for step in old:
         counts[step.type] = counts.get(step.type, 0) + 1
@@ -83,10 +81,12 @@ def _counted(counter: Step | None, old: Sequence[Step]) -> Step:
 
 
 def unfolded(steps: list[Step], older: Sequence[Step]) -> list[Step]:
-    """Return the steps of an alarm with those ``older`` ones that came right before its own; its counter without."""
+    """Prepend archived steps to an alarm's history, and subtract them from the counter of archived steps."""
     counter, own = parts(steps)
     if counter is None or counter.value <= len(older):
         return [*older, *own]
-    gone = _counted(None, older).counts if older else {}
-    counts = {name: count - gone.get(name, 0) for name, count in counter.counts.items() if count > gone.get(name, 0)}
+    restored = _add_to_counter(None, older).counts if older else {}
+    counts = {
+        name: count - restored.get(name, 0) for name, count in counter.counts.items() if count > restored.get(name, 0)
+    }
     return [structs.replace(counter, value=counter.value - len(older), counts=counts), *older, *own]

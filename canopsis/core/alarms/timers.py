@@ -1,8 +1,7 @@
-"""Timers of an alarm, such as the end of a snooze; ``wake_at`` is the time of the next one.
+"""Timers of an alarm, such as the end of a snooze. ``Alarm.wake_at`` is the time of the next one.
 
-The alarm engine's beat finds alarms whose ``wake_at`` has passed and publishes the events of ``woken``. Each event
-type declares when it is ``due``. A snooze ends this way: ``unsnooze`` is due at ``alarm.snooze.until``, and that
-event clears the snooze (``core/event_types/snooze.py``). An operator can send it earlier.
+The alarm engine periodically finds alarms whose ``wake_at`` has passed, and publishes the events that are due. Each
+event type declares its own due time. For example, an ``unsnooze`` event is due at ``alarm.snooze.until``.
 """
 
 from __future__ import annotations
@@ -19,31 +18,31 @@ from canopsis.core.events.event import Action, Event
 
 E = TypeVar("E", bound=Event)
 
-_TIMED = [(each.struct, each.due) for each in EVENT_TYPES.values() if each.due is not None]
+_TIMERS = [(each.struct, each.due) for each in EVENT_TYPES.values() if each.due is not None]
 
 
 def next_wake(alarm: Alarm, rules: LifecycleRules) -> float | None:
-    """Return when the next thing happens to ``alarm`` by itself, in seconds since the epoch; None for never."""
+    """Return when the alarm's next timer is due, in seconds since the epoch, or None if it has no timer."""
     if not alarm.open:
         return None
-    return min((at for _, due in _TIMED if (at := due(alarm, rules)) is not None), default=None)
+    return min((at for _, due in _TIMERS if (at := due(alarm, rules)) is not None), default=None)
 
 
 def due_events(alarm: Alarm, rules: LifecycleRules, now: float) -> Iterator[Event]:
-    """Yield an event for each timer that is due. If a later beat repeats the event, it has no effect."""
-    for struct, due in _TIMED:
+    """Yield an event for each timer of the alarm that is due. Sending such an event twice is harmless."""
+    for struct, due in _TIMERS:
         at = due(alarm, rules)
         if at is not None and at <= now:
             yield _event(struct, alarm, now)
 
 
 def woken(alarm: Alarm, rules: LifecycleRules, now: float) -> list[Event]:
-    """Return the events for an alarm whose ``wake_at`` has come, or may be wrong: when nothing is due, a ``Wake``."""
+    """Return the events of the alarm's due timers. If none is due, return a ``Wake`` event to recompute its timers."""
     return [*due_events(alarm, rules, now)] or [_event(Wake, alarm, now)]
 
 
 def own_event(struct: type[E], names: Mapping[str, Any], now: float) -> E:
-    """Return an event that Canopsis sends itself; ``names`` has those of ``core/entities/subject.py``."""
+    """Build an event that Canopsis sends itself. ``names`` holds the connector, component and resource fields."""
     given: dict[str, Any] = {name: names.get(name) for name in NAMES}
     return struct(**given, source_type=source_type_of(given["resource"]), timestamp=now, author=SYSTEM)
 

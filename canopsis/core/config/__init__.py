@@ -1,1 +1,1 @@
-"""Configuration as code: its items, their text and their differences."""
+"""Configuration as code: parses, exports and compares rules and shared views."""

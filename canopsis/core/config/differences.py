@@ -1,4 +1,4 @@
-"""The differences between two versions of an item, field by field."""
+"""Compares two versions of a configuration item, field by field."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ import msgspec
 from msgspec import UNSET
 
 _SHORT = 5
-"""Lists up to this length are shown whole."""
+"""Lists up to this length are shown in full. For longer ones, only added and removed values are shown."""
 
 
 class Difference(msgspec.Struct, omit_defaults=True):
-    """A field that differs; ``before`` or ``after`` is missing where it is not set.
+    """A changed field of a configuration item. ``before`` or ``after`` is omitted if the field is not set there.
 
-    Of a long list, only ``added`` and ``removed`` are given. Of a ``secret``, no value is given.
+    For a long list, only the added and removed values are given. For a secret, no values are given.
     """
 
     field: str
@@ -27,7 +27,7 @@ class Difference(msgspec.Struct, omit_defaults=True):
 
 
 def is_same(one: object, other: object) -> bool:
-    """Tell whether two JSON values are equal; unlike in Python, true is not 1."""
+    """Return whether two JSON values are equal. Unlike in Python, true does not equal 1."""
     if one != other:
         return False
     if isinstance(one, dict) and isinstance(other, dict):
@@ -38,7 +38,7 @@ def is_same(one: object, other: object) -> bool:
 
 
 def differences(before: Mapping[str, Any], after: Mapping[str, Any], path: str = "") -> Iterator[Difference]:
-    """Yield the fields that differ, in the order of ``after``; ``path`` goes before their names."""
+    """Yield the differences between two dicts, in the order of ``after``. ``path`` prefixes the field names."""
     for name in {**after, **before}:
         yield from _of_values(before.get(name, UNSET), after.get(name, UNSET), f"{path}{name}")
 

@@ -1,4 +1,4 @@
-"""Items of the configuration: rules of every kind and shared views, as files have them."""
+"""Parses and formats the items of a configuration file: rules of every kind, and shared views."""
 
 from __future__ import annotations
 
@@ -18,62 +18,63 @@ from canopsis.errors import InputError
 
 VIEW = "view"
 USUAL_KIND = "event-filter"
-"""The kind of an item that names none."""
 
-_NAMING = ("receiver", "contact", "rota", "notification-settings")
-"""Kinds that are no rules but name others, each after those that it names most."""
+_REFERRING_KINDS = ("receiver", "contact", "rota", "notification-settings")
+"""The kinds that are not rules but refer to other items. Each is listed after the kinds that it usually refers to."""
 
 NAME_EACH_OTHER = ("contact", "rota")
-"""No order of these kinds fits all: a team is a contact that names a rota of contacts."""
+"""These kinds can refer to each other, so no write order always works: a team contact names a rota of contacts."""
 
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
 
 
 class Item(NamedTuple):
-    """An item; ``fields`` has its id but not its kind."""
+    """One item of a configuration file, such as a rule or a view. ``fields`` includes the id but not the kind."""
 
     kind: str
     fields: dict[str, Any]
 
     @property
     def id(self) -> str:
-        """Its id, unique within its kind."""
+        """The item's id, which is unique within its kind."""
         found: str = self.fields["id"]
         return found
 
     @property
     def document(self) -> dict[str, Any]:
-        """The item as a file has it."""
         return {"kind": self.kind} | self.fields
 
 
 def kind_names() -> list[str]:
-    """Return all kinds in the order of writing: what rules refer to, then rules, then views."""
-    return [*sorted(kinds(), key=_place), VIEW]
+    """Return all item kinds in the order in which to write them: items that rules refer to, rules, then views."""
+    return [*sorted(kinds(), key=_write_order), VIEW]
 
 
-def _place(kind: str) -> tuple[bool, int, str]:
-    return issubclass(kinds()[kind].struct, Rule), _NAMING.index(kind) if kind in _NAMING else -1, kind
+def _write_order(kind: str) -> tuple[bool, int, str]:
+    return (
+        issubclass(kinds()[kind].struct, Rule),
+        _REFERRING_KINDS.index(kind) if kind in _REFERRING_KINDS else -1,
+        kind,
+    )
 
 
-def item_of(document: object, where: str, usual: str = USUAL_KIND) -> Item:
-    """Return the item that a document is, without what the site adds. Raises InputError naming ``where``."""
+def item_of(document: object, where: str, default: str = USUAL_KIND) -> Item:
+    """Parse a document into a configuration item, without server-generated fields. Raises InputError."""
     if not isinstance(document, dict):
         raise InputError(where, document, _ITEMS)
     if not isinstance(document.get("id"), str):
-        # Not the whole document: it may hold a secret.
+        # Do not quote the whole document: it may hold a secret.
         raise InputError(f"{where}: id", document.get("id"), _ITEMS)
-    kind = document.get("kind", usual)
+    kind = document.get("kind", default)
     if kind != VIEW and not (isinstance(kind, str) and kind in kinds()):
         raise InputError(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
-    # A field with nothing behind its name counts as left out.
+    # A null field counts as omitted.
     given = {name: value for name, value in document.items() if value is not None}
     return Item(kind, {name: value for name, value in given.items() if name != "kind" and name not in ADDED})
 
 
 @cache
 def defaults_of(struct: type[msgspec.Struct]) -> dict[str, Any]:
-    """Return the default of each field that has one, by its name in documents."""
     found = {
         each.encode_name: each.default if each.default_factory is msgspec.NODEFAULT else each.default_factory()
         for each in msgspec.structs.fields(struct)
@@ -82,20 +83,19 @@ def defaults_of(struct: type[msgspec.Struct]) -> dict[str, Any]:
 
 
 def without_defaults(fields: Mapping[str, Any], struct: type[msgspec.Struct]) -> dict[str, Any]:
-    """Return the ``fields`` that differ from the defaults of ``struct``."""
-    usual = defaults_of(struct)
-    return {name: value for name, value in fields.items() if name not in usual or not is_same(value, usual[name])}
+    defaults = defaults_of(struct)
+    return {name: value for name, value in fields.items() if name not in defaults or not is_same(value, defaults[name])}
 
 
 def form_of(parsed: msgspec.Struct) -> dict[str, Any]:
-    """Return the one way to write an item: as JSON values, without defaults, with times in the item's zone."""
+    """Return the canonical JSON form of a configuration item: no default values, and times in its own time zone."""
     return _fields(parsed, getattr(parsed, "timezone", "UTC"))
 
 
 def _fields(struct: msgspec.Struct, timezone: str) -> dict[str, Any]:
     config = struct.__struct_config__
     tag = {config.tag_field: config.tag} if config.tag_field else {}
-    # Not omit_defaults: it compares by identity, and so keeps a default that was typed.
+    # omit_defaults would not work: it compares by identity, so it keeps a default that the user typed.
     values = dict(zip(struct.__struct_encode_fields__, msgspec.structs.astuple(struct), strict=True))
     return tag | {name: _plain(value, name, timezone) for name, value in without_defaults(values, type(struct)).items()}
 
@@ -111,12 +111,12 @@ def _plain(value: object, field: str, timezone: str) -> object:
 
 
 def as_json(value: object) -> Any:  # noqa: ANN401 - JSON is anything
-    """Return a value of JSON's types; the database has a type of its own for large integers."""
+    """Convert a value to plain JSON types, including MongoDB's own type for 64-bit integers."""
     return msgspec.to_builtins(value, enc_hook=int)
 
 
 def _time(moment: datetime, field: str, timezone: str) -> str:
-    """Return a time as local time; with its offset where the local time would be read as another moment."""
+    """Format a time in the given time zone. The UTC offset is added only if the local time alone is ambiguous."""
     # The database keeps milliseconds.
     moment = moment.replace(microsecond=moment.microsecond // 1000 * 1000)
     precision = "milliseconds" if moment.microsecond else "seconds"
@@ -129,5 +129,5 @@ def _time(moment: datetime, field: str, timezone: str) -> str:
     wall = zoned.replace(tzinfo=None).isoformat(
         timespec=precision if moment.second or moment.microsecond else "minutes"
     )
-    is_clear = with_zone(wall, field, timezone, recurs=False) == zoned.isoformat()
-    return wall if is_clear else zoned.isoformat(timespec=precision)
+    is_unambiguous = with_zone(wall, field, timezone, recurs=False) == zoned.isoformat()
+    return wall if is_unambiguous else zoned.isoformat(timespec=precision)

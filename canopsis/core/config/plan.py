@@ -1,4 +1,4 @@
-"""A plan: what applying some items changes on a site, and its text for people."""
+"""The plan of changes that applying a configuration would make, and its text output."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from canopsis.errors import bounded
 Action = Literal["create", "change", "delete", "refuse"]
 
 _SIGNS: dict[Action, str] = {"create": "+", "change": "~", "delete": "-"}
-_LONGEST_VALUE = 400
+_MAX_VALUE_LENGTH = 400
 
 
 class ItemChange(msgspec.Struct, omit_defaults=True):
-    """What happens to one item; ``reason`` says why it is refused."""
+    """The planned change to one configuration item. If the item is rejected, ``reason`` explains why."""
 
     kind: str
     id: str
@@ -30,7 +30,7 @@ class ItemChange(msgspec.Struct, omit_defaults=True):
 
 
 class Plan(msgspec.Struct):
-    """The items that differ from the site, in the order of writing."""
+    """The changes that applying a configuration makes to the site, in the order in which they are written."""
 
     changes: list[ItemChange]
     unchanged: Annotated[int, Meta(description="The number of items that the site already has.")]
@@ -40,18 +40,17 @@ class Plan(msgspec.Struct):
 
     @property
     def refused(self) -> list[ItemChange]:
-        """The items that cannot be applied."""
         return [each for each in self.changes if each.action == "refuse"]
 
     def lines(self) -> Iterator[str]:
-        """Yield a line for each item that can be applied, and one for each of its fields."""
+        """Yield the plan as text: a line for each item that can be applied, and a line for each changed field."""
         for change in self.changes:
             if change.action != "refuse":
                 yield f"{_SIGNS[change.action]} {change.kind} {change.id}"
-                yield from (f"    {each.field}: {_told(each, change.action)}" for each in change.fields)
+                yield from (f"    {each.field}: {_format_difference(each, change.action)}" for each in change.fields)
 
     def summary(self) -> str:
-        """Return the counts in one line."""
+        """Return a one-line summary of the plan, such as "2 to create, 1 to change, 0 to delete, 5 unchanged"."""
         counts = Counter(each.action for each in self.changes)
         parts = [f"{counts[each]} {each}d" if self.applied else f"{counts[each]} to {each}" for each in _SIGNS]
         others = {"refused": counts["refuse"], "kept because others made them": self.spared}
@@ -59,7 +58,7 @@ class Plan(msgspec.Struct):
         return ", ".join(parts)
 
 
-def _told(difference: Difference, action: Action) -> str:
+def _format_difference(difference: Difference, action: Action) -> str:
     if difference.secret:
         return "(the secret changes)"
     if difference.added or difference.removed:
@@ -70,4 +69,4 @@ def _told(difference: Difference, action: Action) -> str:
 
 
 def _value(value: object) -> str:
-    return "(not set)" if value is UNSET else bounded(json.dumps(value, ensure_ascii=False), _LONGEST_VALUE)
+    return "(not set)" if value is UNSET else bounded(json.dumps(value, ensure_ascii=False), _MAX_VALUE_LENGTH)

@@ -1,7 +1,7 @@
-"""References to secrets in items: ``{$env: NAME}`` and ``{$file: PATH}``.
+"""Resolves references to secrets in configuration items: ``{$env: NAME}`` and ``{$file: PATH}``.
 
-They count only in the fields that a kind declares as ``secrets``. Any user may share a view, and a reference in its
-layout would otherwise copy a file of whoever applies the export into that view.
+They are resolved only in fields that are declared as secrets. Otherwise any user could put a reference in a shared
+view, and so obtain a local file of the person who applies the export.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from canopsis.errors import InputError
 ENV, FILE = "$env", "$file"
 
 Lookup = Callable[[str, str, str], str]
-"""Returns a secret, given the field, ``ENV`` or ``FILE``, and the name. Raises InputError."""
+"""A function that returns a secret, given the field, the source (``$env`` or ``$file``) and the name."""
 
 
 def resolved(item: Item, lookup: Lookup) -> Item:
-    """Return ``item`` with secrets in place of references. Raises what ``lookup`` raises."""
+    """Return a configuration item with its references replaced by the secrets. Errors of ``lookup`` propagate."""
     names = item.fields.keys() & (kinds()[item.kind].secrets if item.kind in kinds() else ())
     return Item(item.kind, item.fields | {name: _resolved(item.fields[name], name, lookup) for name in names})
 
@@ -35,7 +35,7 @@ def _resolved(value: object, field: str, lookup: Lookup) -> object:
 
 
 def demand_resolved(item: Item) -> None:
-    """Raise InputError for a reference: the server reads neither its environment nor its files for a client."""
+    """Raise InputError if an item has a secret reference. The server never reads its own files or variables for one."""
     resolved(item, _refuse)
 
 

@@ -8,23 +8,23 @@ from collections.abc import Iterable, Iterator, Mapping
 import yaml
 
 _Dumper = getattr(yaml, "CBaseDumper", yaml.BaseDumper)
-"""With libyaml it is ten times as quick."""
+"""The libyaml dumper is ten times faster, where it is available."""
 
 _WORDS = re.compile(r"|~|<<|=|null|true|false|yes|no|on|off|y|n|[-+]?\.(?:inf|nan)", re.IGNORECASE)
 _NUMERIC = re.compile(r"[-+.]?[0-9][0-9a-fA-FxoTtZ_:.+ -]*")
-"""What some reader takes for a number or a time."""
+"""Matches strings that some YAML parsers would read as a number or a time."""
 
 INTEGER_TAG = "tag:yaml.org,2002:int"
 _LONG = 10**18
-"""Without a tag, Canopsis does not read so many digits as an integer."""
+"""Canopsis reads an integer of this size as an integer only if it has an explicit YAML tag."""
 
 _NO_FOLDING = 1 << 30
-"""A changed word must change one line."""
+"""A line width that disables wrapping, so that changing a word changes only one line of a diff."""
 
 
 def yaml_of(documents: Iterable[Mapping[str, object]]) -> str:
-    """Return JSON objects as YAML, each after a line ``---``, so that texts can be joined."""
-    # Events, not yaml.dump: that takes several times as long, and writes the text 1e3 as a number.
+    """Serialise JSON objects as YAML documents. Each starts with ``---``, so that outputs can be concatenated."""
+    # Emit events instead of calling yaml.dump, which is several times slower and writes the string 1e3 as a number.
     text: str = yaml.emit(_stream(documents), Dumper=_Dumper, allow_unicode=True, width=_NO_FOLDING)
     return text
 

@@ -1,7 +1,7 @@
-"""Excuses an event that is due during closed hours, which are the maintenance windows of the type ``inactive``.
+"""Postpones the "no events" alarm of an entity during closed hours (maintenance windows of type ``inactive``).
 
-The entity then gets its full time again from the end of those hours. This happens once for each missing event, so a
-job that has stopped raises an alarm even if every one of its deadlines falls in closed hours.
+The deadline restarts at the end of those hours. This happens only once per missing event, so a stopped job raises an
+alarm even if all its deadlines fall in closed hours.
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ import msgspec
 from canopsis.core.rules.timing.maintenance_window import Windows
 
 _MAX_JOINED_PERIODS = 100
-"""Windows that cover all the time would otherwise be followed for ever."""
+"""Limits the merging of adjacent periods, which would never end for windows that cover all the time."""
 
 
 class Excuse(msgspec.Struct, frozen=True):
-    """The event that was due after the one at ``last`` fell in closed hours, which end at ``until``."""
+    """Records that an expected event was due in closed hours: the time of the last event, and when those hours end."""
 
     last: float
     until: float
 
 
 def end_of_closed_hours(windows: Windows, subject: object, moment: float) -> float | None:
-    """Return when the closed hours end that cover an entity at ``moment``, or None if it is not closed then.
+    """Return when an entity's current closed hours end, or None if it is not closed at ``moment``.
 
     Periods that touch or overlap, such as a Friday night and a weekend, count as one.
     """

@@ -1,4 +1,4 @@
-"""Finds hosts that would be behind themselves."""
+"""Detects cycles in the parent links between hosts."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from graphlib import CycleError, TopologicalSorter
 from itertools import pairwise
 
 Link = tuple[str, str]
-"""A child and its parent."""
+"""A pair of host names: the child and its parent."""
 
 
 def closing(parents: Mapping[str, Collection[str]], new: Collection[Link]) -> Link | None:
-    """Return one of the ``new`` links that closes a cycle in ``parents``; None if none does.
+    """Return a new parent link that would create a cycle, or None.
 
-    A cycle of old links is no reason to refuse a change: events may have made it.
+    Cycles that consist only of existing links are ignored, because events may have created them.
     """
     graph = {child: set(above) for child, above in parents.items()}
     while links := _cycle(graph):

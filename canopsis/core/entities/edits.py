@@ -1,6 +1,6 @@
-"""Edits: what a person or an import asks for one entity, checked.
+"""Parses and validates a change to one entity, requested by a user or an import.
 
-Facts are flat here, by the names that ``pinned`` has too: ``team``, ``tags``, ``infos.site``. None removes one.
+An entity's attributes ("facts") are a flat dict here, with keys such as ``team`` or ``infos.site``. None removes one.
 """
 
 from __future__ import annotations
@@ -31,26 +31,27 @@ from canopsis.errors import InputError
 Facts = dict[str, Any]
 
 INFO = f"{INFOS}."
-"""Begins the name of a fact that is an info."""
+"""The key prefix of custom attributes (infos), as in ``infos.site``."""
 
 NAMING = ("component", "resource", "entity_id")
 GIVEN = ("enabled", "team", "owner", "tags", "parents", INFOS)
-"""The fields of an entity in a request or a file: those that say which it is, and its facts."""
+"""The editable fields of an entity in a request or an import file."""
 
 Action = Literal["set", "link", "create", "update", "delete", "ensure", "unlink", "release"]
-"""``set`` creates or updates. So does ``link``, from a file that lists parents and is no inventory.
+"""What an edit does to an entity.
 
-The last three follow from other edits: ``ensure`` makes a host that is only named, ``unlink`` takes the ``parents`` of
-the edit away, and ``release`` takes back what the origin of an import gave."""
+``set`` creates or updates it. So does ``link``, used for files that only list parents. Three actions are derived from
+other edits: ``ensure`` creates a host that is only referenced, ``unlink`` removes the given parents, and ``release``
+removes the attributes that an import had set.
+"""
 
 KINDS = ("component:", "resource:", "connector:")
-"""How entity ids begin."""
 
 _IDS = "component:HOST, resource:HOST/SERVICE or connector:TYPE/NAME; in a name, / is %2F and % is %25"
 
 
 class Edit(msgspec.Struct, frozen=True, array_like=True):
-    """One entity, and what to do with it. ``place`` says where it stands in a file, as in ``line 5``."""
+    """A requested change to one entity. ``place`` is its position in an import file, such as ``line 5``."""
 
     id: str
     action: Action = "set"
@@ -59,10 +60,10 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
 
 
 def edit_of(given: Mapping[str, object], action: Action = "set", place: str = "") -> Edit:
-    """Return the edit that an object with the fields ``NAMING`` and ``GIVEN`` asks for. Raises InputError."""
+    """Parse an entity from a request or an import file into an edit. Raise InputError if it is invalid."""
     for name in given.keys() - {*NAMING, *GIVEN}:
         raise InputError(name, given[name], f"the fields {', '.join((*NAMING, *GIVEN))}; put other values in infos")
-    entity_id = _named(*map(given.get, NAMING))
+    entity_id = _resolve_entity_id(*map(given.get, NAMING))
     facts: Facts = {name: read(name, given[name]) for name, read in _READERS.items() if name in given}
     if facts.get("parents"):
         # The API shows the host of a service among its parents, so clients send it back.
@@ -71,7 +72,7 @@ def edit_of(given: Mapping[str, object], action: Action = "set", place: str = ""
 
 
 def located(place: str, error: InputError, field: str = "") -> InputError:
-    """Return ``error`` with its ``place`` in a file; ``field`` is what the file calls its field."""
+    """Return a copy of an input error that names its position in a file and, optionally, the file's field name."""
     where = ", ".join(filter(None, (place, field or error.field)))
     made = InputError(where, None, error.allowed, f"{where}: {error.value} is refused; allowed: {error.allowed}")
     made.value = error.value
@@ -79,7 +80,7 @@ def located(place: str, error: InputError, field: str = "") -> InputError:
 
 
 def host_named(text: str) -> str:
-    """Return the name of the host that ``text`` gives by name or by id; empty for any other entity."""
+    """Return the host name for a host name or host id. Return an empty string for the id of any other entity."""
     if not text.startswith(KINDS):
         return text
     kind, name, rest = names_in(text)
@@ -87,17 +88,17 @@ def host_named(text: str) -> str:
 
 
 def as_parent(name: str) -> str:
-    """Return how a host is written so that ``host_named`` reads it."""
+    """Format a host name as a parent reference. A name that looks like an entity id is written as the host's id."""
     return id_of(name) if name.startswith(KINDS) else name
 
 
-def _named(component: object, resource: object, entity_id: object) -> str:
+def _resolve_entity_id(component: object, resource: object, entity_id: object) -> str:
     if entity_id is None:
         return id_of(_name("component", "" if component is None else component), _optional("resource", resource))
     found = _canonical(entity_id) if isinstance(entity_id, str) else ""
     if found != entity_id or not found:
         raise InputError("entity_id", entity_id, _IDS)
-    if (component, resource) != (None, None) and _named(component, resource, None) != found:
+    if (component, resource) != (None, None) and _resolve_entity_id(component, resource, None) != found:
         raise InputError("entity_id", entity_id, "the id of the component and resource beside it, or none")
     return found
 
@@ -120,9 +121,9 @@ def _optional(field: str, value: object) -> str | None:
     return None if value is None or value == "" else _name(field, value)
 
 
-def _names(field: str, value: object, most: int) -> list[str]:
-    if value is not None and (not isinstance(value, list) or len(value) > most):
-        raise InputError(field, value, f"a list of at most {most} names")
+def _names(field: str, value: object, limit: int) -> list[str]:
+    if value is not None and (not isinstance(value, list) or len(value) > limit):
+        raise InputError(field, value, f"a list of at most {limit} names")
     return [_name(field, each) for each in value or ()]
 
 
@@ -138,7 +139,7 @@ def _parents(field: str, value: object) -> list[str] | None:
 
 
 def _enabled(field: str, value: object) -> bool | None:
-    """Return False, or None: being enabled is the absence of a fact."""
+    """Validate the ``enabled`` field. True becomes None, because only "disabled" is stored."""
     if value is not None and not isinstance(value, bool):
         raise InputError(field, value, "true or false")
     return False if value is False else None
@@ -163,7 +164,6 @@ def _infos(given: object) -> Facts:
 
 
 def check_count(facts: Facts) -> None:
-    """Raise InputError if ``facts`` have more infos than an entity may have."""
     count = sum(name.startswith(INFO) and value is not None for name, value in facts.items())
     if count > MOST_INFOS:
         raise InputError(INFOS, f"{count} infos", f"at most {MOST_INFOS} for an entity")
@@ -177,7 +177,7 @@ def _fact(name: str) -> str:
 
 
 def _info(name: str, value: object) -> Info | None:
-    # The usual cases first: a large file has millions of them.
+    # Check the common cases first: a large import has millions of values.
     if value is None or (type(value) is str and value.isascii() and len(value) <= MAX_INFO):
         return value
     found = info_of(value)

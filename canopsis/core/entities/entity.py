@@ -1,4 +1,4 @@
-"""The entities that an event is about, their ids and their partitions."""
+"""Builds and parses entity ids, and derives from an event the entities that it refers to."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from canopsis.core.events.event import Event
 
 @dataclass(frozen=True, slots=True)
 class EntityFacts:
-    """What one event says of one entity. ``connector`` is the entity id of the connector that speaks of it.
+    """An entity as derived from one event.
 
-    ``component`` is the name of the component of a component or resource; ``parents`` are entity ids.
+    ``component`` is a host name (None for a connector). ``connector`` and ``parents`` are entity ids.
     """
 
     id: str
@@ -26,50 +26,47 @@ class EntityFacts:
 
 
 def id_of(component: str, resource: str | None = None) -> str:
-    """Return the entity id of a component, or of a resource of it."""
+    """Return the entity id of a host (component), or of one of its services (resource)."""
     if resource is None:
         return "component:" + quoted(component)
     return f"resource:{quoted(component)}/{quoted(resource)}"
 
 
 def connector_id(connector: str, connector_name: str) -> str:
-    """Return the entity id of a connector."""
     return f"connector:{quoted(connector)}/{quoted(connector_name)}"
 
 
 def quoted(name: str) -> str:
-    """Return a name as a part of an id: ``unquote`` of urllib gives it back."""
+    """Percent-encode ``/`` and ``%`` in a name, for use in an entity id."""
     if "/" in name or "%" in name:
         return name.replace("%", "%25").replace("/", "%2F")
     return name
 
 
 def names_in(entity_id: str) -> tuple[str, str, str | None]:
-    """Return the type of an entity and its names: component and resource, or connector and connector name."""
+    """Split an entity id into its type and names: component and resource, or connector and connector name."""
     kind, _, names = entity_id.partition(":")
     first, slash, second = names.partition("/")
     return kind, unquote(first), unquote(second) if slash else None
 
 
 def entity_id(event: Event) -> str:
-    """Return the id of the entity that ``event`` is about."""
     return id_of(event.component, event.resource if event.source_type == "resource" else None)
 
 
 def partition_of(entity_id: str, partitions: int) -> int:
-    """Return the partition of an entity, 0 to ``partitions - 1``."""
     return crc32(entity_id.encode()) % partitions
 
 
 def entities_of(event: Event) -> list[EntityFacts]:
-    """Return what ``event`` says of its entity, of the component of a resource, and of its connector."""
-    speaker = connector_id(event.connector, event.connector_name)
+    """Return the entities that an event refers to: its service if it has one, its host and its connector."""
+    source_id = connector_id(event.connector, event.connector_name)
     component = id_of(event.component)
     facts = [
-        EntityFacts(component, "component", event.component, event.component, speaker),
-        EntityFacts(speaker, "connector", event.connector_name, None, speaker),
+        EntityFacts(component, "component", event.component, event.component, source_id),
+        EntityFacts(source_id, "connector", event.connector_name, None, source_id),
     ]
     if event.source_type == "resource" and event.resource is not None:
-        about = id_of(event.component, event.resource)
-        facts.insert(0, EntityFacts(about, "resource", event.resource, event.component, speaker, (component,)))
+        resource_id = id_of(event.component, event.resource)
+        facts.insert(0, EntityFacts(resource_id, "resource", event.resource, event.component, source_id, (component,)))
     return facts

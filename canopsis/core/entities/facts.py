@@ -1,4 +1,4 @@
-"""Facts: what people, imports, events and rules know of an entity. A service inherits those of its host."""
+"""The attributes ("facts") of an entity, such as team, tags and parents. A service inherits those of its host."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from canopsis.core.text import MAX_NAME, is_name
 INFOS = "infos"
 
 FACTS = (INFOS, "tags", "team", "owner", "parents")
-"""The fields that alarms have of their entity; patterns and searches name them alike."""
+"""The entity attributes that are copied to its alarm. Rule patterns and searches use the same names."""
 
 MOST_INFOS = 200
 MOST_PARENTS = 100
 MAX_INFO = 4096
-"""Characters of an info; the texts of a list count together."""
+"""Maximum characters in the value of a custom attribute (info). The items of a list count together."""
 
 INFO_NAMES = f"a name of 1 to {MAX_NAME} visible characters that does not begin with $"
 INFO_VALUES = f"a text of at most {MAX_INFO} characters, a whole number, true, false or a list of texts"
@@ -27,9 +27,12 @@ Info = str | int | bool | list[str]
 
 
 class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An entity as it is known now. ``parents`` are the names of the hosts that it is behind; ``impact`` is 1 to 10.
+    """The current attributes of an entity.
 
-    ``needs`` are the parents of a service itself: it needs each, whereas a host needs only one of its parents.
+    Attributes:
+        impact: From 1 to 10.
+        parents: The names of the hosts that it depends on. A host needs only one of them to be up.
+        needs: The parents that a service declares itself. It needs all of them.
     """
 
     infos: dict[str, Any] = msgspec.field(default_factory=dict)
@@ -44,11 +47,11 @@ class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 UNKNOWN = KnownEntity()
-"""An entity of which only the name is known."""
+"""The default attributes, for an entity of which only the name is known."""
 
 
 def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
-    """Return what is known of a service with what is known of its host: its own values win, lists add up."""
+    """Merge a service's attributes with those of its host. The service's values win, and lists are combined."""
     if UNKNOWN in (host, own):
         return host if own == UNKNOWN else own
     return KnownEntity(
@@ -65,24 +68,23 @@ def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
 
 
 def hosts_above(entity_id: str, parents: Iterable[str]) -> tuple[str, ...]:
-    """Return the names of the stored ``parents`` of an entity, but for the host that a service belongs to."""
+    """Convert an entity's parent ids to host names, omitting the host that a service belongs to."""
     host = host_of(entity_id)
     return tuple(names_in(each)[1] for each in parents if each != host)
 
 
 def host_of(entity_id: str) -> str | None:
-    """Return the id of the host of a service; None for other entities."""
+    """Return the id of a service's host, or None if the entity is not a service."""
     kind, _, names = entity_id.partition(":")
     return f"component:{names.partition('/')[0]}" if kind == "resource" else None
 
 
 def is_info_name(name: object) -> bool:
-    """Tell whether an info may be called so."""
     return is_name(name) and name[0] != "$"
 
 
 def info_of(value: object) -> Info | None:
-    """Return ``value`` as an info is kept, a list in order; None if it can be none."""
+    """Return the value to store for a custom attribute (info), with lists sorted, or None if it is invalid."""
     if isinstance(value, list):
         return sorted(value) if all(type(each) is str for each in value) and sum(map(len, value)) <= MAX_INFO else None
     if isinstance(value, str):
@@ -91,7 +93,7 @@ def info_of(value: object) -> Info | None:
 
 
 def subject_of(entity_id: str, known: KnownEntity, connectors: Iterable[str] = ()) -> dict[str, Any]:
-    """Return an entity as patterns see it: with the fields that its alarm would have. ``connectors`` are ids."""
+    """Return an entity's fields in the shape of an alarm, so that rule patterns can match it."""
     kind, first, second = names_in(entity_id)
     sources = [(first, second)] if kind == "connector" else [names_in(each)[1:] for each in connectors]
     found: dict[str, Any] = {"entity_id": entity_id, "source_type": kind}
@@ -101,7 +103,7 @@ def subject_of(entity_id: str, known: KnownEntity, connectors: Iterable[str] = (
 
 
 def fields_of(known: KnownEntity) -> dict[str, Any]:
-    """Return the ``FACTS`` of an entity as alarms have them."""
+    """Return the entity attributes that are copied to its alarm, as a dict of alarm fields."""
     return {
         INFOS: known.infos,
         "tags": [*known.tags],

@@ -1,4 +1,4 @@
-"""The facts that an event says of its entity, from its source or from an enrichment rule."""
+"""Extracts entity attributes from an event, where its source or an enrichment rule put them."""
 
 from __future__ import annotations
 
@@ -14,37 +14,37 @@ from canopsis.core.text import NAMES, name_of
 from canopsis.errors import InputError
 
 KEYS = frozenset({INFOS, "team", "owner", "parents"})
-"""The extra fields of an event that are facts."""
+"""The extra fields of an event that update its entity's attributes."""
 
 
 @dataclass(slots=True)
 class News:
-    """The ``infos`` and other ``fields`` that are new, and why others are ``refused``."""
+    """The entity attributes that an event changes, and an error message for each value that was rejected."""
 
     infos: dict[str, Any] = field(default_factory=dict)
     fields: dict[str, Any] = field(default_factory=dict)
     refused: list[str] = field(default_factory=list)
 
     def added_to(self, own: KnownEntity) -> KnownEntity:
-        """Return ``own`` with the news."""
         return structs.replace(own, infos=own.infos | self.infos, **self.fields)
 
 
-def news_of(said: Mapping[str, Any], own: KnownEntity, pinned: Collection[str]) -> News:
-    """Return what the extra fields ``said`` add to an entity's ``own`` facts. ``pinned`` ones stay as they are."""
-    news = News()
+def news_of(extra: Mapping[str, Any], own: KnownEntity, pinned: Collection[str]) -> News:
+    """Return the entity attributes that an event's extra fields change. Pinned (user-set) ones are skipped."""
+    update = News()
     for name in ("team", "owner", "parents"):
-        value = said.get(name)
+        value = extra.get(name)
         if value is None or value == getattr(own, name) or name in pinned:
             continue
         found = _hosts(value) if name == "parents" else name_of(value) if isinstance(value, str) else None
-        if found is None or (name != "parents" and value and not found):
+        is_invalid_name = name != "parents" and value and not found
+        if found is None or is_invalid_name:
             allowed = f"at most {facts.MOST_PARENTS} host names" if name == "parents" else NAMES
-            news.refused.append(str(InputError(name, value, allowed)))
+            update.refused.append(str(InputError(name, value, allowed)))
         elif found != getattr(own, name):
-            news.fields[name] = found
-    news.refused += map(str, _take_infos(said.get(INFOS), own, pinned, news.infos))
-    return news
+            update.fields[name] = found
+    update.refused += map(str, _take_infos(extra.get(INFOS), own, pinned, update.infos))
+    return update
 
 
 def _hosts(value: object) -> tuple[str, ...] | None:
@@ -54,12 +54,12 @@ def _hosts(value: object) -> tuple[str, ...] | None:
     return tuple(dict.fromkeys(filter(None, map(name_of, given))))
 
 
-def _take_infos(said: object, own: KnownEntity, pinned: Collection[str], new: dict[str, Any]) -> Iterator[InputError]:
-    if not isinstance(said, dict):
-        yield from () if said is None else [InputError(INFOS, said, "an object of names and values")]
+def _take_infos(extra: object, own: KnownEntity, pinned: Collection[str], new: dict[str, Any]) -> Iterator[InputError]:
+    if not isinstance(extra, dict):
+        yield from () if extra is None else [InputError(INFOS, extra, "an object of names and values")]
         return
-    room = facts.MOST_INFOS - len(own.infos)
-    for name, value in said.items():
+    free_slots = facts.MOST_INFOS - len(own.infos)
+    for name, value in extra.items():
         path = f"{INFOS}.{name}"
         if value is None or own.infos.get(name) == value or path in pinned:
             continue
@@ -68,8 +68,8 @@ def _take_infos(said: object, own: KnownEntity, pinned: Collection[str], new: di
             yield InputError(INFOS, name, facts.INFO_NAMES)
         elif info is None:
             yield InputError(path, value, facts.INFO_VALUES)
-        elif name not in own.infos and room <= 0:
+        elif name not in own.infos and free_slots <= 0:
             yield InputError(path, value, f"at most {facts.MOST_INFOS} infos for an entity")
         elif own.infos.get(name) != info:
             new[name] = info
-            room -= name not in own.infos
+            free_slots -= name not in own.infos

@@ -1,4 +1,4 @@
-"""What an edit makes of an entity: its facts, which of them are pinned, and which import gave them."""
+"""Applies an edit to an entity's attributes, tracking which are pinned and which import supplied them."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from canopsis.errors import InputError
 
 MUST_EXIST = "an entity that exists; use the action set to create it"
 
-_USUAL: Facts = {"enabled": True}
+_DEFAULTS: Facts = {"enabled": True}
 
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """Where an import comes from; no ``name`` for a person. A ``whole`` import replaces what its origin gave before."""
+    """The source of an edit: a named import, or a user (no name). A complete import replaces its earlier values."""
 
     name: str = ""
     whole: bool = False
@@ -27,7 +27,13 @@ class Origin:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """An entity's own ``facts``, flat and without None. ``imported`` has the names of those that each origin gave."""
+    """The editable state of an entity.
+
+    Attributes:
+        facts: Its own attributes, as a flat dict without None values.
+        pinned: The attributes that were set by an edit, which events must not overwrite.
+        imported: The attributes that each import supplied, by import name.
+    """
 
     facts: Facts = field(default_factory=dict)
     pinned: frozenset[str] = frozenset()
@@ -35,7 +41,7 @@ class Record:
 
 
 class Difference(msgspec.Struct):
-    """One fact, such as ``team`` or ``infos.site``, before and after a change; null is no value."""
+    """The old and new value of one entity attribute, such as ``team`` or ``infos.site``. Null means no value."""
 
     fact: str
     before: Any
@@ -43,7 +49,7 @@ class Difference(msgspec.Struct):
 
 
 def flat(known: KnownEntity) -> Facts:
-    """Return the facts that an entity has."""
+    """Return an entity's non-default attributes as a flat dict, with keys such as ``infos.site``."""
     named = {"team": known.team, "owner": known.owner, "tags": sorted(known.tags), "parents": sorted(known.parents)}
     found: Facts = {} if known.enabled else {"enabled": False}
     found |= {name: value for name, value in named.items() if value}
@@ -51,20 +57,19 @@ def flat(known: KnownEntity) -> Facts:
 
 
 def nested(facts: Facts) -> dict[str, Any]:
-    """Return flat facts as requests and files have them, with the infos in an object."""
+    """Convert flat entity attributes to the format of requests and files, where ``infos`` is a nested object."""
     infos = {name.removeprefix(INFO): value for name, value in facts.items() if name.startswith(INFO)}
     found = {name: value for name, value in facts.items() if not name.startswith(INFO)}
     return found | ({"infos": infos} if infos else {})
 
 
 def differences(before: Facts, after: Facts) -> list[Difference]:
-    """Return the facts that differ, by name."""
-    old, new = _USUAL | before, _USUAL | after
+    old, new = _DEFAULTS | before, _DEFAULTS | after
     return [Difference(name, old.get(name), new.get(name)) for name in sorted(_changed(before, after))]
 
 
 def _changed(before: Facts, after: Facts) -> set[str]:
-    # To Python, True equals 1.
+    # Compare the types too, because True equals 1 in Python.
     return (before.keys() ^ after.keys()) | {
         name
         for name, old in before.items()
@@ -73,7 +78,7 @@ def _changed(before: Facts, after: Facts) -> set[str]:
 
 
 def edited(record: Record | None, edit: Edit, origin: Origin) -> Record | None:
-    """Return what ``edit`` makes of an entity; None is no entity. Raises InputError."""
+    """Apply an edit to an entity's record. None stands for an entity that does not exist. Raises InputError."""
     if record is None and edit.action == "update":
         raise InputError("entity", edit.id, MUST_EXIST)
     if edit.action == "delete" or (record is None and edit.action in ("unlink", "release")):
@@ -83,32 +88,33 @@ def edited(record: Record | None, edit: Edit, origin: Origin) -> Record | None:
         return record
     if edit.action == "unlink":
         return _unlinked(record, edit.facts["parents"])
-    return _with(record, edit, origin)
+    return _apply_facts(record, edit, origin)
 
 
-def _unlinked(record: Record, gone: list[str]) -> Record:
-    left = [each for each in record.facts.get("parents", ()) if each not in gone]
-    facts = _present(record.facts | {"parents": left or None})
-    return Record(facts, record.pinned.intersection(facts), _kept(record.imported, facts.keys()))
+def _unlinked(record: Record, removed: list[str]) -> Record:
+    left = [each for each in record.facts.get("parents", ()) if each not in removed]
+    facts = _without_none(record.facts | {"parents": left or None})
+    return Record(facts, record.pinned.intersection(facts), _restrict_imports(record.imported, facts.keys()))
 
 
-def _with(record: Record, edit: Edit, origin: Origin) -> Record:
+def _apply_facts(record: Record, edit: Edit, origin: Origin) -> Record:
     earlier = record.imported.get(origin.name, frozenset())
     others = {name: given for name, given in record.imported.items() if name != origin.name}
+    # A complete import resets what it set earlier, unless another import also supplied it.
     stale = (earlier & record.pinned).difference(*others.values()) if origin.whole else frozenset()
-    facts = _present(record.facts | dict.fromkeys(stale) | edit.facts)
+    facts = _without_none(record.facts | dict.fromkeys(stale) | edit.facts)
     changed = _changed(record.facts, facts)
     if len(facts) > max(MOST_INFOS, len(record.facts)):
         check_count(facts)
-    imported = _kept(others, facts.keys() - changed)
+    imported = _restrict_imports(others, facts.keys() - changed)
     if origin.name and edit.action != "release":
         imported[origin.name] = frozenset(facts.keys() & {*edit.facts, *(() if origin.whole else earlier)})
     return Record(facts, (record.pinned | changed).intersection(facts), imported)
 
 
-def _present(facts: Facts) -> Facts:
+def _without_none(facts: Facts) -> Facts:
     return {name: value for name, value in facts.items() if value is not None}
 
 
-def _kept(imported: Mapping[str, frozenset[str]], names: Set[str]) -> dict[str, frozenset[str]]:
+def _restrict_imports(imported: Mapping[str, frozenset[str]], names: Set[str]) -> dict[str, frozenset[str]]:
     return {origin: given.intersection(names) for origin, given in imported.items()}

@@ -1,9 +1,9 @@
-"""Scopes: the patterns that limit a role to some entities.
+"""Scopes, which limit a role to certain entities.
 
-A pattern is ``COMPONENT`` or ``COMPONENT/RESOURCE``; ``*`` in it is any text within a name. ``web*`` is every component
-whose name begins with web, with all of its resources; ``db1/backup*`` some resources of one component. A ``/`` that is
-part of a name is written ``%2F``, as in the id of the entity. Beside patterns, a scope may have selections: entities
-named by their facts (``selection.py``).
+A pattern is ``COMPONENT`` or ``COMPONENT/RESOURCE``, and ``*`` matches any text within a name. ``web*`` matches every
+component whose name starts with web, with all its resources. ``db1/backup*`` matches some resources of one component. A
+``/`` inside a name is written ``%2F``, as in entity ids. A scope can also select entities by their attributes (see
+``selection.py``).
 """
 
 from __future__ import annotations
@@ -18,26 +18,25 @@ from canopsis.core.matching import regex, wildcards
 from canopsis.errors import InputError
 
 MOST = 100
-"""Patterns of one scope."""
 
 MAX_PATTERN = 256
 
 _PATTERN = re.compile(r"[^/\x00-\x1f]+(/[^/\x00-\x1f]+)?")
 _ALLOWED = f"COMPONENT or COMPONENT/RESOURCE, at most {MAX_PATTERN} characters; * is any text in a name, / is %2F"
 _ANY = "[^/]*"
-_REMEMBERED = 1000
+_CACHE_SIZE = 1000
 
-Side = frozenset[str | Selection]
+MatcherSet = frozenset[str | Selection]
 
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """The entities that ``sides`` have in common: each holds what one of its patterns or selections names."""
+    """The entities that a role may access. An entity must match at least one pattern or selection in every set."""
 
-    sides: tuple[Side, ...]
+    sides: tuple[MatcherSet, ...]
     patterns: tuple[frozenset[str], ...] = field(init=False, compare=False, repr=False)
     members: tuple[tuple[Members, ...], ...] = field(init=False, compare=False, repr=False)
-    """Of each side, taken apart once: ``holds`` is asked for each event."""
+    """Precomputed for each set, because ``holds`` is called for every event."""
 
     def __post_init__(self) -> None:
         members = (tuple(each.members for each in _selections(side)) for side in self.sides)
@@ -46,32 +45,30 @@ class Scope:
 
     @property
     def expressions(self) -> tuple[str, ...]:
-        """For each side, the regular expression of the ids that its patterns name; the same to MongoDB and to us."""
+        """One regular expression over entity ids for each set of patterns, valid in both MongoDB and Python."""
         return tuple(map(_expression, self.patterns))
 
     def holds(self, entity_id: str) -> bool:
-        """Tell whether an entity is one of these."""
         return all(
             _compiled(patterns).found_in(entity_id) or any(each.holds(entity_id) for each in members)
             for patterns, members in zip(self.patterns, self.members, strict=True)
         )
 
     def resolved(self, find: Callable[[Selection], Members]) -> Scope:
-        """Return this scope with the members that ``find`` gives for its selections. Raises what that raises."""
+        """Return a copy of the scope in which ``find`` has looked up the current members of each selection."""
         found = ({replace(each, members=find(each)) for each in _selections(side)} for side in self.sides)
         return Scope(tuple(_patterns(side) | own for side, own in zip(self.sides, found, strict=True)))
 
 
-def _patterns(side: Side) -> frozenset[str]:
+def _patterns(side: MatcherSet) -> frozenset[str]:
     return frozenset(each for each in side if isinstance(each, str))
 
 
-def _selections(side: Side) -> list[Selection]:
+def _selections(side: MatcherSet) -> list[Selection]:
     return [each for each in side if isinstance(each, Selection)]
 
 
 def check(patterns: Sequence[str], field: str) -> None:
-    """Raise InputError naming ``field`` for what is no scope."""
     if len(patterns) > MOST:
         raise InputError(field, f"{len(patterns)} patterns", f"at most {MOST}")
     for place, pattern in enumerate(patterns):
@@ -80,23 +77,26 @@ def check(patterns: Sequence[str], field: str) -> None:
 
 
 def within(one: Scope | None, other: Scope | None) -> Scope | None:
-    """Return what two scopes have in common; None is everything."""
+    """Return the intersection of two scopes. None means unrestricted."""
     if one is None or other is None:
         return one or other
     return Scope(tuple(dict.fromkeys((*one.sides, *other.sides))))
 
 
 def covers(one: Scope | None, other: Scope | None) -> bool:
-    """Tell whether ``one`` has all that ``other`` has; None is everything. Several patterns for one: no."""
+    """Return whether the first scope includes all of the second. None means unrestricted.
+
+    A pattern that only several patterns cover together does not count as covered.
+    """
     if one is None or other is None:
         return one is None
-    return all(any(_in_side(side, each) for each in other.sides) for side in one.sides)
+    return all(any(_set_covers(side, each) for each in other.sides) for side in one.sides)
 
 
-def _in_side(side: Side, other: Side) -> bool:
-    """Tell whether ``side`` names all that ``other`` does: a ``*`` is taken as a letter that only a ``*`` matches.
+def _set_covers(side: MatcherSet, other: MatcherSet) -> bool:
+    """Return whether one set of patterns includes all that another matches. Only a ``*`` covers a ``*``.
 
-    Facts change, so who is in a selection now proves nothing: only a selection covers a selection.
+    Only a selection covers a selection, because its members change with the attributes of entities.
     """
     names, selections = Scope((_patterns(side),)), _selections(side)
     ids = (f"resource:{each}" if "/" in each else f"component:{each}" for each in _patterns(other))
@@ -104,7 +104,7 @@ def _in_side(side: Side, other: Side) -> bool:
     return all(names.holds(each) for each in ids) and all(covered)
 
 
-@lru_cache(_REMEMBERED)
+@lru_cache(_CACHE_SIZE)
 def _expression(patterns: frozenset[str]) -> str:
     return f"^(?:{'|'.join(_of_pattern(each) for each in sorted(patterns))})$"
 
@@ -114,6 +114,6 @@ def _of_pattern(pattern: str) -> str:
     return f"resource:{text}" if "/" in pattern else f"(?:component:{text}|resource:{text}/.*)"
 
 
-@lru_cache(_REMEMBERED)
+@lru_cache(_CACHE_SIZE)
 def _compiled(patterns: frozenset[str]) -> regex.Regex:
     return regex.compile_own(_expression(patterns))

@@ -1,4 +1,4 @@
-"""Selections: entities named by their facts, as in ``team:network infos.site:paris``, and who they are at present."""
+"""Selects entities by their attributes, as in ``team:network infos.site:paris``."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from canopsis.core.parameters import ANY_KEY, text
 from canopsis.errors import InputError
 
 FIELDS = {"team": "team", "owner": "owner", "parent": "parents", "tag": "tags"}
-"""The facts beside infos, by their names in a search."""
+"""Maps the names in a search to entity attributes. Custom attributes (infos) are handled separately."""
 
 MAX_TEXT = 1024
 
@@ -25,7 +25,7 @@ _ALLOWED = (
 
 
 class Term(NamedTuple):
-    """A fact, by its field in an alarm, has one of ``values``; ``*`` in them is any text."""
+    """One condition of a selection: an entity attribute must match one of the values. ``*`` is a wildcard."""
 
     field: str
     values: frozenset[str]
@@ -33,9 +33,12 @@ class Term(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """Some entities: ``hosts`` with all their services, ``but`` for some of those, and ``also`` some others.
+    """The entities that a selection currently matches. A service that is not stored yet counts with its host.
 
-    ``hosts`` are names as they stand in ids, the others are ids. A service that is not stored yet goes with its host.
+    Attributes:
+        hosts: The hosts that match with all their services, by name as encoded in entity ids.
+        but: The ids of entities on those hosts that are excluded.
+        also: The ids of other entities that are included.
     """
 
     hosts: frozenset[str] = frozenset()
@@ -43,14 +46,13 @@ class Members:
     also: frozenset[str] = frozenset()
 
     def holds(self, entity_id: str) -> bool:
-        """Tell whether an entity is one of these."""
         kind, _, names = entity_id.partition(":")
         is_of_host = kind != "connector" and names.partition("/")[0] in self.hosts
         return entity_id not in self.but if is_of_host else entity_id in self.also
 
     @property
     def expressions(self) -> tuple[str, ...]:
-        """Regular expressions, one of which the id of each of ``hosts`` and of their services matches."""
+        """Regular expressions that together match the ids of the member hosts and of their services."""
         return _expressions(self.hosts)
 
 
@@ -61,38 +63,38 @@ def _expressions(hosts: frozenset[str]) -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """The entities that meet all ``terms``. Until somebody has looked up its ``members``, it has none.
-
-    ``text`` is the search that it was read from, if there was one.
-    """
+    """Selects the entities that match all terms of a search. ``members`` is empty until it has been looked up."""
 
     terms: frozenset[Term]
     members: Members = Members()
     text: str = ""
 
     def covers(self, other: Selection) -> bool:
-        """Tell whether this has all that ``other`` has, whatever the facts of entities become."""
+        """Return whether this selection always includes the other one, whatever attributes the entities have."""
         return all(
             any(each.field == own.field and each.values <= own.values for each in other.terms) for own in self.terms
         )
 
 
-def selection_of(asked: Iterable[tuple[str, str]]) -> Selection:
-    """Return what parameters ask for: all of the tags, and of each other fact one of the values. Raises InputError."""
+def selection_of(terms: Iterable[tuple[str, str]]) -> Selection:
+    """Build a selection from (name, value) query parameters. Raises InputError.
+
+    An entity must have all the tags, and one of the values given for each other attribute.
+    """
     values: dict[tuple[str, str], set[str]] = {}
-    for name, value in asked:
+    for name, value in terms:
         search.like(**{name: value})
         values.setdefault((FIELDS.get(name, name), value if name == "tag" else ""), set()).add(value)
     return Selection(frozenset(Term(field, frozenset(each)) for (field, _), each in values.items()))
 
 
 def read(entry: str, field: str) -> Selection:
-    """Return the selection that a search stands for. Raises InputError naming ``field``."""
-    asked = list(search.read(entry, _NAMES)) if len(entry) <= MAX_TEXT and entry.isprintable() else []
-    if not asked or not all(value and _is_fact(name) for name, value in asked):
+    """Parse a search such as ``team:network`` into a selection. Raise InputError for ``field`` if it is invalid."""
+    terms = list(search.read(entry, _NAMES)) if len(entry) <= MAX_TEXT and entry.isprintable() else []
+    if not terms or not all(value and _is_fact(name) for name, value in terms):
         raise InputError(field, entry, _ALLOWED)
     try:
-        return replace(selection_of(asked), text=entry)
+        return replace(selection_of(terms), text=entry)
     except InputError as error:
         raise InputError(field, entry, error.allowed) from error
 

@@ -1,4 +1,4 @@
-"""When an entity counts as silent, and how the usual pause of a source is learnt."""
+"""Computes when an entity counts as silent, and learns the normal interval between the events of a source."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ from canopsis.core.entities.entity import connector_id, id_of, names_in
 from canopsis.core.schedules.cron import next_run
 from canopsis.core.schedules.durations import text_of
 
-SHORTEST_PAUSE = 60.0
-FACTOR = 3
-"""A source is silent after so many of its usual pauses."""
+MIN_INTERVAL = 60.0
+SILENCE_FACTOR = 3
+"""A source counts as silent after this many times its normal interval between events."""
 
-EVIDENCE = 10
-"""A source is watched once it has made so many pauses, and has been known for as many usual ones."""
+MIN_SAMPLES = 10
+"""A source is monitored for silence once this many gaps were seen, over at least as many normal intervals."""
 
-_FORGIVEN = 2
-"""The longest pauses that count as outages, not as a habit."""
+_IGNORED_OUTAGES = 2
+"""The number of longest gaps that are treated as outages and ignored when learning the normal interval."""
 
-_REMEMBERED = 7 * 86_400.0
-_MOST_SLACK = 60.0
+_PAUSE_RETENTION = 7 * 86_400.0
+_MAX_SLACK = 60.0
 _MAX_CRON_SLACK = 10.0
 
 _SOURCE_SUFFIX = " events"
-"""The alarm of a silent source is on the service that is named after its connector with this suffix."""
+"""The alarm for a silent source is raised on a service named after its connector plus this suffix."""
 
 
 class Timetable(msgspec.Struct, frozen=True):
-    """When the calls of a heartbeat are due.
+    """The schedule on which a monitored job is expected to call its heartbeat URL.
 
     - ``grace``: the seconds by which a call may be late.
     - ``cron``: the schedule of the job, or empty if it calls at a fixed interval.
@@ -42,11 +42,11 @@ class Timetable(msgspec.Struct, frozen=True):
 
 
 class Watch(msgspec.Struct, frozen=True):
-    """What is expected of an entity.
+    """How long an entity may send no events before an alarm is raised.
 
-    - ``after``: the seconds for which it may be silent; with a cron schedule, counted from the scheduled time.
-    - ``state``: the state of its alarm after that.
-    - ``rule``: the id of the silence rule or the heartbeat, or empty if the watch was learnt.
+    - ``after``: the allowed seconds of silence. With a cron schedule, they count from the scheduled time.
+    - ``state``: the state of the alarm.
+    - ``rule``: the id of the silence rule or the heartbeat, or empty if the interval was learnt.
     - ``timetable``: only set for a heartbeat.
     """
 
@@ -57,24 +57,23 @@ class Watch(msgspec.Struct, frozen=True):
 
     @property
     def cron(self) -> str:
-        """The cron schedule, or an empty string."""
         return self.timetable.cron if self.timetable else ""
 
     @property
     def slack(self) -> float:
-        """Seconds for which events are not written down after one that was: an alarm may come so much later."""
-        return min(self.after / 10, _MAX_CRON_SLACK if self.cron else _MOST_SLACK)
+        """The minimum seconds between writes of an entity's last event time. An alarm can be late by this much."""
+        return min(self.after / 10, _MAX_CRON_SLACK if self.cron else _MAX_SLACK)
 
-    def due(self, heard: float) -> float:
-        """Return when the next event is due, if the last one was written down at ``heard``."""
-        return self.deadline(heard) - (self.timetable.grace if self.timetable else 0.0)
+    def due(self, received_at: float) -> float:
+        """Return when the next event is due, given the recorded time of the last one."""
+        return self.deadline(received_at) - (self.timetable.grace if self.timetable else 0.0)
 
-    def deadline(self, heard: float) -> float:
-        """Return when an entity is silent whose last event was written down at ``heard``."""
+    def deadline(self, received_at: float) -> float:
+        """Return when the entity counts as silent, given the recorded time of its last event."""
         if self.timetable and self.timetable.cron:
-            # The call of a run within the slack may not have been written down, so that run counts as done.
-            return next_run(self.timetable.cron, self.timetable.timezone, heard + self.slack) + self.after
-        return heard + self.after + self.slack
+            # A call within the slack may not have been recorded, so assume that such a run took place.
+            return next_run(self.timetable.cron, self.timetable.timezone, received_at + self.slack) + self.after
+        return received_at + self.after + self.slack
 
     def deadline_from(self, start: float) -> float:
         """Return the deadline for an entity's next event, if events are expected again from ``start`` on.
@@ -84,42 +83,46 @@ class Watch(msgspec.Struct, frozen=True):
         return self.deadline(start - self.slack - 1 if self.cron else start)
 
 
-QUICKEST = Watch(FACTOR * SHORTEST_PAUSE)
-"""The watch of a source that sends all the time."""
+QUICKEST = Watch(SILENCE_FACTOR * MIN_INTERVAL)
+"""The shortest silence timeout that can be learnt, which applies to a source that sends continuously."""
 
 
 class Habit(msgspec.Struct, frozen=True):
-    """A source has sent from ``since`` to ``last``; ``pauses`` are its longest recent ones, as (seconds, end)."""
+    """A source's sending pattern: its first and last event times, and its longest recent gaps as (seconds, end)."""
 
     since: float
     last: float
     pauses: tuple[tuple[float, float], ...] = ()
 
-    def after(self, heard: float, awake_since: float) -> Habit:
-        """Return the habit with an event at ``heard``. A pause in which the site itself was down teaches nothing."""
-        if heard <= self.last or self.last < awake_since:
-            return Habit(self.since, max(heard, self.last), self.pauses)
-        pauses = [*self.pauses, (heard - self.last, heard)]
-        if len(pauses) > EVIDENCE:
-            # One at a time: if all expired at once, the next ordinary pause would look long.
-            old = [each for each in pauses if heard - each[1] > max(_REMEMBERED, EVIDENCE * self._usual())]
+    def after(self, received_at: float, awake_since: float) -> Habit:
+        """Return the sending pattern updated with a new event. Gaps during which Canopsis was down are ignored."""
+        if received_at <= self.last or self.last < awake_since:
+            return Habit(self.since, max(received_at, self.last), self.pauses)
+        pauses = [*self.pauses, (received_at - self.last, received_at)]
+        if len(pauses) > MIN_SAMPLES:
+            # Drop one gap at a time: if all expired at once, the next ordinary gap would look long.
+            old = [
+                each
+                for each in pauses
+                if received_at - each[1] > max(_PAUSE_RETENTION, MIN_SAMPLES * self._normal_interval())
+            ]
             pauses.remove(old[0] if old else min(pauses))
-        return Habit(self.since, heard, tuple(pauses))
+        return Habit(self.since, received_at, tuple(pauses))
 
     def watch(self) -> Watch | None:
-        """Return what is expected of the source; None while too little is known."""
-        if len(self.pauses) < EVIDENCE or self.last - self.since < EVIDENCE * self._usual():
+        """Return the silence timeout learnt for the source, or None while there is too little data."""
+        if len(self.pauses) < MIN_SAMPLES or self.last - self.since < MIN_SAMPLES * self._normal_interval():
             return None
-        return Watch(float(round(FACTOR * self._usual())))
+        return Watch(float(round(SILENCE_FACTOR * self._normal_interval())))
 
-    def _usual(self) -> float:
-        return max(SHORTEST_PAUSE, sorted(self.pauses, reverse=True)[_FORGIVEN][0])
+    def _normal_interval(self) -> float:
+        return max(MIN_INTERVAL, sorted(self.pauses, reverse=True)[_IGNORED_OUTAGES][0])
 
 
 def names_of_alarm(entity_id: str, connectors: Sequence[str]) -> dict[str, str | None]:
-    """Return the names of the events and the alarm of an entity; ``connectors`` are the ids of its sources.
+    """Return the connector, component and resource fields for the "no events" alarm of an entity.
 
-    A source has no alarm itself. It borrows the host of its name, which is usually the one that it runs on.
+    A connector cannot have an alarm, so its alarm is raised on the host with its name, where it usually runs.
     """
     kind, first, second = names_in(entity_id)
     if kind == "connector":
@@ -129,7 +132,7 @@ def names_of_alarm(entity_id: str, connectors: Sequence[str]) -> dict[str, str |
 
 
 def source_of_alarm(entity_id: str) -> str | None:
-    """Return the id of the source whose silence is reported on this entity, or None for an ordinary entity."""
+    """Return the connector id if this entity holds the "no events" alarm of a connector, otherwise None."""
     if not entity_id.endswith(_SOURCE_SUFFIX):
         return None
     kind, host, service = names_in(entity_id)
@@ -139,17 +142,15 @@ def source_of_alarm(entity_id: str) -> str | None:
 
 
 def alarm_entity_of_source(source_id: str) -> str:
-    """Return the id of the entity on which the silence of a source is reported."""
     _, connector, connector_name = names_in(source_id)
     return id_of(connector_name or "", connector + _SOURCE_SUFFIX)
 
 
 def complaint(entity_id: str, watch: Watch) -> str:
-    """Return the output of the alarm of a silent entity."""
     kind, first, second = names_in(entity_id)
     who = f"the source {first}/{second}" if kind == "connector" else f"{first}/{second}" if second else first
     if watch.timetable and watch.timetable.cron:
         schedule = f"{watch.timetable.cron}, {watch.timetable.timezone}"
         return f"{who} has not called within {text_of(watch.after)} of its scheduled time ({schedule})"
-    why = f"expected by {watch.rule}" if watch.rule else f"{FACTOR} times its usual pause"
+    why = f"expected by {watch.rule}" if watch.rule else f"{SILENCE_FACTOR} times its usual pause"
     return f"{who} has sent nothing for more than {text_of(watch.after)} ({why})"

@@ -1,6 +1,6 @@
-"""The fields that name an entity: events and alarms carry them, and rules and searches ask for them.
+"""The fields that identify an entity in events, alarms, rules and searches.
 
-Every list of these fields is made from ``FIELDS``. ``store/filters.py`` offers them as parameters of lists.
+Every list of these fields is derived from ``FIELDS``. ``store/filters.py`` offers them as query parameters.
 """
 
 from __future__ import annotations
@@ -16,9 +16,11 @@ SOURCE_TYPES: tuple[SourceType, ...] = get_args(SourceType)
 
 
 class SubjectField(NamedTuple):
-    """One field. It ``names`` the sending tool or the entity; one that names neither only describes the entity.
+    """A field that identifies or describes the entity of an event.
 
-    Every event has the ``required`` fields. ``alias`` is the name that other monitoring tools use, for searches.
+    Attributes:
+        names: Whether it identifies the source or the entity. None if it only describes the entity.
+        alias: The name that other monitoring tools use for it, accepted in searches.
     """
 
     name: str
@@ -44,10 +46,10 @@ ALIASES = {each.alias: each.name for each in FIELDS if each.alias}
 
 
 def names_of(subject: object) -> dict[str, Any]:
-    """Return the ``NAMES`` of an event, an alarm or a query."""
+    """Return the connector, connector_name, component and resource of an event, an alarm or a query."""
     return {name: getattr(subject, name) for name in NAMES}
 
 
 def source_type_of(resource: str | None) -> SourceType:
-    """Return the type of the entity of an event that has this ``resource``."""
+    """Return the ``source_type`` of an event: "resource" if it names one, otherwise "component"."""
     return "component" if resource is None else "resource"

@@ -1,4 +1,4 @@
-"""Event types: one module per family, one ``EventType`` per type. List a new module here."""
+"""The registry of event types. Each module declares related types. Add a new module to ``_MODULES``."""
 
 from __future__ import annotations
 
@@ -35,22 +35,19 @@ _MODULES = (
 )
 
 EVENT_TYPES: dict[str, EventType] = {each.name: each for module in _MODULES for each in module.DECLARED}
-"""All of them, by ``event_type``."""
 
 FIELDS: dict[str, Field] = fields_of(EVENT_TYPES.values())
-"""What types have of their own, by name."""
+"""The fields that are specific to some event types, by field name."""
 
 SENT_BY_SOURCES = tuple(name for name, each in EVENT_TYPES.items() if each.from_sources)
-"""Those that may come from outside."""
 
 KEPT = frozenset(each.struct for each in EVENT_TYPES.values() if each.kept)
-"""The structs of those that the event log has."""
 
 ACTIONS = {name: each for name, each in EVENT_TYPES.items() if each.objection is not None}
-"""What operators may do to an alarm."""
+"""The event types that operators can apply to an alarm, by name."""
 
 if TYPE_CHECKING:
     AnyEvent = Event
 else:
     AnyEvent = reduce(or_, (each.struct for each in EVENT_TYPES.values()))
-"""What an event is when it is decoded: one of all types."""
+"""The union of all event classes, for decoding."""

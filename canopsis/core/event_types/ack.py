@@ -14,16 +14,13 @@ from canopsis.core.events.event import Action
 
 
 class Ack(Action, tag="ack"):
-    """``author`` looks after the open alarm of the entity.
-
-    A worse state ends the acknowledgement, unless it is ``until_ok``.
-    """
+    """Acknowledges the entity's open alarm. A worse state ends the acknowledgement, unless ``until_ok`` is set."""
 
     until_ok: bool = False
 
 
 class AckRemove(Action, tag="ackremove"):
-    """The acknowledge is taken back."""
+    """Removes the acknowledgement of the entity's open alarm."""
 
 
 def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
@@ -38,7 +35,6 @@ def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change
 
 
 def _replaces(event: Ack, alarm: Alarm, present: Mark) -> bool:
-    """Tell whether ``event`` replaces the ``present`` acknowledgement of the alarm."""
     is_with_cause = bool(event.extra.get(WITH_CAUSE))
     was_with_cause = "ack" in alarm.with_cause
     if is_with_cause != was_with_cause:
@@ -52,7 +48,7 @@ def _replaces(event: Ack, alarm: Alarm, present: Mark) -> bool:
 
 
 def _adds_to_present_ack(alarm: Alarm, given: Mapping[str, Any]) -> bool:
-    """Tell whether an operator has a reason to acknowledge an acknowledged alarm, with the event fields ``given``."""
+    """Return whether acknowledging an already acknowledged alarm with these event fields would change anything."""
     was_with_cause = "ack" in alarm.with_cause
     extends_until_ok = bool(given.get("until_ok")) and not alarm.ack_until_ok
     if given.get(WITH_CAUSE):

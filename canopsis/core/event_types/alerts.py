@@ -12,26 +12,25 @@ from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
 MOST = 100
-"""Alerts of an entity that are told apart; of more the ones heard of last."""
+"""Maximum number of firing alerts tracked per entity. Beyond that, the oldest are dropped."""
 
 
 class AlertsEnd(Event, tag="alertsend"):
-    """The alarm engine's own: alerts that were to burn until a time were not heard of again."""
+    """Internal event of the alarm engine: alerts expired because their source did not resend them."""
 
 
-def burning(alarm: Alarm | None, heard: Alert) -> list[Alert]:
-    """Return the alerts that burn once one was ``heard`` of.
+def burning(alarm: Alarm | None, received: Alert) -> list[Alert]:
+    """Return the alarm's firing alerts after applying a newly received alert.
 
-    One without a fingerprint is of a release that did not tell alerts apart: it may be the same one.
+    Stored alerts without a fingerprint are dropped. They come from an older release and may be duplicates.
     """
     known = [] if alarm is None else alarm.alerts
     found = {each.fingerprint: each for each in known if each.fingerprint}
-    found[heard.fingerprint] = structs.replace(heard, output=shortened(heard.output))
+    found[received.fingerprint] = structs.replace(received, output=shortened(received.output))
     return [each for each in found.values() if each.state][-MOST:]
 
 
 def worst(alerts: list[Alert]) -> Alert | None:
-    """Return the worst alert, None where none burns."""
     return max(alerts, key=lambda each: WEIGHTS[each.state], default=None)
 
 
@@ -50,7 +49,7 @@ def _end(event: AlertsEnd, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     draft.set(alert_labels=combined_labels(left, alarm.alert_labels))
     state = 0 if found is None else found.state
     if alarm.silence is not None:
-        # Alerts expire because the source is silent: that is no recovery.
+        # The alerts expired because the source is silent, which is not a recovery.
         draft.set(alerts=left, silence=structs.replace(alarm.silence, state=state, output=text))
     else:
         draft.set(alerts=left, output=text)

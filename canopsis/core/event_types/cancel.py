@@ -11,11 +11,11 @@ from canopsis.core.events.event import Action
 
 
 class Cancel(Action, tag="cancel"):
-    """The open alarm is a false one."""
+    """Marks the entity's open alarm as a false alarm."""
 
 
 class Uncancel(Action, tag="uncancel"):
-    """The cancel is taken back."""
+    """Restores a cancelled alarm."""
 
 
 def _cancel(event: Cancel, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

@@ -10,14 +10,14 @@ from canopsis.core.events.event import Action
 
 
 class ChangeState(Action, tag="changestate"):
-    """The open alarm is in ``state`` from now on, whatever checks say, until one is OK."""
+    """Sets the state of the entity's open alarm. Checks do not change that state until one reports OK."""
 
     state: int = 0
 
 
 def _changestate(event: ChangeState, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    """The same state locks it too; once it is locked the same again is no change."""
-    if _not_bad(alarm) or (alarm.state_lock is not None and alarm.state == event.state):
+    """Set and lock the alarm's state. Choosing the current state locks it too, unless it is already locked."""
+    if _already_ok(alarm) or (alarm.state_lock is not None and alarm.state == event.state):
         return None
     draft = Draft(event, alarm, now)
     draft.set(state=event.state, updated=draft.t, state_lock=Mark(speaker(event), event.output, draft.t))
@@ -26,7 +26,7 @@ def _changestate(event: ChangeState, alarm: Alarm, _rules: LifecycleRules, now: 
     return draft.change()
 
 
-def _not_bad(alarm: Alarm) -> str:
+def _already_ok(alarm: Alarm) -> str:
     return "" if alarm.state else "it is back to OK"
 
 
@@ -37,6 +37,6 @@ DECLARED = (
         {"state": STATE},
         required=("state",),
         act=_changestate,
-        objection=_not_bad,
+        objection=_already_ok,
     ),
 )

@@ -1,4 +1,4 @@
-"""Check: the state of an entity. One that is not OK opens an alarm."""
+"""The ``check`` event, which reports the state of an entity. A non-OK state opens an alarm."""
 
 from __future__ import annotations
 
@@ -20,10 +20,13 @@ from canopsis.core.events.event import Event
 
 
 class Check(Event, tag="check"):
-    """The state of an entity: 0 OK, 1 warning, 2 critical, 3 unknown; ``state_type`` 0 soft, 1 hard.
+    """Reports the state of an entity: 0 OK, 1 warning, 2 critical, 3 unknown.
 
-    ``alert_fingerprint`` tells several alerts of one entity apart; one that ``alert_ends`` is over then, unless it is
-    said again. ``late`` is set by the alarm engine: the check is older than the newest one of its entity.
+    Attributes:
+        state_type: 0 for a soft (unconfirmed) state, 1 for a hard one.
+        alert_fingerprint: Distinguishes several alerts on one entity.
+        alert_ends: When the alert expires unless it is resent.
+        late: Set by the alarm engine if the check is older than the entity's newest check.
     """
 
     state: int = 0
@@ -34,30 +37,32 @@ class Check(Event, tag="check"):
 
 
 def is_same(event: Check, alarm: Alarm) -> bool:
-    """Tell whether a check says what the alarm says already."""
+    """Return whether a check leaves the alarm's state, output and firing alerts unchanged."""
     if alarm.silence is not None:
         return False
     if event.alert_fingerprint or alarm.alerts:
-        event, alerts = _of_all_alerts(event, alarm)
+        event, alerts = _merge_with_alerts(event, alarm)
         if alerts != alarm.alerts:
             return False
     if alarm.state_lock is not None and not event.state:
         # An OK check ends the lock, also if the operator had set the state to OK.
         return False
     return (
-        _state(event, alarm) == alarm.state and event.output == alarm.output and event.long_output == alarm.long_output
+        _resulting_state(event, alarm) == alarm.state
+        and event.output == alarm.output
+        and event.long_output == alarm.long_output
     )
 
 
-def _state(event: Check, alarm: Alarm) -> int:
-    """Return the state that an alarm gets by a check: the one that an operator set until a check is OK."""
+def _resulting_state(event: Check, alarm: Alarm) -> int:
+    """Return the alarm's state after a check. A state that an operator set stays until a check is OK."""
     return alarm.state if event.state and alarm.state_lock is not None else event.state
 
 
-def _of_all_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert]]:
-    """Return what a check comes to with the other alerts that burn for its entity, and all that burn then.
+def _merge_with_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert]]:
+    """Merge a check with the entity's other firing alerts. Return the check with the worst state, and all alerts.
 
-    A check without a fingerprint speaks for the whole entity.
+    A check without a fingerprint applies to the whole entity and clears its alerts.
     """
     if not event.alert_fingerprint:
         return event, []
@@ -72,10 +77,9 @@ def _of_all_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert
 
 
 def opened(event: Check, now: float) -> Change | None:
-    """Return the change that opens an alarm; None for a check that is OK."""
     if not event.state:
         return None
-    alerts = _of_all_alerts(event, None)[1]
+    alerts = _merge_with_alerts(event, None)[1]
     return opening(event, event.state, now, alerts=alerts, alert_labels=combined_labels(alerts, None))
 
 
@@ -83,15 +87,15 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
     at = min(event.timestamp, now)
     if is_same(event, alarm) and not is_ahead(alarm, now):
         return _seen(at, alarm)
-    said, alerts = _of_all_alerts(event, alarm)
-    draft = Draft(said, alarm, now)
-    draft.set(output=said.output, long_output=said.long_output, alerts=alerts, silence=None)
+    merged, alerts = _merge_with_alerts(event, alarm)
+    draft = Draft(merged, alarm, now)
+    draft.set(output=merged.output, long_output=merged.long_output, alerts=alerts, silence=None)
     draft.set(last_event=at, events_count=alarm.events_count + 1)
     if alerts or alarm.alert_labels:
         is_other_problem = event.state and not event.alert_fingerprint
         draft.set(alert_labels=None if is_other_problem else combined_labels(alerts, alarm.alert_labels))
     draft.put_right()
-    draft.settle(said.state)
+    draft.settle(merged.state)
     return draft.change()
 
 

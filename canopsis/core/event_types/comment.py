@@ -9,7 +9,7 @@ from canopsis.core.events.event import Action
 
 
 class Comment(Action, tag="comment"):
-    """``output`` is added to the open alarm."""
+    """Adds the event's ``output`` as a comment to the entity's open alarm."""
 
 
 def _comment(event: Comment, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

@@ -1,4 +1,4 @@
-"""The declaration of an event type. Every list of types and of their fields is made from these."""
+"""Classes for declaring an event type. All lists of event types and their fields are derived from the declarations."""
 
 from __future__ import annotations
 
@@ -12,29 +12,29 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.fields import FieldCheck
 
 Act = Callable[[Any, Alarm, LifecycleRules, float], Change | None]
-"""What an event does to the open alarm of its entity, at ``now``; None for nothing. It changes no alarm in place."""
+"""A function that returns the change an event makes to an open alarm, or None. It must not mutate the alarm."""
 
 Opens = Callable[[Any, float], Change | None]
-"""The alarm that an event opens at ``now``, where its entity has none; None for no alarm."""
+"""A function that returns the change that opens an alarm for an event, or None to open no alarm."""
 
 Objection = Callable[[Alarm], str]
-"""Why an action makes no sense for an alarm as it is, an empty text when it does."""
+"""A function that returns why an action cannot be applied to an alarm, or an empty string if it can."""
 
 Overrides = Callable[[Alarm, Mapping[str, Any]], bool]
-"""Whether an action with these event fields changes the alarm, although its type has an objection."""
+"""A function that returns whether an action with these event fields may change the alarm despite an objection."""
 
 Due = Callable[[Alarm, LifecycleRules], float | None]
-"""When an event happens by itself to an open alarm, in seconds since the epoch; None for never."""
+"""A function that returns when an open alarm's timer is due, in seconds since the epoch, or None for no timer."""
 
 
 def never(_alarm: Alarm) -> str:
-    """Object to nothing."""
+    """Return no objection. Use this for operator actions that can be applied to any alarm."""
     return ""
 
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """A field that only this type has: how it is checked, its JSON schema, what it is in a few words."""
+    """A field that is specific to an event type: its validator, its JSON schema and its help text."""
 
     check: FieldCheck
     schema: Mapping[str, Any]
@@ -43,14 +43,18 @@ class Field:
 
 @dataclass(frozen=True, slots=True)
 class EventType:
-    """A type of event.
+    """The declaration of an event type.
 
-    ``required`` are fields beside connector, connector_name and component. ``from_sources``: whether it may come
-    from outside; engines alone publish the others. ``kept``: whether the event log has it. ``act`` changes the open
-    alarm of the entity; ``opens`` makes one where there is none. One with an ``objection`` is an action of operators:
-    the API offers it, on one alarm and on many, and so does ``canopsis act``. One that is ``due`` happens by itself:
-    the alarm has its time in ``wake_at``, and the alarm engine publishes it when that has come.
-    ``overrides`` names the exceptions to the ``objection``.
+    Attributes:
+        required: The required fields, in addition to connector, connector_name and component.
+        from_sources: Whether external sources may send it. Otherwise only engines publish it.
+        kept: Whether it is stored in the event log.
+        act: Changes the open alarm of the entity.
+        objection: Checks whether the event applies to an alarm. Setting it makes the type an operator action, available
+            in the API (also in bulk) and in ``canopsis act``.
+        due: Returns when the alarm engine should publish the event automatically.
+        opens: Opens an alarm if the entity has none.
+        overrides: Defines exceptions to ``objection``.
     """
 
     struct: type[Event]
@@ -67,12 +71,12 @@ class EventType:
 
     @property
     def name(self) -> str:
-        """The ``event_type``, as it stands on the wire."""
+        """The value of the ``event_type`` field in a serialised event."""
         return str(self.struct.__struct_config__.tag)
 
 
 def fields_of(types: Iterable[EventType]) -> dict[str, Field]:
-    """Return the fields that types have of their own, by name. Raises ValueError where two differ."""
+    """Collect the fields of event types by name. Raise ValueError if two types define a field differently."""
     found: dict[str, Field] = {}
     for each in types:
         for name, own in each.fields.items():

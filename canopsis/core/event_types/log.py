@@ -9,7 +9,7 @@ from canopsis.core.text import MAX_NAME
 
 
 class Log(Event, tag="log"):
-    """A line worth keeping; ``level`` is free text."""
+    """A log line to store. ``level`` is free text."""
 
     level: str = ""
 

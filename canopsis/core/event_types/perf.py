@@ -1,4 +1,4 @@
-"""Perf: metrics without a state."""
+"""The ``perf`` event, which carries metrics and no state."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from canopsis.core.events.event import Event
 
 
 class Perf(Event, tag="perf"):
-    """Metrics without a state."""
+    """Reports metrics of an entity without reporting its state."""
 
 
-DECLARED = (EventType(Perf, "Measured values alone."),)
+DECLARED = (EventType(Perf, "Metrics without a state."),)

@@ -9,19 +9,19 @@ from canopsis.core.events.event import Event
 
 
 class Resolve(Event, tag="resolve"):
-    """The alarm engine's own: the delay of an alarm that is back to OK, or cancelled, is over.
+    """Internal event that resolves an alarm after it has been OK or cancelled for long enough.
 
-    ``at_once`` is set by the context engine: the entity is disabled or deleted, as ``output`` says.
+    The context engine sets ``at_once`` to skip the delay when the entity is disabled or deleted.
     """
 
     at_once: bool = False
 
 
 def resolve_due(alarm: Alarm, rules: LifecycleRules) -> float | None:
-    """Return when an open alarm is to be resolved: OK, or cancelled, for long enough."""
+    """Return when an OK or cancelled alarm is due to be resolved, or None if it must stay open."""
     delay = rules.resolve_delay if alarm.resolve_delay is None else alarm.resolve_delay
-    is_over = alarm.state == 0 and alarm.unstable is None
-    ends = [alarm.updated + (0.0 if TEST in alarm.tags else delay)] if is_over else []
+    has_recovered = alarm.state == 0 and alarm.unstable is None
+    ends = [alarm.updated + (0.0 if TEST in alarm.tags else delay)] if has_recovered else []
     if alarm.cancel is not None:
         ends.append(alarm.cancel.t + rules.cancel_resolve_delay)
     return min(ends, default=None)

@@ -12,13 +12,13 @@ DURATION = 300.0
 
 
 class Snooze(Action, tag="snooze"):
-    """The open alarm is put off for ``duration`` seconds."""
+    """Mutes the entity's open alarm for ``duration`` seconds."""
 
     duration: float = DURATION
 
 
 class Unsnooze(Action, tag="unsnooze"):
-    """The alarm is back: its time is over, or an operator wants it back."""
+    """Ends the snooze of an alarm, because it expired or an operator asked for it."""
 
 
 def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

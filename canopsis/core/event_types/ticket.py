@@ -9,11 +9,11 @@ from canopsis.core.events import fields
 from canopsis.core.events.event import Action, event_type
 
 KEPT = 20
-"""Tickets of an alarm; of more the oldest are in its steps alone."""
+"""Maximum number of tickets listed on an alarm. Older ones remain only in its history."""
 
 
 class TicketAction(Action):
-    """What both say of a ticket: a base, no type itself."""
+    """Base class of the ticket events. It is not an event type itself."""
 
     ticket: str = ""
     ticket_system: str = ""
@@ -21,11 +21,11 @@ class TicketAction(Action):
 
 
 class AssocTicket(TicketAction, tag="assocticket"):
-    """``ticket`` of another system belongs to the open alarm."""
+    """Links an existing ticket in an external system to the entity's open alarm."""
 
 
 class DeclareTicket(TicketAction, tag="declareticket"):
-    """The open alarm was declared to another system; its ``ticket`` may be known, or follow by an ``assocticket``."""
+    """Records that a ticket was requested for the alarm. Its number can follow in an ``assocticket`` event."""
 
 
 def _ticket(event: TicketAction, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

@@ -9,7 +9,7 @@ from canopsis.core.text import MAX_NAME
 
 
 class Trap(Event, tag="trap"):
-    """An SNMP trap, its fields as texts."""
+    """An SNMP trap. Its fields are kept as strings."""
 
     snmp_oid: str = ""
     snmp_severity: str = ""

@@ -7,7 +7,7 @@ from canopsis.core.events.event import Event
 
 
 class User(Event, tag="user"):
-    """``author`` says ``output``; it changes no alarm."""
+    """A person's note about an entity, with the text in ``output``. It changes no alarm."""
 
 
 DECLARED = (EventType(User, "A note about an entity.", required=("author", "output")),)

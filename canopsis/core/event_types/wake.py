@@ -1,4 +1,4 @@
-"""Wake: the alarm engine looks at an alarm again, because a timer fired or its circumstances changed."""
+"""The ``wake`` event, which makes the alarm engine re-evaluate an alarm after a timer or a context change."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from canopsis.core.events.event import Event
 
 
 class Wake(Event, tag="wake"):
-    """The engines' own. It changes nothing itself: ``circumstances.py`` does what is due, and the timer is reset."""
+    """Internal event that re-evaluates an alarm's maintenance, delays and timers. It has no effect of its own."""
 
 
 def _wake(_event: Wake, alarm: Alarm, _rules: LifecycleRules, _now: float) -> Change:
@@ -24,6 +24,6 @@ def _due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
     return due
 
 
-_SUMMARY = "An alarm is looked at again: a mark ends, a window begins, or its entity has changed."
+_SUMMARY = "An alarm is re-evaluated because a timer fired, a maintenance window began or its entity changed."
 
 DECLARED = (EventType(Wake, _SUMMARY, from_sources=False, kept=False, act=_wake, due=_due),)

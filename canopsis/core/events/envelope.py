@@ -1,8 +1,7 @@
-"""The envelope that travels with events between engines: their entities, suppressions, decisions and alerts.
+"""The envelope: metadata that engines attach to events, so that later engines need not query the database again.
 
-Each engine adds; none asks the database for what an earlier one knew. An envelope holds all events of a batch, for
-most of them say the same of one entity; between processes each event travels in its own, or bare where there is nothing
-to say beside it.
+Within a process, one envelope covers a whole batch, because many events share an entity. Between processes, each event
+is sent with its own metadata, or alone if it has none.
 """
 
 from __future__ import annotations
@@ -19,11 +18,11 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import decode_typed
 
 MOST_DECISIONS = 100
-"""Decisions in the trail of one event; later ones are left out."""
+"""Maximum number of engine decisions recorded for one event. Later ones are dropped."""
 
 
 class Suppression(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What keeps an entity quiet now: of which ``kind`` (``maintenance``, ``disabled``), by which rule, until when."""
+    """The reason why an entity's notifications are suppressed. ``kind`` is ``maintenance`` or ``disabled``."""
 
     kind: str
     rule: str = ""
@@ -34,7 +33,7 @@ class Suppression(msgspec.Struct, frozen=True, omit_defaults=True):
 class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
     """An engine's decision about an event, with the rule and the reason.
 
-    Where the reason is one of a known few, ``code`` is its word and ``detail`` what it names: these can be translated.
+    For a standard reason, ``code`` identifies it and ``detail`` is its parameter, so that clients can translate it.
     """
 
     engine: str
@@ -47,13 +46,14 @@ class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
 
 @dataclass(slots=True)
 class Envelope:
-    """What is known of the events of a batch: ``entities`` and ``suppressed`` by entity id, ``trail`` by event id.
+    """Metadata about a batch of events. An engine reads the batch's envelope and returns its additions in a new one.
 
-    ``alerts`` is what an event changed in its alarm, as it is told to others (``core.alert``), by event id.
-    ``logged`` is what the event log has under ids that an engine asked it for, None for nothing; it goes to no other
-    process, where it may be wrong by then.
-
-    An engine reads that of its batch and returns what it adds as one of its own.
+    Attributes:
+        entities, suppressed: Attributes and suppressions, by entity id.
+        trail: The decisions of the engines, by event id.
+        alerts: The alert message for the alarm change that each event caused, by event id.
+        logged: Cached lookups in the event log, by event id (None if not found). They could become stale, so they are
+            not sent to other processes.
     """
 
     entities: dict[str, KnownEntity] = field(default_factory=dict)
@@ -63,15 +63,14 @@ class Envelope:
     logged: dict[str, Content | None] = field(default_factory=dict)
 
     def entity(self, entity_id: str) -> KnownEntity:
-        """Return what is known of an entity; one of which nothing special is known is as its defaults."""
+        """Return the attributes of an entity, or the defaults if the envelope has none."""
         return self.entities.get(entity_id, UNKNOWN)
 
     def note(self, event: Event, decision: Decision) -> None:
-        """Add ``decision`` to the trail of ``event``."""
         self.trail[event.event_id] = (*self.trail.get(event.event_id, ()), decision)[:MOST_DECISIONS]
 
     def add(self, more: Envelope) -> None:
-        """Take in what an engine adds: it replaces what was known of an entity, and lengthens trails."""
+        """Merge another envelope into this one. Decisions are appended, and other entries are replaced."""
         self.entities.update(more.entities)
         self.suppressed.update(more.suppressed)
         self.alerts.update(more.alerts)
@@ -80,7 +79,7 @@ class Envelope:
             self.trail[event_id] = (*self.trail.get(event_id, ()), *decisions)[:MOST_DECISIONS]
 
     def seal(self, event: Event) -> bytes:
-        """Return ``event`` as it travels to another process."""
+        """Serialise an event together with its metadata, for sending to another process."""
         entity = self.entities.get(event.entity_id)
         suppressed, trail = self.suppressed.get(event.entity_id, ()), self.trail.get(event.event_id, ())
         alert = self.alerts.get(event.event_id)
@@ -89,7 +88,7 @@ class Envelope:
         return _ENCODER.encode(Sealed(event, entity, suppressed, trail, alert))
 
     def open(self, sealed: Sealed) -> Event:
-        """Return the event of ``sealed``, and take in what is known of it."""
+        """Unwrap an event received from another process, and add its metadata to this envelope."""
         event = sealed.event
         if sealed.entity is not None:
             self.entities[event.entity_id] = sealed.entity
@@ -103,7 +102,7 @@ class Envelope:
 
 
 class Sealed(msgspec.Struct, frozen=True, omit_defaults=True, tag_field="event_type", tag="envelope"):
-    """One event and what is known of it, on its way to another process."""
+    """One event with its metadata, as sent between processes."""
 
     event: AnyEvent
     entity: KnownEntity | None = None
@@ -117,9 +116,9 @@ _DECODER: msgspec.json.Decoder[list[Event | Sealed]] = msgspec.json.Decoder(list
 
 
 def decode_batch(body: bytes, envelope: Envelope | None = None) -> list[Event]:
-    """Return the events of a message between engines, and put what is known of them into ``envelope``.
+    """Decode a message between engines into events, and add their metadata to ``envelope``.
 
-    A message is an array of normalised events, each sealed or bare. Raises InvalidEvent.
+    The message is a JSON array of normalised events, each with or without metadata. Raises InvalidEvent.
     """
     known = Envelope() if envelope is None else envelope
     return [known.open(part) if isinstance(part, Sealed) else part for part in decode_typed(_DECODER, body)]

@@ -13,15 +13,16 @@ from canopsis.core.entities.subject import SourceType
 from canopsis.core.events.perfdata import PerfData
 
 COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
-"""Fields of every event that we alone say."""
+"""The event fields that only Canopsis sets, never a source."""
 
 
 class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_type", gc=False):
-    """What every event has. ``timestamp`` is in seconds since the epoch, UTC.
+    """The fields common to all events. ``timestamp`` is in seconds since the epoch, UTC.
 
-    ``warnings`` are made by ``normalise``: what of the event as it came was left out or mended;
-    ``sent_timestamp`` is the time that came where it was not one of an event. ``moved_by`` is the
-    rule of the event filter that gave the event another entity.
+    Attributes:
+        warnings: Descriptions of the input values that were corrected or dropped.
+        sent_timestamp: The timestamp that the source sent, if it was implausible and replaced.
+        moved_by: The event filter rule that redirected the event to another entity.
     """
 
     connector: str
@@ -44,10 +45,10 @@ class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_t
 
 
 class Action(Event):
-    """What an operator does to an alarm: a base of event types, no type itself.
+    """Base class of the events by which an operator acts on an alarm.
 
-    ``alarm_id`` is the alarm that its author saw: it does nothing to another one of the entity. Without one it is for
-    whichever is open. ``outcome`` is set by the alarm engine: ``applied``, or why the action had no effect.
+    If ``alarm_id`` is set, only that alarm is affected, otherwise the entity's open alarm. The alarm engine sets
+    ``outcome`` to ``applied``, or to the reason why the action had no effect.
     """
 
     alarm_id: str = ""
@@ -55,7 +56,7 @@ class Action(Event):
 
 
 def event_type(event: Event) -> str:
-    """Return the ``event_type`` of ``event`` as it stands on the wire."""
+    """Return the name of an event's type, such as ``check``."""
     return str(event.__struct_config__.tag)
 
 
@@ -67,7 +68,7 @@ def routing_key(event: Event) -> str:
 
 
 def to_document(event: Event) -> dict[str, Any]:
-    """Return ``event`` as it stands in the collection ``events``: ``_id`` is its id, what is empty is left out."""
+    """Convert an event to its MongoDB document, with the event id as ``_id`` and without empty fields."""
     document: dict[str, Any] = msgspec.to_builtins(event)
     document["_id"] = document.pop("event_id", "")
     document["source_type"] = event.source_type

@@ -1,4 +1,4 @@
-"""Extra fields: keys that no event type knows are kept, as far as the database can store them."""
+"""Sanitises the extra fields of an event (keys that no event type defines), so that MongoDB can store them."""
 
 from __future__ import annotations
 
@@ -9,26 +9,26 @@ from canopsis.core.text import has_control, whole
 from canopsis.errors import InvalidEvent, shorten
 
 MAX_EXTRA = 1 << 20
-"""Bytes of JSON, about."""
+"""Approximate maximum size of an event's extra fields, in bytes of JSON."""
 
 MAX_DEPTH = 20
 MAX_FLOAT = 1.7976931348623157e308
 
 _DEEP = f"values nested at most {MAX_DEPTH} deep"
 _KEYS = "keys that are texts without control characters"
-_OUT: Any = object()
-"""Stands for a value that is left out."""
+_DROPPED: Any = object()
 
 
 def storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
-    """Return what of ``value`` can be stored; it is ``value`` itself when that is all.
+    """Return an event's extra fields, with values that MongoDB cannot store corrected or dropped.
 
-    Nested at most 20 deep; keys have no control characters; integers fit 64 bits; floats are finite; 1 MiB in all.
+    The limits are 20 levels of nesting, no control characters in keys, 64-bit integers, finite floats and 1 MiB in
+    total. Valid input is returned without a copy.
     """
     try:
         sizes = _sizes(value)
     except InvalidEvent:
-        value = {key: item for key, item in _mended_items(value, "", 0, warnings) if item is not _OUT}
+        value = {key: item for key, item in _sanitise_items(value, "", 0, warnings) if item is not _DROPPED}
         sizes = _sizes(value)
     return value if sum(sizes.values()) <= MAX_EXTRA else _without_the_biggest(value, sizes, warnings)
 
@@ -46,7 +46,7 @@ def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], warnings:
 
 
 def _sizes(value: dict[str, Any]) -> dict[str, int]:
-    """Return about how many bytes of JSON each field is; raise InvalidEvent for what cannot be stored."""
+    """Estimate the JSON size of each field in bytes. Raise InvalidEvent for a value that cannot be stored."""
     return {key: _measure_key(key, "extra") + _measure(item, key, 1) for key, item in value.items()}
 
 
@@ -84,42 +84,42 @@ def _measure_number(value: float, path: str) -> int:
     return 8
 
 
-def _mended_items(value: dict[Any, Any], path: str, depth: int, warnings: Warnings) -> list[tuple[str, Any]]:
+def _sanitise_items(value: dict[Any, Any], path: str, depth: int, warnings: Warnings) -> list[tuple[str, Any]]:
     found = []
     for key, item in value.items():
-        name = _mended_key(key, path or "extra", warnings)
+        name = _sanitise_key(key, path or "extra", warnings)
         if name is not None:
-            found.append((name, _mended(item, f"{path}.{name}" if path else name, depth + 1, warnings)))
+            found.append((name, _sanitise(item, f"{path}.{name}" if path else name, depth + 1, warnings)))
     return found
 
 
-def _mended_key(key: object, path: str, warnings: Warnings) -> str | None:
+def _sanitise_key(key: object, path: str, warnings: Warnings) -> str | None:
     if type(key) is not str:
         warnings.add(path, key, "is left out", _KEYS)
         return None
-    name = "".join(letter if letter.isprintable() or not has_control(letter) else "\ufffd" for letter in whole(key))
+    name = "".join(char if char.isprintable() or not has_control(char) else "\ufffd" for char in whole(key))
     if name != key:
         warnings.add(path, key, "has U+FFFD in place of characters that cannot be stored", _KEYS)
     return name
 
 
-def _mended(value: Any, path: str, depth: int, warnings: Warnings) -> Any:  # noqa: ANN401 - JSON
+def _sanitise(value: Any, path: str, depth: int, warnings: Warnings) -> Any:  # noqa: ANN401 - JSON
     if type(value) is str:
         return whole_or_warn(path, value, warnings)
     if value is None or type(value) is bool:
         return value
     if type(value) is int or type(value) is float:
-        return _mended_number(value, path, warnings)
+        return _sanitise_number(value, path, warnings)
     if type(value) not in {dict, list} or depth >= MAX_DEPTH:
         warnings.add(path, value, "is left out", _DEEP)
-        return _OUT
+        return _DROPPED
     if type(value) is dict:
-        return {key: item for key, item in _mended_items(value, path, depth, warnings) if item is not _OUT}
-    items = (_mended(item, f"{path}[{index}]", depth + 1, warnings) for index, item in enumerate(value))
-    return [item for item in items if item is not _OUT]
+        return {key: item for key, item in _sanitise_items(value, path, depth, warnings) if item is not _DROPPED}
+    items = (_sanitise(item, f"{path}[{index}]", depth + 1, warnings) for index, item in enumerate(value))
+    return [item for item in items if item is not _DROPPED]
 
 
-def _mended_number(value: float, path: str, warnings: Warnings) -> object:
+def _sanitise_number(value: float, path: str, warnings: Warnings) -> object:
     try:
         _measure_number(value, path)
     except InvalidEvent as error:
@@ -130,7 +130,6 @@ def _mended_number(value: float, path: str, warnings: Warnings) -> object:
 
 
 def whole_or_warn(path: str, text: str, warnings: Warnings) -> str:
-    """Return ``text`` with U+FFFD for what is not UTF-8, and note it."""
     found = whole(text)
     if found != text:
         warnings.add(path, text, "is not UTF-8 everywhere: U+FFFD replaces the invalid bytes")

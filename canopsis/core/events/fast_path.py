@@ -23,9 +23,9 @@ prepare(Check)
 
 
 def plain_check(raw: dict[str, Any], now: float) -> Check | None:
-    """Return the check that ``raw`` is, without its entity id, or None when anything of it is not as it is kept.
+    """Convert a JSON object directly to a check, without its entity id, if no field needs correction.
 
-    That one may still be a good event: whoever asks looks at each of its fields then.
+    Otherwise return None. The event may still be valid, so the caller must validate it field by field.
     """
     if not _KNOWN.issuperset(raw) or "state" not in raw:
         return None
@@ -37,10 +37,10 @@ def plain_check(raw: dict[str, Any], now: float) -> Check | None:
         event.timestamp = now
     if "source_type" not in raw and event.resource is not None:
         event.source_type = "resource"
-    return event if _is_kept(event, now) and _has_kept_values(event, raw) else None
+    return event if _needs_no_correction(event, now) and _accept_perf_data(event, raw) else None
 
 
-def _is_kept(event: Check, now: float) -> bool:
+def _needs_no_correction(event: Check, now: float) -> bool:
     return (
         0 <= event.state <= 3
         and 0 <= event.state_type <= 1
@@ -56,8 +56,8 @@ def _is_kept(event: Check, now: float) -> bool:
     )
 
 
-def _has_kept_values(event: Check, raw: dict[str, Any]) -> bool:
-    """Tell whether all that was measured is as it is kept; that of a text is put into ``event``."""
+def _accept_perf_data(event: Check, raw: dict[str, Any]) -> bool:
+    """Return whether the check's performance data needs no correction. A ``perf_data`` string is parsed into it."""
     text = raw.get("perf_data")
     if text is None or text == "":
         return len(event.perf_data_array) <= perfdata.MAX_ITEMS and all(map(perfdata.is_kept, event.perf_data_array))

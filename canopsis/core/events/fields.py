@@ -1,7 +1,6 @@
-"""Validates single fields of an event: each function takes the sent value and returns the value to keep.
+"""Validators for single event fields. Each takes the received value and returns the value to store.
 
-What tells which entity is meant, and its state, raises InvalidEvent when it is wrong. All else is
-mended as far as it goes, and noted.
+An invalid entity name or state raises InvalidEvent. Most other fields are corrected or dropped, with a warning.
 """
 
 from __future__ import annotations
@@ -26,18 +25,18 @@ FieldCheck = Callable[[Any, Warnings], Any]
 
 MAX_OUTPUT = 4096
 MAX_LONG_OUTPUT = 65536
-"""Characters; what is longer is cut and ends with ``…``."""
+"""Maximum characters. Longer text is truncated and ends with ``…``."""
 
 MAX_TAGS = 256
 
 MAX_DURATION = 366 * 86_400
-"""Seconds."""
+"""The longest snooze, in seconds."""
 
 EARLIEST = 946684800
-"""2000-01-01, UTC."""
+"""The earliest plausible event timestamp: 2000-01-01, UTC."""
 
-AHEAD = 60.0
-"""Seconds that the clock of a source may be ahead without a word."""
+MAX_CLOCK_SKEW = 60.0
+"""Seconds that a source's clock may run ahead without causing a warning."""
 
 EVENT_ID = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
 EVENT_IDS = "1 to 64 letters, digits or any of _ . : -"
@@ -51,7 +50,7 @@ NAMED_SCALES = {
     "severity": (0, 1, 1, 2),
     "canopsis4": (0, 1, 3, 2),
 }
-"""Scales that have a name: the state of each number 0 to 3."""
+"""The predefined state scales. Each maps a source's numbers 0 to 3 to Canopsis states."""
 
 SCALES = f"{', '.join(NAMED_SCALES)}, or the states for 0 to 3, such as ok,warning,critical,unknown"
 
@@ -62,11 +61,10 @@ class _Missing:
 
 
 MISSING = _Missing()
-"""Stands in an error for a field that is not there."""
 
 
 def name_check(field: str) -> FieldCheck:
-    """Return the check of the name ``field``: trimmed, composed; a whole number becomes its text."""
+    """Return a validator for a name field. It trims and Unicode-normalises the name, and accepts integers."""
 
     def check(value: object, warnings: Warnings) -> str:
         return value if is_name(value) else _name(field, value, warnings)
@@ -89,14 +87,11 @@ def _resource(value: object, warnings: Warnings) -> str | None:
 
 _RESOURCE = name_check("resource")
 resource: FieldCheck = _resource
-"""The check of a resource; an empty one is none."""
+"""The validator of the ``resource`` field. An empty string becomes None."""
 
 
 def text_check(field: str, limit: int) -> FieldCheck:
-    """Return the check of the text ``field``: NUL is replaced, what is longer than ``limit`` is cut.
-
-    Anything else becomes a text: a number its digits, a list its JSON.
-    """
+    """Return a validator for a text field. It replaces NUL, truncates to ``limit`` and converts other types to text."""
 
     def check(value: object, warnings: Warnings) -> str:
         if type(value) is str and len(value) <= limit and value.isascii() and "\0" not in value:
@@ -120,7 +115,7 @@ def _as_text(field: str, value: object, warnings: Warnings) -> str:
 
 
 def label_check(field: str) -> FieldCheck:
-    """Return the check of ``field``, a name that may be empty: one that cannot be a name is mended."""
+    """Return a validator for an optional name field, which corrects an invalid name instead of rejecting it."""
 
     def check(value: object, warnings: Warnings) -> str:
         return value if is_name(value) else "" if value == "" else _label(field, value, warnings)
@@ -129,19 +124,19 @@ def label_check(field: str) -> FieldCheck:
 
 
 def _label(field: str, value: object, warnings: Warnings) -> str:
-    """Return ``value`` as a name, mended, or an empty text."""
+    """Convert a value to a valid name, or to an empty string if that is impossible."""
     text = whole_or_warn(field, _as_text(field, value, warnings), warnings)
     kept = name_of(text)
     if kept or not text.strip():
         return kept
-    seen = "".join(letter if letter.isprintable() else " " for letter in text[:MAX_NAME])
-    kept = name_of(seen if len(text) <= MAX_NAME else seen[:-1] + "…")
+    printable = "".join(char if char.isprintable() else " " for char in text[:MAX_NAME])
+    kept = name_of(printable if len(text) <= MAX_NAME else printable[:-1] + "…")
     warnings.add(field, text, "is corrected" if kept else "is left out", NAMES)
     return kept
 
 
 def event_id(value: object, warnings: Warnings) -> str:
-    """Return the client's own id of an event; an empty one is none, and so is one of another form."""
+    """Validate an event id chosen by the client. An invalid id becomes empty, so that a new one is generated."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
     if type(value) is int and 0 <= value < 1 << 63:
@@ -151,14 +146,14 @@ def event_id(value: object, warnings: Warnings) -> str:
 
 
 def alarm_id(value: object, _warnings: Warnings, field: str = "alarm_id") -> str:
-    """Return the id of an alarm; an empty one is none. A wrong one is refused: it would act on another alarm."""
+    """Validate an optional alarm id. An invalid id is rejected: without it, another alarm could be affected."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
     raise InvalidEvent(field, value, f"the id of an alarm: {EVENT_IDS}")
 
 
 def computed_check(field: str) -> FieldCheck:
-    """Return the check of ``field``, which we alone set: what came is left out."""
+    """Return a validator for a field that only Canopsis may set. It drops the received value with a warning."""
 
     def check(value: object, warnings: Warnings) -> str:
         warnings.add(field, value, "is left out")
@@ -168,7 +163,7 @@ def computed_check(field: str) -> FieldCheck:
 
 
 def duration(value: object, _warnings: Warnings) -> float:
-    """Return a duration in seconds."""
+    """Parse a duration, given as seconds or as text such as ``15m``, and return it in seconds."""
     seconds = value
     if type(value) is str and _SECONDS.fullmatch(value.strip()):
         seconds = float(value)
@@ -182,7 +177,7 @@ def duration(value: object, _warnings: Warnings) -> float:
 
 
 def source_type(value: object, warnings: Warnings) -> str | None:
-    """Return ``component`` or ``resource``; for anything else None: it follows from the resource."""
+    """Validate ``source_type``. An invalid value gives None, so that the type is derived from the resource."""
     if type(value) is str and value in SOURCE_TYPES:
         return value
     warnings.add("source_type", value, "is left out", " or ".join(SOURCE_TYPES))
@@ -190,7 +185,6 @@ def source_type(value: object, warnings: Warnings) -> str | None:
 
 
 def state(value: object, _warnings: Warnings) -> int:
-    """Return a state 0..3, given as a number or as a digit."""
     found = _digit(value, 3)
     if found is None:
         raise InvalidEvent("state", value, _STATES)
@@ -198,7 +192,7 @@ def state(value: object, _warnings: Warnings) -> int:
 
 
 def rescaled(state: int, scale: object) -> int:
-    """Return the state that the number ``state`` is on ``scale``. Raises InvalidEvent."""
+    """Convert a state number from a source's own scale to a Canopsis state. Raises InvalidEvent."""
     states = _scale(scale) if type(scale) is str and len(scale) <= MAX_NAME else None
     if states is None:
         raise InvalidEvent("state_scale", scale, SCALES)
@@ -215,12 +209,12 @@ def _scale(text: str) -> tuple[int, ...] | None:
 
 
 def is_scale(text: str) -> bool:
-    """Tell whether ``text`` is a scale of states."""
+    """Return whether a text is a valid ``state_scale``: a predefined name, or a list of four states."""
     return _scale(text) is not None
 
 
 def state_type(value: object, warnings: Warnings) -> int:
-    """Return a state type, 0 (soft) or 1 (hard); for anything else 1."""
+    """Parse a state type: 0 (soft) or 1 (hard). An invalid value counts as hard."""
     found = _STATE_TYPES.get(value.lower()) if type(value) is str else _digit(value, 1)
     if found is None:
         warnings.add("state_type", value, "is taken as 1 (hard)", "0 (soft) or 1 (hard)")
@@ -232,7 +226,7 @@ _STATE_TYPES = {"0": 0, "soft": 0, "1": 1, "hard": 1, "": 1}
 
 
 def flag_check(field: str) -> FieldCheck:
-    """Return the check of a boolean field. It also accepts 0, 1 and texts, as scripts send them."""
+    """Return a validator for a boolean field. It also accepts 0, 1 and strings, as scripts send them."""
 
     def check(value: object, warnings: Warnings) -> bool:
         found = _FLAGS.get(str(value).lower()) if isinstance(value, int | str) else None
@@ -246,18 +240,18 @@ def flag_check(field: str) -> FieldCheck:
 _FLAGS = {"true": True, "1": True, "false": False, "0": False, "": False}
 
 
-def _digit(value: object, most: int) -> int | None:
+def _digit(value: object, maximum: int) -> int | None:
     if type(value) is str and (found := _DIGIT.fullmatch(value)) is not None:
         value = int(found[1])
-    if (type(value) is int or type(value) is float) and 0 <= value <= most and value == int(value):
+    if (type(value) is int or type(value) is float) and 0 <= value <= maximum and value == int(value):
         return int(value)
     return None
 
 
 def timestamp(value: object, now: float, warnings: Warnings) -> tuple[float, float | None]:
-    """Return the time of an event in seconds, and what was sent instead where that was no time of an event.
+    """Return an event's timestamp, and the original value if that was implausible and replaced.
 
-    None, 0 and an empty text are ``now``, and so is what is ahead of it, or before 2000, or no time at all.
+    The current time replaces a timestamp that is missing, zero, invalid, in the future or before 2000.
     """
     if value is None or value == "":
         return now, None
@@ -267,27 +261,27 @@ def timestamp(value: object, now: float, warnings: Warnings) -> tuple[float, flo
     if (type(seconds) is int or type(seconds) is float) and -MAX_FLOAT <= seconds <= MAX_FLOAT:
         if EARLIEST <= seconds <= now:
             return float(seconds), None
-        return now, _sent(float(seconds), now, warnings)
+        return now, _report_implausible_time(float(seconds), now, warnings)
     warnings.add("timestamp", value, "is not a time: the time of receipt is taken", _TIMES)
     return now, None
 
 
-def _sent(seconds: float, now: float, warnings: Warnings) -> float | None:
-    """Return a time that was sent and cannot be kept, or None when it says nothing; note why."""
-    if seconds == 0 or now < seconds <= now + AHEAD:
+def _report_implausible_time(seconds: float, now: float, warnings: Warnings) -> float | None:
+    """Warn about an implausible timestamp and return it. Return None for zero or slight clock skew."""
+    if seconds == 0 or now < seconds <= now + MAX_CLOCK_SKEW:
         return None
     why = "is ahead of the server's clock"
-    if EARLIEST <= seconds / 1000 <= now + 1000 * AHEAD:
+    if EARLIEST <= seconds / 1000 <= now + 1000 * MAX_CLOCK_SKEW:
         why = "looks like milliseconds"
     elif seconds < EARLIEST:
         why = "is before 2000"
-    allowed = f"seconds since the epoch (UTC); a clock may be {AHEAD:.0f} s ahead"
+    allowed = f"seconds since the epoch (UTC); a clock may be {MAX_CLOCK_SKEW:.0f} s ahead"
     warnings.add("timestamp", seconds, f"{why}: the time of receipt is taken", allowed)
     return seconds
 
 
 def alert_ends(value: object, warnings: Warnings) -> float | None:
-    """Return the time at which an alert ends, which may be yet to come; anything else is none."""
+    """Parse the expiry time of an alert, which may be in the future. An invalid value gives None."""
     seconds = float(value) if type(value) is str and _SECONDS.fullmatch(value.strip()) else value
     if (type(seconds) is int or type(seconds) is float) and EARLIEST <= seconds <= MAX_FLOAT:
         return float(seconds)
@@ -296,7 +290,7 @@ def alert_ends(value: object, warnings: Warnings) -> float | None:
 
 
 def tags(value: object, warnings: Warnings) -> list[str]:
-    """Return tags, each once, in order; a text is one tag."""
+    """Validate a list of tags and remove duplicates. A single string counts as one tag."""
     given = [value] if type(value) is str else value
     if type(given) is not list:
         warnings.add("tags", value, "is left out", f"a list of at most {MAX_TAGS} texts")

@@ -13,35 +13,35 @@ from canopsis.errors import InvalidEvent
 
 _DECODER = msgspec.json.Decoder(object)
 _ENCODER = msgspec.json.Encoder()
-_MARK = b"\xef\xbb\xbf"
+_BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 _MAX_DIGITS = 400
-"""Of an integer; beyond it Python takes long, or refuses, to read it."""
+"""Maximum digits of an integer. Python parses longer ones slowly, or rejects them."""
 
 
 def loads(body: bytes) -> object:
-    """Return the JSON value ``body``, with or without a byte order mark.
+    """Decode a JSON body leniently, with or without a byte order mark.
 
-    A byte that is not UTF-8, and half of a surrogate pair, becomes a lone surrogate; NaN, and a number beyond floats,
-    its text. Raises InvalidEvent for what is not JSON, or nested too deep.
+    Invalid UTF-8 bytes become lone surrogates. NaN and numbers too large for a float become strings. Raises
+    InvalidEvent if the body is not JSON or is nested too deeply.
     """
-    if body[:3] == _MARK:
-        # Blanks in its place: an error names a byte of the body as it came.
+    if body[:3] == _BYTE_ORDER_MARK:
+        # Replace the mark with spaces, so that byte offsets in error messages stay correct.
         body = b"   " + body[3:]
     try:
         return _DECODER.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        return _patiently(body, error)
+        return _decode_leniently(body, error)
     except RecursionError:
         raise _too_deep(body) from None
 
 
-def _patiently(body: bytes, first: Exception) -> object:
+def _decode_leniently(body: bytes, first_error: Exception) -> object:
     text = body.decode("utf-8", "surrogateescape")
     try:
         return json.loads(text, parse_float=_float, parse_int=_int, parse_constant=str)
     except json.JSONDecodeError as error:
         at = len(text[: error.pos].encode("utf-8", "surrogateescape"))
-        why = f"{error.msg} (byte {at})" if isinstance(first, UnicodeDecodeError) else str(first)
+        why = f"{error.msg} (byte {at})" if isinstance(first_error, UnicodeDecodeError) else str(first_error)
         raise InvalidEvent("body", body, f"JSON in UTF-8; {why}") from None
     except RecursionError:
         raise _too_deep(body) from None
@@ -61,7 +61,7 @@ def _too_deep(body: bytes) -> InvalidEvent:
 
 
 def encode(raw: dict[str, Any]) -> bytes:
-    """Return ``raw``, as ``loads`` returned it, as JSON again: lone surrogates stay what they are."""
+    """Encode a leniently decoded object as JSON again, preserving lone surrogates."""
     try:
         return _ENCODER.encode(raw)
     except UnicodeEncodeError:

@@ -1,7 +1,4 @@
-"""Decodes JSON, normalises it into events and refuses unusable input.
-
-On the wire an event is a flat JSON object. Keys that no struct knows are kept in ``extra``.
-"""
+"""Decodes JSON input, normalises it into events and rejects input that cannot be used."""
 
 from __future__ import annotations
 
@@ -27,7 +24,7 @@ from canopsis.errors import InvalidEvent
 _T = TypeVar("_T")
 
 MAX_ROUTING_KEY = 255
-"""Bytes of UTF-8: the limit of AMQP."""
+"""The AMQP limit for a routing key, in bytes of UTF-8."""
 
 _COMMON: dict[str, FieldCheck] = {
     **{name: fields.name_check(name) for name in subject.REQUIRED},
@@ -41,93 +38,96 @@ _COMMON: dict[str, FieldCheck] = {
     "perf_data": perfdata.parse,
     "perf_data_array": perfdata.items_of,
 }
-_OF_ACTIONS: dict[str, FieldCheck] = {"alarm_id": fields.alarm_id, "outcome": fields.computed_check("outcome")}
-_ELSEWHERE = frozenset({"event_type", "timestamp", "state_scale", "entity_id", "extra", "warnings", "sent_timestamp"})
-"""Keys that are read, or are not believed, elsewhere."""
+_ACTION_CHECKS: dict[str, FieldCheck] = {"alarm_id": fields.alarm_id, "outcome": fields.computed_check("outcome")}
+_RESERVED_KEYS = frozenset(
+    {"event_type", "timestamp", "state_scale", "entity_id", "extra", "warnings", "sent_timestamp"}
+)
+"""Keys that have no field validator and do not go into ``extra``. They are handled separately or ignored."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Kind:
-    """How events of one type are normalised: a check a known field, and what must be there."""
+class _EventSchema:
+    """How to validate one event type: its class, a validator for each known field, and its required fields."""
 
     struct: type[Event]
     checks: dict[str, FieldCheck]
     required: tuple[str, ...]
 
 
-def _kind(declared: EventType) -> _Kind:
+def _build_schema(declared: EventType) -> _EventSchema:
     checks = _COMMON | {name: own.check for name, own in declared.fields.items()}
     if issubclass(declared.struct, Action):
-        checks |= _OF_ACTIONS
-    return _Kind(declared.struct, checks, (*subject.REQUIRED, *declared.required))
+        checks |= _ACTION_CHECKS
+    return _EventSchema(declared.struct, checks, (*subject.REQUIRED, *declared.required))
 
 
-_KINDS = {name: _kind(declared) for name, declared in EVENT_TYPES.items()}
-_CHECK = _KINDS["check"]
+_SCHEMAS = {name: _build_schema(declared) for name, declared in EVENT_TYPES.items()}
+_CHECK = _SCHEMAS["check"]
 
 
 def normalise(raw: dict[str, Any], now: float) -> Event:
-    """Return the event that the JSON object ``raw`` is; ``now`` is the time of its receipt, in seconds.
+    """Validate a JSON object and convert it to an event. ``now`` is the time of receipt, in seconds.
 
-    Sets ``entity_id``; ``event_id`` stays empty when the client gave none. What is null is not
-    there. What is wrong and not needed to know entity and state is mended or left out, and stands
-    in ``warnings``. Raises InvalidEvent, and nothing else whatever ``raw`` holds.
+    Sets ``entity_id``, but leaves ``event_id`` empty if the client sent none. Null counts as missing. Invalid values
+    that do not affect the entity or its state are corrected or dropped, and listed in ``warnings``. The only exception
+    raised, for any input, is InvalidEvent.
     """
     if type(raw) is not dict:
         raise InvalidEvent("event", raw, "an object")
-    kind = _kind_of(raw)
-    event = plain_check(raw, now) if kind is _CHECK else None
-    return _addressed(event or _looked_through(raw, kind, now))
+    schema = _schema_for(raw)
+    event = plain_check(raw, now) if schema is _CHECK else None
+    return _with_entity_id(event or _validate_fields(raw, schema, now))
 
 
-def _looked_through(raw: dict[str, Any], kind: _Kind, now: float) -> Event:
-    """Return the event, each field checked, and mended where that is possible. Raises InvalidEvent."""
-    checks = kind.checks
+def _validate_fields(raw: dict[str, Any], schema: _EventSchema, now: float) -> Event:
+    """Build an event by validating each field, correcting it where possible. Raises InvalidEvent."""
+    checks = schema.checks
     warnings = Warnings()
     known: dict[str, Any] = {}
     unknown: dict[str, Any] = {}
     for key, value in raw.items():
         check = checks.get(key)
         if check is None:
-            if key not in _ELSEWHERE:
+            if key not in _RESERVED_KEYS:
                 unknown[key] = value
         elif value is not None:
             known[key] = check(value, warnings)
-    for name in kind.required:
+    for name in schema.required:
         if known.get(name, "") == "":
-            raise _missing(kind, known)
-    _complete(known, raw, unknown, warnings)
+            raise _missing(schema, known)
+    _resolve_related_fields(known, raw, unknown, warnings)
     at, sent = fields.timestamp(raw.get("timestamp"), now, warnings)
-    return kind.struct(timestamp=at, sent_timestamp=sent, warnings=warnings.texts(), **known)
+    return schema.struct(timestamp=at, sent_timestamp=sent, warnings=warnings.texts(), **known)
 
 
-def _addressed(event: Event) -> Event:
-    """Return ``event`` with the id of its entity. Raises InvalidEvent when its routing key is too long."""
+def _with_entity_id(event: Event) -> Event:
+    """Set the event's ``entity_id`` and return the event. Raise InvalidEvent if its routing key is too long."""
     event.entity_id = id_of(event.component, event.resource)
     _check_routing_key(event)
     return event
 
 
-def _kind_of(raw: dict[str, Any]) -> _Kind:
+def _schema_for(raw: dict[str, Any]) -> _EventSchema:
     value = raw.get("event_type")
     if value is None or value == "":
         return _CHECK
-    kind = _KINDS.get(value) if type(value) is str else None
-    if kind is None:
+    schema = _SCHEMAS.get(value) if type(value) is str else None
+    if schema is None:
         raise InvalidEvent("event_type", value, ", ".join(SENT_BY_SOURCES))
-    return kind
+    return schema
 
 
-def _missing(kind: _Kind, known: Mapping[str, Any]) -> InvalidEvent:
-    """Return the error that names every field that is not there."""
-    missing = [name for name in kind.required if known.get(name, "") == ""]
-    tag = str(kind.struct.__struct_config__.tag)
-    allowed = f"{'an' if tag[0] in 'aeiou' else 'a'} {tag} event has {', '.join(kind.required)}"
+def _missing(schema: _EventSchema, known: Mapping[str, Any]) -> InvalidEvent:
+    missing = [name for name in schema.required if known.get(name, "") == ""]
+    tag = str(schema.struct.__struct_config__.tag)
+    allowed = f"{'an' if tag[0] in 'aeiou' else 'a'} {tag} event has {', '.join(schema.required)}"
     return InvalidEvent(missing[0], fields.MISSING, allowed, f"{', '.join(missing)}: missing; {allowed}")
 
 
-def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], warnings: Warnings) -> None:
-    """Settle in ``known`` what several fields say together."""
+def _resolve_related_fields(
+    known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any], warnings: Warnings
+) -> None:
+    """Apply the validation and defaults that depend on several fields. Updates ``known`` in place."""
     resource = known.get("resource")
     source_type = known.get("source_type") or subject.source_type_of(resource)
     known["source_type"] = source_type
@@ -138,22 +138,22 @@ def _complete(known: dict[str, Any], raw: dict[str, Any], unknown: dict[str, Any
     if "perf_data" in known:
         known["perf_data_array"] = _merge(known.pop("perf_data"), known.get("perf_data_array"))
     if unknown or raw.get("extra") is not None:
-        known["extra"] = extra_fields.storable(_with_given(raw.get("extra"), unknown, warnings), warnings)
+        known["extra"] = extra_fields.storable(_merge_extra(raw.get("extra"), unknown, warnings), warnings)
     scale = raw.get("state_scale")
     if scale is not None and "state" in known:
         known["state"] = fields.rescaled(known["state"], scale)
 
 
 def _merge(parsed: list[PerfData], listed: list[PerfData] | None) -> list[PerfData]:
-    """Return all values; of two with one name the listed one."""
+    """Merge the metrics from ``perf_data`` and ``perf_data_array``. For a duplicate name, the array wins."""
     if not listed:
         return parsed
     names = {item.metric for item in listed}
     return listed + [item for item in parsed if item.metric not in names]
 
 
-def _with_given(given: object, unknown: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
-    """Return unknown keys beside those that are in ``extra`` already, as in an event that engines publish."""
+def _merge_extra(given: object, unknown: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
+    """Merge an event's unknown keys into its existing ``extra`` object, which events from engines already have."""
     if given is None:
         return unknown
     if type(given) is not dict:
@@ -171,15 +171,15 @@ def _check_routing_key(event: Event) -> None:
 
 
 def decode(body: bytes) -> list[dict[str, Any]]:
-    """Return the JSON objects in ``body``: one object, or an array of them. Raises InvalidEvent as ``loads`` does.
+    """Decode a body that holds one JSON object or an array of them. Raises InvalidEvent.
 
-    A byte that is not UTF-8, and half of a surrogate pair, is a lone surrogate in what is returned.
+    Invalid UTF-8 bytes become lone surrogates in the result.
     """
     return elements_of(loads(body))
 
 
 def elements_of(found: object) -> list[dict[str, Any]]:
-    """Return the objects that ``found`` is, or lists. Raises InvalidEvent for anything but objects, and for nothing."""
+    """Return a decoded object, or a non-empty array of objects, as a list. Otherwise raise InvalidEvent."""
     several = isinstance(found, list)
     elements: list[Any] = found if isinstance(found, list) else [found]
     if not elements:
@@ -191,11 +191,11 @@ def elements_of(found: object) -> list[dict[str, Any]]:
 
 
 def decode_typed(decoder: msgspec.json.Decoder[_T], body: bytes) -> _T:
-    """Return what ``body`` holds. Raises InvalidEvent that names the field."""
+    """Decode JSON with a typed msgspec decoder. On failure, raise InvalidEvent with the name of the invalid field."""
     try:
         return decoder.decode(body)
     except msgspec.ValidationError as error:
-        raise _translated(error, body) from None
+        raise _to_invalid_event(error, body) from None
     except msgspec.DecodeError as error:
         raise InvalidEvent("body", body, f"JSON ({error})") from None
     except UnicodeDecodeError as error:
@@ -204,9 +204,8 @@ def decode_typed(decoder: msgspec.json.Decoder[_T], body: bytes) -> _T:
         raise InvalidEvent("body", body, f"values nested at most {extra_fields.MAX_DEPTH} deep") from None
 
 
-def _translated(error: msgspec.ValidationError, body: bytes) -> InvalidEvent:
-    """Return an error that names the field of msgspec's ``what - at `$.path```."""
+def _to_invalid_event(error: msgspec.ValidationError, body: bytes) -> InvalidEvent:
     what, _, path = str(error).partition(" - at `$")
-    # Of a key of an untyped object msgspec tells nothing but ``[...]``.
+    # msgspec reports the key of an untyped object only as ``[...]``.
     known = path.partition("[...]")[0].rstrip("`").lstrip(".")
     return InvalidEvent(known or "body", body, what)

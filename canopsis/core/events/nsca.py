@@ -10,27 +10,28 @@ from canopsis.errors import InvalidEvent
 LINES = "host, service, state and output, separated by tabs; a host check has no service"
 
 _STATES = ("0", "1", "2", "3")
-_OF_HOSTS = {"0": 0, "1": 2, "2": 3}
-"""Of a host: up, down, unreachable."""
+_HOST_STATES = {"0": 0, "1": 2, "2": 3}
+"""Maps the Nagios host states (up, down, unreachable) to Canopsis states."""
 
 
 def is_check(line: str) -> bool:
-    """Tell whether a line is meant for NSCA."""
     parts = line.split("\t")
     return len(parts) > 2 and ({parts[1].strip(), parts[2].strip()} & {*_STATES}) != set()
 
 
 def check_of(line: object) -> dict[str, Any]:
-    """Return the event that a line is, without its connector. Raises InvalidEvent."""
+    """Parse an NSCA line into the fields of a check event, without the connector. Raises InvalidEvent."""
     parts = line.strip("\r\n").split("\t", 3) if isinstance(line, str) else []
-    if len(parts) > 2 and parts[1].strip() in _OF_HOSTS and parts[2].strip() not in _STATES:
+    if len(parts) > 2 and parts[1].strip() in _HOST_STATES and parts[2].strip() not in _STATES:
         host, state, text = parts[0], parts[1].strip(), "\t".join(parts[2:])
-        facts: dict[str, Any] = {"component": host, "state": _OF_HOSTS[state]}
+        facts: dict[str, Any] = {"component": host, "state": _HOST_STATES[state]}
     elif len(parts) == 4:
         facts = {"component": parts[0], "resource": parts[1], "state": parts[2].strip()}
         text = parts[3]
     else:
         raise InvalidEvent("line", line, LINES)
-    said = parse_output(text.replace("\\n", "\n"))
-    more = {"long_output": said.long_output, "perf_data": said.perf_data}
-    return {"event_type": "check", **facts, "output": said.output} | {name: text for name, text in more.items() if text}
+    parsed = parse_output(text.replace("\\n", "\n"))
+    more = {"long_output": parsed.long_output, "perf_data": parsed.perf_data}
+    return {"event_type": "check", **facts, "output": parsed.output} | {
+        name: text for name, text in more.items() if text
+    }

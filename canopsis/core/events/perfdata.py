@@ -36,8 +36,8 @@ class PerfData(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
 
 _NUMBER = r"[-+]?(?:[0-9]+(?:\.[0-9]*|,[0-9]+)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?"
-# Digits stand in a unit after a letter only (m3): behind any other sign they are the rest of a number. So is what
-# follows the x of 0x1F, and the # of 1.#QNAN, which is how Windows writes what is no number.
+# A unit may contain digits only if it starts with a letter (m3). Otherwise the digits belong to a malformed number, as
+# in 0x1F, or in 1.#QNAN, which is how Windows prints NaN.
 _UNIT = (
     r"(?![eE][-+]?[0-9]|[xX][0-9a-fA-F]|[#])(?:[^\W\d_][^\x00-\x20\x7f\s;,='\"]*"
     r"|[^\x00-\x20\x7f\s\d_;,='\"+.\-][^\x00-\x20\x7f\s\d;,='\"]*)"
@@ -45,7 +45,7 @@ _UNIT = (
 _UNKNOWN = r"U(?:%|[a-zµ]?s|[kKMGTPE]?i?[bB]|c)?"
 _RANGE = rf"@?(?:(?:~|{_NUMBER})?:(?:{_NUMBER})?|{_NUMBER})"
 _BLANK = r" \t\n\r\f\v"
-# A comma before a digit is inside a number, unless a label begins there; so is a blank of Unicode between digits.
+# A comma before a digit is part of a number, unless a label starts there. So is a Unicode space between digits.
 _LABEL_AHEAD = r"(?=[^\s,;='\"]{1,255}=)"
 _END = rf"(?=[{_BLANK}]|[^\S{_BLANK}](?![0-9])|,(?:(?![0-9])|{_LABEL_AHEAD})|$)"
 _LABEL = r"""(?: '(?P<single>(?>[^']*(?:''[^']*)*))' | "(?P<double>[^"]*+)" | (?P<bare>[^\s='"]++) ) ="""
@@ -66,7 +66,7 @@ _BARE_UNIT = re.compile(rf"(.+)\[({_UNIT})\]")
 _WHOLE_NUMBER = re.compile(_NUMBER)
 _WHOLE_UNIT = re.compile(_UNIT)
 _WHOLE_RANGE = re.compile(rf"(?P<inside>@)?(?:(?P<start>~|{_NUMBER})?(?P<colon>:))?(?P<end>{_NUMBER})?")
-# A number may begin a label, where a word follows: "5 min avg Load".
+# A label may start with a number if a word follows, as in "5 min avg Load".
 _PLAIN_WORDS = re.compile(r"(?:[0-9]+[ ]+)?[^\s\d'\"=;,][^\s'\"=;,]*+(?>(?:[ ]+[^\s\d'\"=;,][^\s'\"=;,]*+)*)[ ]+")
 _SYNTAX = "label=value[unit];warn;crit;min;max, labels with spaces in quotes"
 _RANGES = "a range: 10, 10:, ~:10, 10:20 or @10:20"
@@ -82,7 +82,7 @@ class Range:
 
     @classmethod
     def parse(cls, text: str, field: str = "range") -> Range:
-        """Return the range of ``text``. Raises InvalidEvent naming ``field``."""
+        """Parse a Nagios range such as ``10:20``. Raise InvalidEvent for ``field`` if it is invalid."""
         found = _WHOLE_RANGE.fullmatch(text)
         if found is None or not (found["colon"] or found["end"]):
             raise InvalidEvent(field, text, _RANGES)
@@ -93,19 +93,18 @@ class Range:
         return cls(start, end, found["inside"] is not None)
 
     def contains(self, value: float) -> bool:
-        """Tell whether ``value`` lies from ``start`` to ``end``, both included."""
         return self.start <= value <= self.end
 
     def alerts(self, value: float) -> bool:
-        """Tell whether a plugin with this threshold alerts at ``value``."""
+        """Return whether a Nagios plugin with this threshold would alert on the value."""
         return self.contains(value) == self.inside
 
 
 def parse(text: object, warnings: Warnings) -> list[PerfData]:
-    """Return the measured values of a performance data string; those that are ``U`` are left out.
+    """Parse a Nagios performance data string into metrics, in linear time. Never raises.
 
-    A comma is a decimal point when digits stand on both sides, else it separates. What cannot be
-    read is left out and noted, one by one; never raises. Takes time in proportion to the text.
+    Values of ``U`` (unknown) are skipped. Each unreadable part is dropped with a warning. A comma between digits is a
+    decimal point, and any other comma is a separator.
     """
     if type(text) is not str:
         warnings.add("perf_data", text, "is left out", f"a text: {_SYNTAX}")
@@ -120,35 +119,31 @@ def parse(text: object, warnings: Warnings) -> list[PerfData]:
         found = _NAGIOS_ITEM.match(text, at)
         item = _nagios_item(found) if found is not None else None
         if found is None or item is None or len(items) == MAX_ITEMS:
-            return items + _Patience(text, warnings).items(at, MAX_ITEMS - len(items))
+            return items + _LenientParser(text, warnings).items(at, MAX_ITEMS - len(items))
         items.append(item)
         at = _after_gap(text, found.end())
     return items
 
 
-class _Patience:
-    """Reads a performance data string from the first place that is not as it should be.
-
-    ``_words`` is where words that are no value begin, or -1.
-    """
+class _LenientParser:
+    """The slower, lenient parser for performance data. It takes over at the first malformed item."""
 
     def __init__(self, text: str, warnings: Warnings) -> None:
         self._text = text
         self._warnings = warnings
-        self._words = -1
+        self._stray_words_start = -1
 
-    def items(self, at: int, most: int) -> list[PerfData]:
-        """Return up to ``most`` values from ``at`` on."""
+    def items(self, at: int, limit: int) -> list[PerfData]:
         text = self._text
         items: list[PerfData] = []
         while at < len(text):
-            if len(items) == most:
+            if len(items) == limit:
                 self._warnings.add(
                     "perf_data", text[at : at + 80], "and what follows is left out", f"{MAX_ITEMS} values"
                 )
                 return items
             found = _NAGIOS_ITEM.match(text, at)
-            end, item = self._item(found) if found else self._unclear(at)
+            end, item = self._item(found) if found else self._malformed_item(at)
             if item is not None:
                 items.append(item)
             at = _after_gap(text, end)
@@ -156,20 +151,20 @@ class _Patience:
         return items
 
     def _item(self, found: re.Match[str]) -> tuple[int, PerfData | None]:
-        """Return the end and the value of what looks right."""
+        """Return the end offset and the metric, if any, of an item that matched the standard syntax."""
         if found["value"] is None:
             self._end_words(found.start())
             return found.end(), None
-        if self._words < 0 and (item := _nagios_item(found)):
+        if self._stray_words_start < 0 and (item := _nagios_item(found)):
             return found.end(), item
-        return self._unclear(found.start())
+        return self._malformed_item(found.start())
 
-    def _unclear(self, at: int) -> tuple[int, PerfData | None]:
-        """Return the end and the value, if there is one, of what is not as it should be."""
+    def _malformed_item(self, at: int) -> tuple[int, PerfData | None]:
+        """Return the end offset of a malformed item, and its metric if one can be recovered."""
         text = self._text
         label = _ANY_LABEL.match(text, at)
         if label is None:
-            self._words = at if self._words < 0 else self._words
+            self._stray_words_start = at if self._stray_words_start < 0 else self._stray_words_start
             return _match_end(_WORD, text, at), None
         end = _match_end(_SEGMENT, text, label.end())
         metric = self._label(label)
@@ -179,8 +174,8 @@ class _Patience:
         return end, None
 
     def _label(self, found: re.Match[str]) -> str:
-        """Return the name of a value, with the words before it that are part of it; empty when it is none."""
-        start, self._words = self._words, -1
+        """Return a metric's name, including preceding words of an unquoted label, or an empty string if invalid."""
+        start, self._stray_words_start = self._stray_words_start, -1
         single, double, bare = found.groups()
         if bare is None:
             self._leave_out_words(start, found.start())
@@ -218,7 +213,7 @@ class _Patience:
         return PerfData(metric, value, unit, warn, crit, low, high)
 
     def _part(self, metric: str, name: str, text: str, unit: str | None) -> str | None:
-        """Return a threshold or a bound as it is kept."""
+        """Return a validated threshold, minimum or maximum as text, or None if it is missing or invalid."""
         text = text.removesuffix(unit or "")
         if name in _BOUNDS:
             good = text in {"", "U"} or (_WHOLE_NUMBER.fullmatch(text) and _is_finite(_number(text)))
@@ -231,7 +226,7 @@ class _Patience:
         return kept or None
 
     def _end_words(self, end: int) -> None:
-        start, self._words = self._words, -1
+        start, self._stray_words_start = self._stray_words_start, -1
         self._leave_out_words(start, end)
 
     def _leave_out_words(self, start: int, end: int) -> None:
@@ -257,7 +252,7 @@ def _after_gap(text: str, at: int) -> int:
 
 
 def _nagios_item(found: re.Match[str]) -> PerfData | None:
-    """Return the value of what looks right, or None when something of it is not, or ``U``."""
+    """Build a metric from a match of the standard syntax. Return None if its value is ``U`` or a part is invalid."""
     single, double, metric, value, unit, warn, crit, low, high = found.groups()
     if value is None:
         return None
@@ -276,17 +271,17 @@ def _nagios_item(found: re.Match[str]) -> PerfData | None:
         _number(low) if low else None,
         _number(high) if high else None,
     )
-    return item if _is_good(item, warn, crit) else None
+    return item if _is_valid(item, warn, crit) else None
 
 
 def _split(metric: str) -> tuple[str, str | None]:
-    """Return name and unit of a label without quotes: ``time[ms]=5`` is the metric time in ms."""
+    """Split an unquoted label such as ``time[ms]`` into the metric name and the unit."""
     found = _BARE_UNIT.fullmatch(metric)
     return (found[1], found[2]) if found else (metric, None)
 
 
-def _is_good(item: PerfData, warn: str | None, crit: str | None) -> bool:
-    """Tell whether nothing of ``item`` is infinite, too long, or was lost: thresholds that are no ranges."""
+def _is_valid(item: PerfData, warn: str | None, crit: str | None) -> bool:
+    """Return whether a parsed metric has finite numbers, a unit that is short enough and valid thresholds."""
     if (warn and item.warn is None) or (crit and item.crit is None) or len(item.unit or "") > MAX_UNIT:
         return False
     return _is_finite(item.value) and _is_finite(item.min or 0.0) and _is_finite(item.max or 0.0)
@@ -294,7 +289,7 @@ def _is_good(item: PerfData, warn: str | None, crit: str | None) -> bool:
 
 @lru_cache(maxsize=4096)
 def _range_text(text: str) -> str | None:
-    """Return the range as it is kept, or None when it is none. Remembered: thresholds come with every value."""
+    """Normalise a Nagios range, or return None if it is invalid. Cached, because thresholds repeat in every check."""
     try:
         Range.parse(text)
     except InvalidEvent:
@@ -311,15 +306,15 @@ def _is_finite(value: float) -> bool:
 
 
 def number_text(value: float) -> str:
-    """Return the shortest text that reads back as ``value``: ``5``, ``0.25``, ``1e+20``."""
+    """Format a number as the shortest text that parses to the same value: ``5``, ``0.25``, ``1e+20``."""
     text = repr(float(value))
     return text[:-2] if text.endswith(".0") else text
 
 
 def items_of(value: object, warnings: Warnings) -> list[PerfData]:
-    """Return the values of a ``perf_data_array``; never raises.
+    """Parse the ``perf_data_array`` field of an event into metrics. Never raises.
 
-    Items whose value is null or empty are left out; those that cannot be read too, and are noted.
+    Items with a null or empty value are skipped. Invalid items are dropped with a warning.
     """
     if type(value) is not list:
         warnings.add("perf_data_array", value, "is left out", "a list of objects")
@@ -337,7 +332,6 @@ def items_of(value: object, warnings: Warnings) -> list[PerfData]:
 
 
 def is_kept(item: PerfData) -> bool:
-    """Tell whether ``items_of`` would return ``item`` as it is."""
     return (
         is_name(item.metric)
         and _is_finite(item.value)
@@ -357,11 +351,11 @@ def _read_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[Perf
     try:
         return [_item(raw, index)]
     except InvalidEvent:
-        return _mended_item(raw, index, warnings)
+        return _salvage_item(raw, index, warnings)
 
 
-def _mended_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[PerfData]:
-    """Return what of an item can be read: nothing without its name and its value."""
+def _salvage_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[PerfData]:
+    """Return a metric without its invalid optional fields, or an empty list if its name or value is invalid."""
     metric, value = raw.get("metric"), raw.get("value")
     if type(metric) is str:
         metric = whole_or_warn(f"perf_data_array[{index}].metric", metric, warnings)
@@ -384,7 +378,7 @@ def _mended_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[Pe
 def _item(raw: dict[str, Any], index: int) -> PerfData:
     metric = raw.get("metric", MISSING)
     if not is_name(metric):
-        raise _refusal(index, "metric", metric, "a text of 1 to 255 characters without control characters")
+        raise _item_error(index, "metric", metric, "a text of 1 to 255 characters without control characters")
     value = _array_number(raw.get("value", MISSING), index, "value")
     unit = raw.get("unit")
     if unit is not None:
@@ -403,17 +397,17 @@ def _item(raw: dict[str, Any], index: int) -> PerfData:
     )
 
 
-def _refusal(index: int, key: str, value: object, allowed: str) -> InvalidEvent:
+def _item_error(index: int, key: str, value: object, allowed: str) -> InvalidEvent:
     return InvalidEvent(f"perf_data_array[{index}].{key}", value, allowed)
 
 
 def _array_number(value: object, index: int, key: str) -> float:
     if type(value) is str and len(value) <= MAX_NAME and _WHOLE_NUMBER.fullmatch(value.strip()):
         value = _number(value.strip())
-    # The comparison refuses NaN, the infinities and integers that no float can hold.
+    # The comparison rejects NaN, infinities and integers that are too large for a float.
     if (type(value) is float or type(value) is int) and -MAX_FLOAT <= value <= MAX_FLOAT:
         return float(value)
-    raise _refusal(index, key, value, "a finite number")
+    raise _item_error(index, key, value, "a finite number")
 
 
 def _array_unit(value: object, index: int) -> str | None:
@@ -421,7 +415,7 @@ def _array_unit(value: object, index: int) -> str | None:
         return None
     if type(value) is str and len(value) <= MAX_UNIT and _is_unit(value):
         return value
-    raise _refusal(index, "unit", value, f"a text of at most {MAX_UNIT} characters such as ms, %, B/s")
+    raise _item_error(index, "unit", value, f"a text of at most {MAX_UNIT} characters such as ms, %, B/s")
 
 
 @lru_cache(maxsize=1024)
@@ -439,7 +433,7 @@ def _array_range(value: object, index: int, key: str) -> str | None:
         if found is None:
             Range.parse(value, f"perf_data_array[{index}].{key}")
         return found
-    raise _refusal(index, key, value, _RANGES)
+    raise _item_error(index, key, value, _RANGES)
 
 
 def _array_bound(value: object, index: int, key: str) -> float | None:
@@ -451,7 +445,7 @@ def _array_type(value: object, index: int) -> MetricType:
     if value is None:
         return "GAUGE"
     if found is None:
-        raise _refusal(index, "type", value, "GAUGE, COUNTER, DERIVE or ABSOLUTE")
+        raise _item_error(index, "type", value, "GAUGE, COUNTER, DERIVE or ABSOLUTE")
     return found
 
 

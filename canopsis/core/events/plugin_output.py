@@ -11,7 +11,7 @@ _PERF_DATA = re.compile(
     | [^|=\s]{1,255} = \S ) )""",
     re.VERBOSE,
 )
-"""What parts text from performance data: a ``|`` that something like a value follows. Any other one is of the text."""
+"""Matches the ``|`` that starts performance data. A ``|`` that no metric follows is part of the text."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,19 +24,18 @@ class PluginOutput:
 
 
 def parse_output(text: str) -> PluginOutput:
-    """Return the parts of ``text``. Every text has them: nothing is raised.
+    """Split the output of a Nagios plugin into output, long output and performance data. Never raises.
 
-    The first line is output up to the performance data; further lines are long output up to more of it, and all that
-    follows is performance data too.
+    The first line is the output, and further lines are the long output. Each can end with ``|`` and performance data.
     """
     plain = _COLOURS.sub("", text).replace("\r\n", "\n").strip("\n")
     first, _, more = plain.partition("\n")
-    output, perf = _parted(first)
-    long_output, long_perf = _parted(more)
+    output, perf = _split_perf_data(first)
+    long_output, long_perf = _split_perf_data(more)
     perf_data = " ".join(f"{perf} {long_perf}".split("\n"))
     return PluginOutput(output.strip(), long_output.strip(), perf_data.strip())
 
 
-def _parted(text: str) -> tuple[str, str]:
+def _split_perf_data(text: str) -> tuple[str, str]:
     found = _PERF_DATA.search(text)
     return (text, "") if found is None else (text[: found.start()], text[found.end() :])

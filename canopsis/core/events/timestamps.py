@@ -6,7 +6,7 @@ from datetime import datetime
 
 
 def moment_of(found: object) -> float | None:
-    """Return a time of ISO 8601 in seconds since the epoch; None for none, which Go writes as the year 1."""
+    """Parse an ISO 8601 time with a zone into epoch seconds. Return None if invalid or Go's zero time (year 1)."""
     if not isinstance(found, str):
         return None
     try:

@@ -1,1 +1,1 @@
-"""Finds the causes among the open alarms."""
+"""Groups open alarms under the alarm that is their root cause."""

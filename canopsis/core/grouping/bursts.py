@@ -1,4 +1,4 @@
-"""Groups alarms that share a field and begin within a time of each other."""
+"""Groups bursts: alarms that have the same value in a field and start within a short time of each other."""
 
 from __future__ import annotations
 
@@ -11,38 +11,46 @@ from canopsis.core.grouping.node import Node
 
 
 class Burst(NamedTuple):
-    """A group so far: its ``leader``, the ``members`` that burn, and how many others are ``calm`` again."""
+    """An existing group of alarms that share a field: its leader, its active members and a count of inactive ones."""
 
     leader: Node
     members: list[Node]
-    calm: int
+    inactive: int
 
 
-def leaders(nodes: Sequence[Node], before: Sequence[Burst], within: float, at_least: int) -> dict[str, str]:
-    """Return the leader of each of ``nodes`` that gets one, by id. Groups keep their leaders, so lines stay put."""
-    taken = {each.id for burst in before for each in (burst.leader, *burst.members)}
-    free = {each.id: each for each in sorted(nodes, key=lambda each: (each.began, each.id)) if each.id not in taken}
-    found: dict[str, str] = {}
-    for burst in sorted(before, key=lambda each: each.leader.id):
-        members = [*burst.members, *_joining(burst, free, within)]
-        if 1 + len(members) + burst.calm >= at_least:
-            found |= dict.fromkeys((each.id for each in members), burst.leader.id)
-            free = {name: each for name, each in free.items() if name not in found}
-    for group in _new(list(free.values()), within, at_least):
+def leaders(nodes: Sequence[Node], existing: Sequence[Burst], within: float, at_least: int) -> dict[str, str]:
+    """Map the id of each alarm in a burst to the id of the alarm that leads the burst.
+
+    Existing bursts keep their leaders, so that rows do not jump around in the console.
+    """
+    grouped_ids = {each.id for burst in existing for each in (burst.leader, *burst.members)}
+    oldest_first = sorted(nodes, key=lambda each: (each.began, each.id))
+    ungrouped = {each.id: each for each in oldest_first if each.id not in grouped_ids}
+    leader_ids: dict[str, str] = {}
+    for burst in sorted(existing, key=lambda each: each.leader.id):
+        members = [*burst.members, *_new_members(burst, ungrouped, within)]
+        if 1 + len(members) + burst.inactive >= at_least:
+            leader_ids |= dict.fromkeys((each.id for each in members), burst.leader.id)
+            ungrouped = {name: each for name, each in ungrouped.items() if name not in leader_ids}
+    for group in _new_bursts(list(ungrouped.values()), within, at_least):
         leader = max(group, key=lambda each: WEIGHTS[each.state])
-        found |= {each.id: leader.id for each in group if each is not leader}
-    return found
+        leader_ids |= {each.id: leader.id for each in group if each is not leader}
+    return leader_ids
 
 
-def _joining(burst: Burst, free: Mapping[str, Node], within: float) -> list[Node]:
+def _new_members(burst: Burst, ungrouped: Mapping[str, Node], within: float) -> list[Node]:
     began = min(each.began for each in (burst.leader, *burst.members))
-    return [each for each in free.values() if abs(each.began - began) <= within] if burst.leader.burning else []
+    if not burst.leader.active:
+        return []
+    return [each for each in ungrouped.values() if abs(each.began - began) <= within]
 
 
-def _new(nodes: Sequence[Node], within: float, at_least: int) -> Iterator[Sequence[Node]]:
+def _new_bursts(nodes: Sequence[Node], within: float, at_least: int) -> Iterator[Sequence[Node]]:
     times, first = [each.began for each in nodes], 0
     while first < len(nodes):
         end = bisect_right(times, times[first] + within)
         if end - first >= at_least:
             yield nodes[first:end]
-        first = end if end - first >= at_least else first + 1
+            first = end
+        else:
+            first += 1

@@ -1,4 +1,4 @@
-"""Which alarm an alarm follows directly: by hand, by its host, by its parents or by a rule that names a cause."""
+"""Finds the direct cause of an alarm: an operator's choice, its host, its parent hosts or a grouping rule."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from canopsis.core.grouping.node import Key, Node, host_key
 from canopsis.core.rules.grouping import WITHIN
 
 GRACE = 600.0
-"""Seconds that burning alarms stay behind a cause that is OK again, at most: their next checks are yet to come."""
+"""Maximum seconds that active alarms stay grouped under a recovered cause, while they wait for their next check."""
 
 BestCause = Callable[[Key], Node | None]
-"""Returns the alarm that is the cause under a key, if there is one."""
+"""A function that returns the alarm that is the best cause for a key, or None."""
 
 
 class Edge(NamedTuple):
-    """An alarm follows the one with the id ``to``. ``detail`` is the host, the rule or the person."""
+    """A link from an alarm to its direct cause. ``detail`` names the host, rule or person responsible for the link."""
 
     to: str
     by: Link
@@ -25,9 +25,11 @@ class Edge(NamedTuple):
 
 
 def by_hand(node: Node, nodes: Mapping[str, Node]) -> Edge | None:
-    """Return where an operator has put ``node``, while that cause is open and not cancelled."""
-    cause = None if node.placed is None else nodes.get(node.placed.cause)
-    if node.placed is None or cause is None or (node.burning and cause.state and not cause.burning):
+    """Return the link to the cause that an operator chose for an alarm, while that cause is open and not cancelled."""
+    if node.placed is None or (cause := nodes.get(node.placed.cause)) is None:
+        return None
+    cause_is_cancelled = cause.state and not cause.active
+    if node.active and cause_is_cancelled:
         return None
     return Edge(cause.id, "hand", node.placed.author)
 
@@ -35,24 +37,24 @@ def by_hand(node: Node, nodes: Mapping[str, Node]) -> Edge | None:
 def found(
     node: Node, old: Edge | None, *, best: BestCause, within: Mapping[str, float], host_is_reachable: bool
 ) -> Edge | None:
-    """Return the first cause that fits.
+    """Return the link to the first alarm that qualifies as the cause of ``node``, or None.
 
     Args:
-        node: The alarm that looks for a cause.
-        old: The edge that it has so far.
-        best: Returns the cause under a key.
-        within: The seconds of each rule, by its id.
+        old: The alarm's current link.
+        within: The time window of each grouping rule in seconds, by rule id.
         host_is_reachable: The alarm's host reported OK after its parents failed, so they are not the cause.
     """
     for cause, by, detail in _candidates(node, best, host_is_reachable=host_is_reachable):
-        is_in_time = node.began >= cause.began - (within[detail] if by == "cause" else WITHIN)
-        if cause.id != node.id and (is_in_time or (old is not None and old.to == cause.id)):
+        max_head_start = within[detail] if by == "cause" else WITHIN
+        is_in_time = node.began >= cause.began - max_head_start
+        already_linked = old is not None and old.to == cause.id
+        if cause.id != node.id and (is_in_time or already_linked):
             return Edge(cause.id, by, detail)
     return None
 
 
 def failed_uplinks(node: Node, best: BestCause) -> list[Node]:
-    """Return the alarms of the parents of the node's host if all are down, or else none: one working path is enough."""
+    """Return the alarms of a host's parents if all parents are down, otherwise none: one working path is enough."""
     uplinks = [each for name in node.uplinks if (each := best(host_key(name))) is not None]
     return uplinks if len(uplinks) == len(node.uplinks) else []
 
@@ -68,5 +70,5 @@ def _candidates(node: Node, best: BestCause, *, host_is_reachable: bool) -> Iter
 
 
 def is_recovering(node: Node, cause: Node, now: float) -> bool:
-    """Tell whether ``cause`` is just OK again, and ``node`` has had no new state since."""
+    """Return whether ``cause`` recovered recently and the alarm ``node`` has not changed state since."""
     return not cause.state and node.began <= cause.began and now < cause.began + GRACE

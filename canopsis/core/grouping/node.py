@@ -1,4 +1,4 @@
-"""An open alarm as grouping sees it: what it can be the cause of, and which causes it looks for."""
+"""Reduces an open alarm to a graph node, with the keys that match it to possible causes."""
 
 from __future__ import annotations
 
@@ -15,29 +15,34 @@ from canopsis.core.rules.rule_set import Ready, RuleSet
 Rules = RuleSet[GroupingRule, Grouper]
 
 DOWN = (2, 3)
-"""The states of a host's own alarm that mean down, or unreachable."""
+"""The states of a host alarm that mean that the host is down or unreachable."""
 
 READ = frozenset({*NAMES, "state", "updated", "cancel", "maintenance", "tags", "parents", "needs", "placed"})
-"""The fields of an alarm that grouping reads, beside those that rules name."""
+"""The alarm fields that grouping always reads. Grouping rules can require more."""
 
 
 class Key(NamedTuple):
-    """What brings alarms together: the ``values`` that a rule asks for. Without a rule, a host that is down."""
+    """Matches related alarms: a grouping rule's id and the field values it compares. No rule means "host down"."""
 
     rule: str
     values: tuple[Hashable, ...]
 
 
 def host_key(name: str) -> Key:
-    """Return the key of a host that is down."""
+    """Return the key that matches the alarms of a host to that host's "down" alarm."""
     return Key("", (name,))
 
 
 class Node(msgspec.Struct, frozen=True, gc=False):
-    """An alarm that has had its ``state`` since it ``began``. It is ``burning`` unless it is OK or cancelled.
+    """An open alarm, reduced to the fields that grouping needs.
 
-    It is a cause under the keys that it ``offers``, and follows one under those that it ``wants`` or ``shares``.
-    ``uplinks`` are the parents of its host.
+    Attributes:
+        began: When the alarm entered its current state.
+        active: The alarm is neither OK nor cancelled.
+        uplinks: The parents of its host.
+        offers: The keys for which it can be the cause of other alarms.
+        wants: The keys under which it looks for a cause.
+        shares: The keys under which it can join a burst of similar alarms.
     """
 
     id: str
@@ -45,7 +50,7 @@ class Node(msgspec.Struct, frozen=True, gc=False):
     resource: str | None
     state: int
     began: float
-    burning: bool
+    active: bool
     placed: Placed | None = None
     needs: tuple[str, ...] = ()
     uplinks: tuple[str, ...] = ()
@@ -55,28 +60,30 @@ class Node(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def name(self) -> str:
-        """The host, or host/service."""
         return self.component if self.resource is None else f"{self.component}/{self.resource}"
 
 
 def node_of(alarm: Mapping[str, Any], rules: Rules) -> Node:
-    """Return the node of a stored alarm. The rules count that were in force when it got its state."""
+    """Build the graph node of a stored alarm, using the rules that were active when it entered its state."""
     host, resource, state, began = alarm["component"], alarm.get("resource"), alarm["state"], alarm["updated"]
     placed = Placed(**alarm["placed"]) if alarm.get("placed") else None
-    is_burning = bool(state) and not alarm.get("cancel")
-    if not is_burning or TEST in alarm.get("tags", ()):
-        return Node(alarm["_id"], host, resource, state, began, is_burning, placed)
-    met = list(rules.matching(alarm, began))
-    ways = {each.rule.by for each in met}
-    offers = [host_key(host)] if "host" in ways or (resource is None and state in DOWN) else []
+    is_active = bool(state) and not alarm.get("cancel")
+    if not is_active or TEST in alarm.get("tags", ()):
+        return Node(alarm["_id"], host, resource, state, began, is_active, placed)
+    matching_rules = list(rules.matching(alarm, began))
+    link_types = {each.rule.by for each in matching_rules}
+    means_host_down = "host" in link_types or (resource is None and state in DOWN)
+    offers = [host_key(host)] if means_host_down else []
     offers += _keys([each for each in rules.rules if _is_cause(each, alarm)], alarm)
-    if "never" in ways or (placed is not None and not placed.cause):
-        return Node(alarm["_id"], host, resource, state, began, is_burning, placed, offers=(*offers,))
+    ungrouped_by_operator = placed is not None and not placed.cause
+    if "never" in link_types or ungrouped_by_operator:
+        return Node(alarm["_id"], host, resource, state, began, is_active, placed, offers=(*offers,))
     needs, parents = tuple(alarm.get("needs", ())), alarm.get("parents", ())
     uplinks = tuple(each for each in parents if each not in needs)
-    caused = (key for key in _keys([each for each in met if each.rule.by == "cause"], alarm) if key not in offers)
-    wants = (host_key(host), *map(host_key, parents), *caused)
-    shares = () if alarm.get("maintenance") else _keys([each for each in met if each.rule.by == "field"], alarm)
+    cause_keys = _keys([each for each in matching_rules if each.rule.by == "cause"], alarm)
+    wants = (host_key(host), *map(host_key, parents), *(key for key in cause_keys if key not in offers))
+    field_rules = [each for each in matching_rules if each.rule.by == "field"]
+    shares = () if alarm.get("maintenance") else _keys(field_rules, alarm)
     return Node(alarm["_id"], host, resource, state, began, True, placed, needs, uplinks, (*offers,), wants, shares)
 
 
@@ -89,5 +96,4 @@ def _keys(rules: list[Ready[GroupingRule, Grouper]], alarm: Mapping[str, Any]) -
 
 
 def fields_read(rules: Rules) -> list[str]:
-    """Return the fields of an alarm that ``node_of`` needs."""
     return sorted(READ.union(rules.fields, *(each.act.fields for each in rules.rules)))

@@ -1,1 +1,1 @@
-"""Limits before they hurt: when a disk, the memory, the queues or a certificate run out."""
+"""Predicts when disk space, memory or queue capacity will run out, or a certificate will expire."""

@@ -1,4 +1,4 @@
-"""A forecast: when something runs out, how urgent that is, and what to do."""
+"""Forecasts of when a resource will run out, with their urgency and the suggested remedy."""
 
 from __future__ import annotations
 
@@ -14,21 +14,20 @@ Kind = Literal["disk", "memory", "queue", "certificate"]
 Urgency = Literal["ok", "warning", "critical"]
 
 WARNING, CRITICAL = 14 * DAY, 2 * DAY
-"""Seconds before the end from which a forecast has this state."""
+"""A forecast is a warning, or critical, when no more than this many seconds are left."""
 
 EVERY = 600.0
-"""Seconds between two measurements of a host."""
 
 VALID = 3600
-"""Seconds for which the site believes a host's forecasts, and keeps their alarms open."""
+"""Seconds for which a host's forecasts stay valid and their alarms stay open."""
 
 MOST_MESSAGES = 100_000
-"""Queues have no end of their own. With so many messages in them, alarms come too late to be of use."""
+"""The backlog at which the queues count as full. They have no real limit, but alarms would be too late to help."""
 
 _LAST_DATE = 253_402_300_799
 """The end of the year 9999: a certificate that never expires has this date."""
 
-_WORDS: dict[Kind, tuple[str, str, str]] = {
+_MESSAGES: dict[Kind, tuple[str, str, str]] = {
     "disk": (
         "the disk of {name} is full",
         "the disk of {name} is full",
@@ -50,11 +49,11 @@ _WORDS: dict[Kind, tuple[str, str, str]] = {
         "renew it, or replace your own files or the authority; then, on the controller: canopsis-deploy site",
     ),
 }
-"""By kind: what will be, what is, and what to do."""
+"""For each kind of resource: the text before it runs out, the text after, and the remedy."""
 
 
 class Limit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Something that can run out."""
+    """A resource that can run out, such as disk space or the validity of a certificate."""
 
     kind: Annotated[Kind, msgspec.Meta(description="What runs out.")]
     name: Annotated[str, msgspec.Meta(description="A folder on the disk, or a certificate's file.", max_length=200)] = (
@@ -67,7 +66,7 @@ class Limit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Forecast(msgspec.Struct, frozen=True):
-    """When something runs out on a host: in ``left`` seconds, null if no end is in sight. Queues have no host."""
+    """A prediction that a resource runs out in ``left`` seconds (null: not foreseeable). Queues have no host."""
 
     host: str
     kind: Kind
@@ -77,31 +76,33 @@ class Forecast(msgspec.Struct, frozen=True):
 
     @property
     def what(self) -> str:
-        """The forecast as a sentence."""
-        coming, come, _ = _WORDS[self.kind]
+        upcoming, reached, _ = _MESSAGES[self.kind]
         if self.left is None:
             return f"{self.subject}: no end in sight"
-        return f"{coming} in {_span(self.left)}".format(name=self.name) if self.left else come.format(name=self.name)
+        return (
+            f"{upcoming} in {_span(self.left)}".format(name=self.name) if self.left else reached.format(name=self.name)
+        )
 
     @property
     def subject(self) -> str:
-        """What runs out, in a word or two."""
+        """A short label for the resource, such as ``disk /var``."""
         return f"{self.kind} {self.name}".strip()
 
     def problem(self) -> Problem:
-        """Return it as a warning: the site still works."""
-        return Problem("warning", f"host {self.host}" if self.host else "the broker", self.what, _WORDS[self.kind][2])
+        """Convert the forecast to a health problem. It is only a warning, because the site still works."""
+        return Problem(
+            "warning", f"host {self.host}" if self.host else "the broker", self.what, _MESSAGES[self.kind][2]
+        )
 
 
 def of(host: str, limit: Limit, age: float = 0.0) -> Forecast:
-    """Return the forecast of a limit that ``host`` measured ``age`` seconds ago."""
     left = None if limit.left is None else max(limit.left - age, 0.0)
     state: Urgency = "ok" if left is None or left > WARNING else "warning" if left > CRITICAL else "critical"
     return Forecast("" if limit.kind == "queue" else host, limit.kind, limit.name, left, state)
 
 
 def soonest_first(forecasts: Iterable[Forecast]) -> list[Forecast]:
-    """Return the forecasts in order, each thing once: every host watches the same queues."""
+    """Sort forecasts by time left, and drop duplicates, which occur because every host reports the same queues."""
     found: dict[tuple[str, str], Forecast] = {}
     for each in sorted(forecasts, key=lambda each: (each.left is None, each.left, each.host, each.subject)):
         found.setdefault((each.host, each.subject), each)

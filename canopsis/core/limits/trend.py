@@ -1,7 +1,7 @@
-"""Tells from the past of a resource how soon none of it is left.
+"""Estimates from its history when a resource, such as disk space, will run out.
 
-The past is the least *room* of each hour, since a resource runs out at its peak. It is read by the hour, for what
-fills up today, and by the day, for what fills up in weeks.
+The history holds the minimum free capacity of each hour, because a resource runs out at peak usage. It is analysed by
+hour to detect fast growth, and by day to detect slow growth.
 """
 
 from __future__ import annotations
@@ -14,85 +14,91 @@ from statistics import median
 HOUR, DAY = 3600, 86400
 
 Hours = Sequence[float | None]
-"""The least room of each hour, the newest first; None for an hour in which nobody measured."""
+"""The minimum free capacity in each hour, newest first. None for an hour without a measurement."""
 
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """A way to read the past, in periods of ``hours``.
+    """A time scale at which a resource's usage is analysed.
 
-    The pace is the median loss of the ``recent`` periods, so a single step is none. What happens again after a
-    ``season`` of periods is a habit; a scale that ``waits`` says nothing until it has seen one. It looks ``reach``
-    periods ahead.
+    Attributes:
+        hours: The length of one period.
+        recent: The number of periods whose median loss gives the rate. The median ignores a single jump.
+        season: The number of periods after which normal usage patterns repeat.
+        horizon: How many periods ahead to forecast.
+        needs_season: Make no forecast until a full season has been recorded.
     """
 
     hours: int
     recent: int
     season: int
-    reach: int
-    waits: bool
+    horizon: int
+    needs_season: bool
 
 
-SCALES = (Scale(1, recent=5, season=24, reach=24, waits=True), Scale(24, recent=3, season=7, reach=90, waits=False))
+SCALES = (
+    Scale(1, recent=5, season=24, horizon=24, needs_season=True),
+    Scale(24, recent=3, season=7, horizon=90, needs_season=False),
+)
 
 KEPT = max(scale.hours * (scale.recent + scale.season + 1) for scale in SCALES)
-"""Hours of the past that are read."""
+"""Hours of history that the analysis needs."""
 
 
 def aged(hours: Hours, passed: int) -> list[float | None]:
-    """Return the past as it is ``passed`` hours of the clock later."""
+    """Shift an hourly history by ``passed`` hours, filling the new hours with None."""
     return [*[None] * min(passed, KEPT), *hours][:KEPT]
 
 
-def noted(hours: Hours, passed: int, room: float) -> list[float | None]:
-    """Return the past with a measurement, made ``passed`` hours of the clock after the last one."""
+def noted(hours: Hours, passed: int, free: float) -> list[float | None]:
+    """Add a measurement of free capacity to an hourly history, ``passed`` hours after the previous one."""
     found = aged(hours, passed) or [None]
-    found[0] = room if found[0] is None else min(found[0], room)
+    found[0] = free if found[0] is None else min(found[0], free)
     return found
 
 
 def seconds_left(hours: Hours) -> float | None:
-    """Return in how many seconds no room is left; None if no end is in sight, or the past is too short to tell."""
-    room, yesterday = hours[0] if hours else None, [each for each in hours[24:48] if each is not None]
-    if room is None or not yesterday:
+    """Estimate the seconds until a resource runs out. Return None if that is not foreseeable or data is lacking."""
+    free, yesterday = hours[0] if hours else None, [each for each in hours[24:48] if each is not None]
+    if free is None or not yesterday:
         return None
-    if room <= 0:
+    if free <= 0:
         return 0.0
-    # A day remembers its worst hour, but more room than in all of yesterday says that somebody has made some.
-    found = [_left(hours, scale) for scale in SCALES if scale.hours == 1 or room <= max(yesterday)]
+    # Skip the daily scale if more is free now than at any time yesterday: somebody has freed space.
+    found = [_seconds_left_at_scale(hours, scale) for scale in SCALES if scale.hours == 1 or free <= max(yesterday)]
     return min((each for each in found if each is not None), default=None)
 
 
-def _left(hours: Hours, scale: Scale) -> float | None:
+def _seconds_left_at_scale(hours: Hours, scale: Scale) -> float | None:
     periods = _periods(hours, scale.hours)
     recent = _complete(periods, 0, scale.recent + 1)
     earlier = _complete(periods, scale.season, scale.recent + 1)
-    if not recent or (scale.waits and not earlier):
+    if not recent or (scale.needs_season and not earlier):
         return None
-    room, pace = recent[0], _pace(recent)
-    if room - recent[1] > pace:
-        return None  # more room came back than a period takes
+    free, rate = recent[0], _median_loss(recent)
+    if free - recent[1] > rate:
+        return None  # more was just freed than one period uses
     if earlier:
-        unusual, usual = pace - max(_pace(earlier), 0.0), (earlier[0] - room) / scale.season
-        pace = min(pace, max(unusual, usual))
-        if usual >= unusual:
-            room = min(each for each in periods[: scale.season] if each is not None)
-    if pace <= 0 or room / pace > scale.reach:
+        excess_rate, seasonal_rate = rate - max(_median_loss(earlier), 0.0), (earlier[0] - free) / scale.season
+        rate = min(rate, max(excess_rate, seasonal_rate))
+        if seasonal_rate >= excess_rate:
+            free = min(each for each in periods[: scale.season] if each is not None)
+    if rate <= 0 or free / rate > scale.horizon:
         return None
-    return max(room, 0.0) / pace * scale.hours * HOUR
+    return max(free, 0.0) / rate * scale.hours * HOUR
 
 
 def _periods(hours: Hours, length: int) -> list[float | None]:
-    """Return the least room of each whole period; the first hours of a site would miss its daily peak."""
+    """Return the minimum free capacity of each complete period. A partial day could miss the daily peak."""
     starts = range(0, len(hours) - length + 1, length)
     return [min((each for each in hours[at : at + length] if each is not None), default=None) for at in starts]
 
 
 def _complete(periods: Hours, start: int, count: int) -> list[float]:
-    """Return ``count`` periods from ``start`` on, or nothing if one is missing."""
+    """Return ``count`` consecutive values from index ``start``, or an empty list if any is missing."""
     found = [each for each in periods[start : start + count] if each is not None]
     return found if len(found) == count else []
 
 
-def _pace(periods: Sequence[float]) -> float:
+def _median_loss(periods: Sequence[float]) -> float:
     return median(older - newer for newer, older in pairwise(periods))

@@ -1,6 +1,6 @@
-"""Alertmanager: its webhook (version 4), and the list of alerts that Prometheus itself posts.
+"""Converts Alertmanager's webhook (version 4), and the alerts that Prometheus posts directly, into events.
 
-Fields: docs of Alertmanager, "Webhook receiver" and its API v2.
+The fields are described in Alertmanager's documentation, under "Webhook receiver" and API v2.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ _SEVERITIES = {"warning": WARNING, "warn": WARNING, "minor": WARNING, "info": WA
 
 
 def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
-    whole = {} if isinstance(payload, list) else object_of(payload, "body")
-    alerts = payload if isinstance(payload, list) else list_of(whole.get("alerts"), "alerts")
+    notification = {} if isinstance(payload, list) else object_of(payload, "body")
+    alerts = payload if isinstance(payload, list) else list_of(notification.get("alerts"), "alerts")
     for each in alerts:
         alert = object_of(each, "alert")
-        event = event_of(alert, whole, arrival)
+        event = event_of(alert, notification, arrival)
         keep_sent_labels(event, alert)
         yield event
 
@@ -36,10 +36,10 @@ def keep_sent_labels(event: Raw, alert: Mapping[str, Any]) -> None:
     event["extra"][SENT_LABELS] = _texts(alert.get("labels"))
 
 
-def event_of(alert: Mapping[str, Any], whole: Mapping[str, Any], arrival: Arrival) -> Raw:
-    """Return the event of an alert; ``whole`` is the notification that it came in, empty where it came alone.
+def event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: Arrival) -> Raw:
+    """Convert an Alertmanager alert to a check event. ``notification`` is the enclosing payload, or empty.
 
-    Its time is that of its arrival: an alert that fires again after a false end still says when it first began.
+    The event uses the time of receipt, because an alert that fires again can still carry its original start time.
     """
     labels, annotations = _texts(alert.get("labels")), _texts(alert.get("annotations"))
     event: Raw = {
@@ -52,15 +52,14 @@ def event_of(alert: Mapping[str, Any], whole: Mapping[str, Any], arrival: Arriva
         "output": annotations.get("summary") or annotations.get("description") or labels.get("alertname", ""),
         "long_output": annotations.get("description", ""),
         "tags": [f"{name}:{value}" for name, value in sorted(labels.items()) if name != "alertname"][:MAX_TAGS],
-        "extra": _extra(alert, whole, labels, annotations),
+        "extra": _extra(alert, notification, labels, annotations),
     }
-    # Prometheus itself sends no status: it repeats what burns, and says until when that is true.
+    # Prometheus sends no status. It resends firing alerts, each with an expiry time.
     ends = moment_of(alert.get("endsAt")) if event["state"] and "status" not in alert else None
     return event if ends is None else event | {"alert_ends": ends}
 
 
-def is_out(alert: Mapping[str, Any], now: float) -> bool:
-    """Tell whether an alert is resolved: it says so, or its end is over."""
+def is_resolved(alert: Mapping[str, Any], now: float) -> bool:
     status = alert.get("status")
     if isinstance(status, str):
         return status == "resolved"
@@ -69,18 +68,18 @@ def is_out(alert: Mapping[str, Any], now: float) -> bool:
 
 
 def state_of(alert: Mapping[str, Any], labels: Mapping[str, str], now: float) -> int:
-    """Return the state: OK when it is out; else by the severity, critical where none says less."""
-    if is_out(alert, now):
+    """Return an alert's state: OK if resolved, warning for a low ``severity`` label, and critical otherwise."""
+    if is_resolved(alert, now):
         return 0
     return _SEVERITIES.get(labels.get("severity", "").lower(), CRITICAL)
 
 
 def _extra(
-    alert: Mapping[str, Any], whole: Mapping[str, Any], labels: Mapping[str, str], annotations: Mapping[str, str]
+    alert: Mapping[str, Any], notification: Mapping[str, Any], labels: Mapping[str, str], annotations: Mapping[str, str]
 ) -> dict[str, Any]:
     runbook = next(filter(is_web_url, (annotations.get("runbook_url"), annotations.get("runbook"))), None)
     found: dict[str, Any] = {
-        # An alarm keeps no annotations, but it has the infos of its entity.
+        # An alarm stores no annotations, so the runbook goes into its entity's infos.
         "infos": runbook and {RUNBOOK_INFO: runbook},
         "severity": labels.get("severity"),
         "annotations": dict(annotations) or None,
@@ -88,10 +87,10 @@ def _extra(
         "fingerprint": alert.get("fingerprint"),
         "starts_at": moment_of(alert.get("startsAt")),
         "ends_at": moment_of(alert.get("endsAt")),
-        "external_url": whole.get("externalURL"),
-        "receiver": whole.get("receiver"),
-        # Alerts that the sender left out: they are to be looked for there.
-        "truncated_alerts": whole.get("truncatedAlerts"),
+        "external_url": notification.get("externalURL"),
+        "receiver": notification.get("receiver"),
+        # The number of alerts that the sender omitted from this payload.
+        "truncated_alerts": notification.get("truncatedAlerts"),
     }
     return {name: value for name, value in found.items() if value}
 

@@ -1,6 +1,6 @@
-"""Azure Monitor: the webhook of an action group, in the common alert schema.
+"""Converts the webhook of an Azure Monitor action group into events.
 
-Fields: docs of Azure Monitor, "Common alert schema".
+The fields are described in Azure Monitor's documentation, under "Common alert schema".
 """
 
 from __future__ import annotations
@@ -17,29 +17,29 @@ _CRITICAL = ("Sev0", "Sev1")
 _SCHEMA = "azureMonitorCommonAlertSchema"
 _ALLOWED = f"{_SCHEMA}: turn on the common alert schema in the action of the action group"
 
-NEVER_SAID = 86_400.0
-"""Seconds after which an alert is over whose end Azure never tells: of the activity log, and of budgets."""
+DEFAULT_EXPIRY = 86_400.0
+"""Seconds after which activity log and budget alerts expire, because Azure never reports them as resolved."""
 
 
 def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
-    whole = object_of(payload, "body")
-    data = object_of(whole.get("data"), "data")
+    body = object_of(payload, "body")
+    data = object_of(body.get("data"), "data")
     if not isinstance(data.get("essentials"), dict):
-        raise InputError("schemaId", whole.get("schemaId"), _ALLOWED)
+        raise InputError("schemaId", body.get("schemaId"), _ALLOWED)
     alert, context = data["essentials"], _object(data.get("alertContext"))
-    is_out = _is_out(alert, context)
+    is_resolved = _is_resolved(alert, context)
     yield {
         "event_type": "check",
         "source_type": "resource",
         "component": _target(alert, context),
         "resource": _resource(alert, context),
-        "state": 0 if is_out else CRITICAL if alert.get("severity") in _CRITICAL else WARNING,
+        "state": 0 if is_resolved else CRITICAL if alert.get("severity") in _CRITICAL else WARNING,
         "output": alert.get("description") or _title(context) or alert.get("alertRule"),
         "timestamp": moment_of(alert.get("resolvedDateTime") or alert.get("firedDateTime")),
         "tags": [f"{name}:{alert[name]}" for name in _TAGS if alert.get(name)],
         "perf_data_array": list(_values(context)),
         "extra": {name: alert[key] for name, key in _EXTRA.items() if alert.get(key)},
-    } | _which(alert, context, arrival.now)
+    } | _identity_fields(alert, context, arrival.now)
 
 
 _TAGS = ("monitoringService", "severity", "signalType")
@@ -54,26 +54,28 @@ def _list(found: object) -> list[Any]:
     return found if isinstance(found, list) else []
 
 
-def _is_out(alert: Mapping[str, Any], context: Mapping[str, Any]) -> bool:
-    """Tell whether an alert is over: those of health are always "Fired", and say it elsewhere."""
+def _is_resolved(alert: Mapping[str, Any], context: Mapping[str, Any]) -> bool:
+    """Return whether an Azure alert is resolved. Health alerts are always "Fired", so other fields are checked too."""
     health = _object(context.get("properties")).get("currentHealthStatus")
     return "Resolved" in (alert.get("monitorCondition"), context.get("status")) or health == "Available"
 
 
-def _which(alert: Mapping[str, Any], context: Mapping[str, Any], now: float) -> Raw:
-    """Return what tells an alert from others of its entity.
+def _identity_fields(alert: Mapping[str, Any], context: Mapping[str, Any], now: float) -> Raw:
+    """Return the event fields for an Azure alert's fingerprint and expiry.
 
-    Each word about somebody's health is an alert of its own to Azure: there the newest one counts.
+    Health alerts get none: Azure sends each update as a new alert, and the newest must replace the earlier ones.
     """
     about = _object(context.get("properties"))
     if about.get("currentHealthStatus") or about.get("incidentType"):
         return {}
-    ends = alert.get("signalType") not in ("Activity Log", None)
-    return {"alert_fingerprint": alert.get("alertId")} | ({} if ends else {"alert_ends": now + NEVER_SAID})
+    reports_resolution = alert.get("signalType") not in ("Activity Log", None)
+    return {"alert_fingerprint": alert.get("alertId")} | (
+        {} if reports_resolution else {"alert_ends": now + DEFAULT_EXPIRY}
+    )
 
 
 def _resource(alert: Mapping[str, Any], context: Mapping[str, Any]) -> str | None:
-    """Return the rule, and what tells its alerts apart: dimensions, or the number of an incident."""
+    """Build the resource name from the alert rule, its dimension values and the incident number."""
     rule = alert.get("alertRule") or _object(context.get("AlertData")).get("BudgetName")
     if not isinstance(rule, str):
         return None
@@ -91,7 +93,7 @@ def _dimensions(context: Mapping[str, Any]) -> Iterator[str]:
 
 
 _OF_TARGET = ("resourceid", "microsoft.resourceid", "microsoft.resourcetype")
-"""Dimensions that name what the alert is about once more."""
+"""Dimensions that only repeat the alert's target, and are left out of the resource name."""
 
 
 def _title(context: Mapping[str, Any]) -> object:
@@ -99,7 +101,7 @@ def _title(context: Mapping[str, Any]) -> object:
 
 
 def _target(alert: Mapping[str, Any], context: Mapping[str, Any]) -> str | None:
-    """Return the name of what an alert is about: of its configuration items, else the end of the id of its target."""
+    """Return the name of an alert's target, from its budget scope, configuration items or target ids."""
     scope = _object(context.get("AlertData")).get("Scope")
     for found in ([scope], alert.get("configurationItems"), alert.get("alertTargetIDs")):
         match found:

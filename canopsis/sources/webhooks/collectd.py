@@ -1,6 +1,6 @@
-"""collectd: the notifications of its thresholds, by the plugin write_http (``Notifications true``, ``Format "JSON"``).
+"""Converts collectd's threshold notifications (write_http with ``Notifications true`` and ``Format "JSON"``).
 
-They look like alerts of Prometheus, but the severity says how it is now: ``OKAY`` is their end.
+They look like Prometheus alerts, but their severity is the current state, and ``OKAY`` means resolved.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSO
             raise InputError("labels", alert.get("labels"), "a notification; send values with the plugin amqp")
         event = alertmanager.event_of(alert, {}, arrival)
         event["state"] = _STATES.get(str(alert["labels"].get("severity")).upper(), 3)
-        # The newest word about a value counts, whatever the one before said.
+        # Drop the fingerprint and the expiry, so that the newest notification replaces earlier ones.
         yield {name: value for name, value in event.items() if not name.startswith("alert_")}
 
 

@@ -1,6 +1,6 @@
-"""Grafana alerting: the webhook contact point, which extends Alertmanager's format.
+"""Converts the webhook of Grafana alerting, which extends Alertmanager's format, into events.
 
-Fields: docs of Grafana, "Webhook contact point".
+The fields are described in Grafana's documentation, under "Webhook contact point".
 """
 
 from __future__ import annotations
@@ -12,34 +12,34 @@ from canopsis.sources.webhook import Arrival, Raw, Source, list_of, object_of
 from canopsis.sources.webhooks import alertmanager
 
 UNKNOWN = 3
-_NOT_OF_THE_RULE = ("DatasourceNoData", "DatasourceError")
-"""Names of alerts that say that a rule could not be looked at; the label ``rulename`` has the rule."""
+_EVALUATION_FAILURES = ("DatasourceNoData", "DatasourceError")
+"""The alert names that Grafana uses when it could not evaluate a rule. The label ``rulename`` names that rule."""
 
 
 def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
-    whole = object_of(payload, "body")
-    for each in list_of(whole.get("alerts"), "alerts"):
-        yield _event_of(object_of(each, "alert"), whole, arrival)
+    notification = object_of(payload, "body")
+    for each in list_of(notification.get("alerts"), "alerts"):
+        yield _event_of(object_of(each, "alert"), notification, arrival)
 
 
-def _event_of(alert: Mapping[str, Any], whole: Mapping[str, Any], arrival: Arrival) -> Raw:
+def _event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: Arrival) -> Raw:
     labels = dict(alert["labels"]) if isinstance(alert.get("labels"), dict) else {}
-    is_unknown = labels.get("alertname") in _NOT_OF_THE_RULE
+    is_unknown = labels.get("alertname") in _EVALUATION_FAILURES
     if is_unknown and labels.get("rulename"):
         labels["alertname"] = labels["rulename"]
-    event = alertmanager.event_of({**alert, "labels": labels}, whole, arrival)
+    event = alertmanager.event_of({**alert, "labels": labels}, notification, arrival)
     alertmanager.keep_sent_labels(event, alert)
     if is_unknown and event["state"]:
         event["state"] = UNKNOWN
     event["component"] = event["component"] or labels.get("grafana_folder")
     event["perf_data_array"] = _values(alert.get("values"))
     event["extra"] |= {
-        name: alert[key] for name, key in _ADDRESSES.items() if isinstance(alert.get(key), str) and alert[key]
+        name: alert[key] for name, key in _EXTRA_FIELDS.items() if isinstance(alert.get(key), str) and alert[key]
     }
     return event
 
 
-_ADDRESSES = {
+_EXTRA_FIELDS = {
     "dashboard_url": "dashboardURL",
     "panel_url": "panelURL",
     "silence_url": "silenceURL",

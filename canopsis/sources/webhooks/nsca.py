@@ -14,7 +14,7 @@ def _lines(body: bytes) -> list[str]:
     return [line for line in body.decode(errors="surrogateescape").splitlines() if line.strip()]
 
 
-def _map(payload: Any, _arrival: Arrival) -> Iterator[Raw | InvalidEvent]:  # noqa: ANN401 - as its source has it
+def _map(payload: Any, _arrival: Arrival) -> Iterator[Raw | InvalidEvent]:  # noqa: ANN401 - the type that Source declares
     for line in list_of(payload, "lines"):
         try:
             yield check_of(line)

@@ -1,1 +1,1 @@
-"""Event types about groups of alarms: what operators say of causes, and what the engine finds."""
+"""Event types for manual and automatic grouping of alarms."""

@@ -1,6 +1,6 @@
-"""Grouping by hand: an operator names the cause of an alarm, or takes it out of its group.
+"""Manual grouping: an operator chooses the cause of an alarm, or removes the alarm from its group.
 
-These only note the wish. The group follows within seconds, as ``core/grouping`` works it out.
+These events only record the choice. ``core/grouping`` updates the groups a few seconds later.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from canopsis.core.events.event import Action, event_type
 
 
 class Group(Action, tag="group"):
-    """The open alarm follows the alarm with the id ``cause``."""
+    """Groups the entity's open alarm under another alarm. ``cause`` is the id of that alarm."""
 
     cause: str = ""
 
 
 class Ungroup(Action, tag="ungroup"):
-    """The open alarm follows no other one, whatever parents and rules say."""
+    """Keeps the entity's open alarm out of all groups, regardless of parent hosts and grouping rules."""
 
 
 def _place(event: Group | Ungroup, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

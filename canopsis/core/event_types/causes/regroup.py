@@ -1,4 +1,4 @@
-"""Regroup: the alarm engine gives an alarm the cause, or the followers, that ``core/grouping`` has found."""
+"""The ``regroup`` event, which stores in an alarm the group membership that ``core/grouping`` computed."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Action
 
 JOIN, LEAVE = "join", "leave"
-"""The types of its steps."""
+"""The types of the history steps for joining and leaving a group."""
 
 
 class Regroup(Action, tag="regroup"):
-    """The alarm engine's own; ``extra`` is a ``Standing``."""
+    """Internal event of the alarm engine that updates an alarm's group. ``extra`` holds a ``GroupMembership``."""
 
 
 class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Where an alarm stands in a group, if in any. ``since`` of its cause is left to the event."""
+    """The root cause of an alarm, or the summary of its followers. ``cause.since`` is set when this is applied."""
 
     cause: Cause | None = None
     followers: Followers | None = None
@@ -34,13 +34,13 @@ def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -
             draft.step(JOIN, SYSTEM, alarm.state, new.name)
     elif old is not None:
         draft.step(LEAVE, SYSTEM, alarm.state, old.name)
-        _uncover(draft)
+        _end_inherited_marks(draft)
     draft.set(cause=new, followers=wanted.followers)
     return draft.change()
 
 
-def _uncover(draft: Draft) -> None:
-    """End what was done to a whole group: an alarm that burns without its cause is a problem that nobody has seen."""
+def _end_inherited_marks(draft: Draft) -> None:
+    """End the acknowledgement or snooze inherited from a group: an active alarm that leaves it is a new problem."""
     alarm = draft.alarm
     for name in ("ack", "snooze"):
         if alarm.state and getattr(alarm, name) is not None and name in alarm.with_cause:

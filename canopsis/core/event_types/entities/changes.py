@@ -1,4 +1,4 @@
-"""An entity was changed or deleted. The context engine reads it again, and has its alarm follow."""
+"""Events for a changed or deleted entity. The context engine reloads the entity and updates its alarm."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
 INHERITED = "inherited"
-"""The extra field of an ``entityupdated`` event that says that only the host of its entity has changed."""
+"""The extra field that marks an ``entityupdated`` event in which only the entity's host has changed."""
 
 
 class EntityUpdated(Event, tag="entityupdated"):
-    """The context engine's own: what is known of the entity, or of its host, has changed."""
+    """Internal event of the context engine: the attributes of an entity or of its host have changed."""
 
 
 class EntityDeleted(Event, tag="entitydeleted"):
-    """The context engine's own: the entity is gone."""
+    """Internal event of the context engine: an entity was deleted."""
 
 
 DECLARED = (

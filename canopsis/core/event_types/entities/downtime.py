@@ -1,4 +1,4 @@
-"""Downtime: planned work that a source announces. The context engine makes a maintenance window of it."""
+"""The ``downtime`` event: a source announces planned work, and the context engine creates a maintenance window."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ _FLEXIBLE = (False, "0", "false")
 class Downtime(Event, tag="downtime"):
     """Planned work on an entity from ``start`` to ``end``, in seconds since the epoch.
 
-    A source's later event with the same ``downtime_id`` and entity replaces it. Canopsis 2015 also sent ``duration``
-    and ``entry``: they stay in ``extra``.
+    A later event from the same source with the same ``downtime_id`` and entity replaces it. The fields ``duration`` and
+    ``entry`` of Canopsis 2015 are kept in ``extra``.
     """
 
     downtime_id: str = ""
@@ -31,7 +31,7 @@ class Downtime(Event, tag="downtime"):
 
 def _time(name: str) -> FieldCheck:
     def check(value: object, _warnings: Warnings) -> float:
-        # read_moment would take -5m as well, and events have no time to count it from.
+        # Reject relative times such as -5m, which read_moment accepts: there is no reference time here.
         if type(value) in (str, int, float) and not str(value).startswith("-"):
             with suppress(ValueError, OverflowError):
                 return read_moment(str(value).strip(), 0.0)
@@ -45,7 +45,7 @@ def _start(value: object, warnings: Warnings) -> object:
 
 
 def _id(value: object, warnings: Warnings) -> object:
-    """Nagios numbers its downtimes, so a number deserves no warning."""
+    """Validate a downtime id. Integers are accepted without a warning, because Nagios numbers its downtimes."""
     return fields.name_check("downtime_id")(str(value) if type(value) is int else value, warnings)
 
 

@@ -1,4 +1,4 @@
-"""No events: an entity has been silent for too long, or sends again."""
+"""The ``noevents`` event: an entity has sent no events for too long, or has started sending again."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
 WATCHED = "watched"
-"""The extra field with the id of the silent entity, which for a source is not the entity of the alarm."""
+"""The extra field with the id of the silent entity. For a silent source, this differs from the alarm's entity."""
 
 HEARD = "events arrive again"
 
 
 class NoEvents(Event, tag="noevents"):
-    """The context engine's own, which also sets the fields: silent ``since``, by ``rule``; state 0 ends the silence."""
+    """Internal event of the context engine: an entity has stopped sending events. State 0 means that it resumed."""
 
     state: int = 0
     since: float = 0.0
@@ -49,7 +49,7 @@ def _begin(draft: Draft, event: NoEvents) -> None:
     draft.set(silence=silence, output=event.output, state_lock=None)
     draft.move("state", state)
     ended = marks_ended_by(state, alarm)
-    # The silence is another problem than the one that was acknowledged or cancelled, whatever its state.
+    # Missing events are a different problem from the one that was acknowledged or cancelled, at any state.
     for name in ("ack", "cancel"):
         if getattr(alarm, name) is not None:
             ended.setdefault(name, "")

@@ -1,4 +1,4 @@
-"""Assign: an alarm belongs to a person or a team, or no longer."""
+"""Events that assign an alarm to a person or a team, or remove the assignment."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from canopsis.core.events.event import Action
 
 
 class Assign(Action, tag="assign"):
-    """The open alarm belongs to ``assignee``."""
+    """Assigns the entity's open alarm to a person or a team."""
 
     assignee: str = ""
 
 
 class Unassign(Action, tag="unassign"):
-    """The open alarm belongs to nobody."""
+    """Removes the assignment of the entity's open alarm."""
 
 
 def _assign(event: Assign, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
