@@ -1,7 +1,7 @@
-"""Turns the events of an iCalendar file into entries, whose times are those of a rule.
+"""Converts the events of an iCalendar file into entries, which have the same time fields as a Canopsis rule.
 
-An entry has one recurrence and one length. So an extra date (RDATE) or a moved period (RECURRENCE-ID) becomes an entry
-of its own, a *part* of its series, named after it.
+An entry has a single recurrence rule and duration. So an extra date (RDATE) or a moved occurrence (RECURRENCE-ID)
+becomes a separate entry, called a *part*, whose id is derived from the id of its series.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ _MAX_TITLE = 200
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """What an import wants of events.
+    """Callbacks and options that adapt calendar parsing to one importer, for maintenance windows or for rotas.
 
     Attributes:
-        id_of: Returns the id of the series, given the text of an event.
-        texts: Returns the fields beside the times, given that id and the event. Raises InputError.
-        more: The further properties that ``texts`` uses.
-        own: The property that marks an event from the export of Canopsis.
+        id_of: Returns the series id for the text of an event.
+        texts: Returns the entry's fields other than times, given the series id and the event. Raises InputError.
+        more: The additional iCalendar properties that ``texts`` needs.
+        own: The property that identifies an event exported by Canopsis.
     """
 
     id_of: Callable[[str], str]
@@ -49,16 +49,14 @@ class Reading:
 
 @dataclass(slots=True)
 class Entry:
-    """What a file says of one series, or of one of its parts.
+    """An imported calendar event or series, or one *part* (an extra or moved occurrence) split off from a series.
 
     Attributes:
-        fields: The fields of its rule. Empty if it has a problem, or if the file only changes some of its periods.
-        skips: The periods that other events of the file move or cancel, as exceptions of a rule.
-        problem: Why it is rejected.
-        is_ours: Whether it comes from the export, which writes each part as an event of its own.
-        note: What the user should know about how it was read.
-        title: The title of its event.
-        version: The version of its event.
+        fields: The fields for the rule. Empty if the entry is rejected, or the file only changes some occurrences.
+        skips: The occurrences that other events in the file move or cancel, in the format of a rule's exceptions.
+        problem: The reason why the entry is rejected.
+        is_ours: Whether Canopsis exported it. The export writes each part as a separate event.
+        note: A remark for the user about how the event was interpreted.
         series: The id of the series, if this is a part.
         parts: The ids of its parts, if this is a series.
     """
@@ -75,7 +73,7 @@ class Entry:
 
 
 def read(content: str, timezone: str, reading: Reading) -> dict[str, Entry]:
-    """Return the entries of a file, by id; ``timezone`` is for times without one. Raises InputError."""
+    """Parse an iCalendar file into entries by id. ``timezone`` applies to times without one. Raises InputError."""
     by_series: dict[str, list[RawEvent]] = {}
     for raw in files.read(content, timezone, reading.more):
         by_series.setdefault(reading.id_of(raw.text), []).append(raw)
@@ -86,27 +84,27 @@ def read(content: str, timezone: str, reading: Reading) -> dict[str, Entry]:
 
 
 def uid_of(event: str) -> str:
-    """Return the UID in the text of an event; the whole text if it has none."""
+    """Return the UID from the text of a VEVENT, or the entire text if it has no UID."""
     found = _UID.search(event)
     return (found and found[1].rstrip()) or event
 
 
 def times_in(event: str) -> dict[str, Any]:
-    """Return the times of the text of an event that the export wrote."""
+    """Parse a VEVENT that Canopsis exported, and return its times as the fields of a rule."""
     [raw] = files.read(f"BEGIN:VCALENDAR\n{event}END:VCALENDAR", "")
     return _time_fields(Event(raw, "").timing(), is_ours=True)
 
 
 @dataclass(slots=True)
 class _Segment:
-    """Periods that share their texts: a series, or what remains of it after a change to all later periods.
+    """A run of occurrences with the same title and description: a series, or a piece split off by a change.
 
     Attributes:
-        event: The event that gives the texts.
-        timing: Its periods; None if they are cancelled.
-        begins: The local time of the original series from which it applies.
-        shift: How far it is moved from the original series.
-        skips: Its periods that are moved or cancelled one by one.
+        event: The event that supplies the title and description.
+        timing: The times of the occurrences, or None if they are cancelled.
+        begins: The local time in the original series at which this segment starts.
+        shift: Its time offset from the original series.
+        skips: The occurrences that are moved or cancelled individually.
     """
 
     event: Event
@@ -116,14 +114,14 @@ class _Segment:
     skips: list[date] = field(default_factory=list)
 
     def moved(self, reference: date) -> date:
-        """Return the day or the local start that a period of the original series has here."""
+        """Apply the segment's time offset to the day or local start of an occurrence of the original series."""
         if isinstance(reference, datetime):
             return reference + self.shift
         return reference + ((self.begins + self.shift).date() - self.begins.date())
 
 
 class _SeriesReader:
-    """Builds the entries of the events that share one UID."""
+    """Builds the import entries for the calendar events that share one UID."""
 
     def __init__(self, series_id: str, reading: Reading) -> None:
         self._id = series_id
@@ -134,7 +132,7 @@ class _SeriesReader:
         self._current: RawEvent | None = None
 
     def read(self, raw_events: Sequence[RawEvent]) -> dict[str, Entry]:
-        """Return the entries by id. One bad event rejects the whole series, because it may move or end any period."""
+        """Return the entries by id. One invalid event rejects the series, because it could affect any occurrence."""
         try:
             return self._read(raw_events)
         except InputError as error:
@@ -170,15 +168,15 @@ class _SeriesReader:
         return self._entries
 
     def _add_originals(self, originals: Sequence[Event]) -> None:
-        """Add the newest version. Equally new events at different times are separate periods of one piece of work."""
+        """Add the newest version of the event. Equally new versions with different start times are all kept."""
         newest = _newest(originals)
         by_start: dict[datetime, _Segment] = {}
         for event in newest:
             self._current = event.raw
-            if not _is_called_off(event):
+            if not _is_really_cancelled(event):
                 timing = event.timing() if event.is_ours else series.normalised(event.timing())
                 by_start[timing.start] = _Segment(event, timing)
-        for event in filter(_is_called_off, newest):
+        for event in filter(_is_really_cancelled, newest):
             self._current = event.raw
             if by_start and "DTSTART" in event.component:
                 by_start.pop(event.timing().start, None)
@@ -234,7 +232,7 @@ class _SeriesReader:
             self._segments[self._part_id(moment)] = _single_period(event)
 
     def _add_entries(self, entry_id: str, segment: _Segment) -> None:
-        """Add the entry of a segment, and one for each of its extra dates."""
+        """Add the import entry for a segment of the series, and one more for each of its extra dates (RDATE)."""
         spend(_STEPS_PER_ENTRY)
         event, timing = segment.event, segment.timing
         entry = self._entries[entry_id] = Entry(
@@ -268,13 +266,13 @@ class _SeriesReader:
 
 
 def _newest(versions: Sequence[Event]) -> list[Event]:
-    """Return the events that no other replaces, in the order of the file."""
+    """Return the versions of a calendar event that no newer version supersedes, in file order."""
     newest = max((each.version for each in versions), key=lambda each: (each.sequence, each.modified or 0))
     return [each for each in versions if not each.version.is_older_than(newest)]
 
 
-def _is_called_off(event: Event) -> bool:
-    """The export writes a window that is turned off as cancelled, and its times must survive an import."""
+def _is_really_cancelled(event: Event) -> bool:
+    """Return whether an event is cancelled. Canopsis exports disabled windows as cancelled, so those do not count."""
     return event.is_cancelled and not event.is_ours
 
 
@@ -289,13 +287,13 @@ def _has_period(timing: Timing, reference: date) -> bool:
 
 def _single_period(change: Event) -> _Segment:
     # Some programs repeat the rule of the series in each change.
-    timing = None if _is_called_off(change) else replace(change.timing(), rule="", skipped=[], extra=[])
+    timing = None if _is_really_cancelled(change) else replace(change.timing(), rule="", skipped=[], extra=[])
     return _Segment(change, timing)
 
 
 def _later_periods(change: Event, original: Timing, split: datetime) -> _Segment:
-    """Return the segment that a change with RANGE=THISANDFUTURE begins. Raises InputError."""
-    if _is_called_off(change):
+    """Build the remainder of a series after a change with RANGE=THISANDFUTURE. Raises InputError."""
+    if _is_really_cancelled(change):
         return _Segment(change, None, split)
     spend(len(original.extra) + len(original.skipped))
     changed = change.timing()

@@ -1,4 +1,4 @@
-"""Parses one event of an iCalendar file, and evens out the differences between calendar programs."""
+"""Parses one event of an iCalendar file, and normalises the differences between calendar programs."""
 
 from __future__ import annotations
 
@@ -29,12 +29,7 @@ _CARRIER_STATUS = "X-MAINTNOTE-STATUS"
 
 
 class Version(NamedTuple):
-    """Orders the versions of an event.
-
-    Attributes:
-        sequence: Its SEQUENCE.
-        modified: Its LAST-MODIFIED or DTSTAMP, in seconds since the epoch.
-    """
+    """The version of a calendar event: its SEQUENCE, and its LAST-MODIFIED or DTSTAMP in seconds since the epoch."""
 
     sequence: int = 0
     modified: float | None = None
@@ -48,7 +43,7 @@ class Version(NamedTuple):
 
 
 class Occurrence(NamedTuple):
-    """One period, with zones."""
+    """The start and end of one occurrence of an event, as timezone-aware datetimes."""
 
     start: datetime
     stop: datetime
@@ -56,15 +51,14 @@ class Occurrence(NamedTuple):
 
 @dataclass(slots=True)
 class Timing:
-    """When an event takes place.
+    """The times and the recurrence of a calendar event.
 
     Attributes:
-        start: The start of its first period.
-        stop: The end of its first period; equal to ``start`` if the event has no length.
-        is_all_day: Whether it is given in days.
-        rule: Its RRULE, or empty.
-        skipped: Its EXDATEs: days, or local starts in the zone of ``start``.
-        extra: Its RDATEs.
+        start: The start of the first occurrence.
+        stop: The end of the first occurrence; equal to ``start`` if the event has no length.
+        rule: The RRULE, or an empty string.
+        skipped: The EXDATEs, as days or as local times in the zone of ``start``.
+        extra: The RDATEs.
     """
 
     start: datetime
@@ -75,16 +69,16 @@ class Timing:
     extra: list[Occurrence] = field(default_factory=list)
 
     def wall(self, moment: datetime) -> datetime:
-        """Return what the clocks of the event's zone show at a moment."""
+        """Convert a datetime to a naive local time in the event's zone."""
         return moment.astimezone(self.start.tzinfo).replace(tzinfo=None)
 
     def reference(self, moment: datetime, *, is_day: bool) -> date:
-        """Return the day or the local start of the period that an EXDATE or a RECURRENCE-ID names."""
+        """Convert an EXDATE or a RECURRENCE-ID to the day or local start of the occurrence that it refers to."""
         if is_day:
             return moment.date()
         if self.is_all_day:
             return day_beginning_at(moment)
-        # Exchange may name a period by the midnight before it.
+        # Exchange may identify an occurrence by midnight on its day.
         has_one_time_of_day = "HOUR" not in self.rule
         is_midnight = moment.time() == time.min and self.wall(moment).time() == time.min
         if is_midnight and has_one_time_of_day and self.start.time() != time.min and self.rule:
@@ -93,13 +87,12 @@ class Timing:
 
 
 class Event:
-    """One VEVENT. Raises InputError; ``timing`` and ``original_start`` may raise it later.
+    """One parsed VEVENT. The constructor, ``timing`` and ``original_start`` raise InputError for invalid content.
 
     Attributes:
-        component: The event as the library parsed it.
-        is_ours: Whether it comes from the export of Canopsis.
-        version: Its version.
-        is_cancelled: Whether it is called off, in any of the ways that programs have for that.
+        component: The event as the icalendar library parsed it.
+        is_ours: Whether Canopsis exported it.
+        is_cancelled: Whether it is cancelled by its status, its title or the calendar's METHOD.
     """
 
     def __init__(self, raw: RawEvent, own_property: str) -> None:
@@ -118,19 +111,19 @@ class Event:
 
     @property
     def is_change(self) -> bool:
-        """Whether it changes periods of a series, and is not the series itself."""
+        """Whether the event modifies occurrences of a recurring event, that is, has a RECURRENCE-ID."""
         return "RECURRENCE-ID" in self.component
 
     @property
     def changes_future(self) -> bool:
-        """Whether the change also applies to all later periods. Raises InputError."""
+        """Whether this change to an occurrence also applies to all later ones. Raises InputError."""
         reach = str(_one(self.component, "RECURRENCE-ID").params.get("RANGE", "")).upper()
         if reach not in ("", "THISANDFUTURE"):
             raise InputError("RANGE", reach, "THISANDFUTURE, or a change to one period")
         return bool(reach)
 
     def original_start(self, series: Timing | None) -> tuple[datetime, bool]:
-        """Return its RECURRENCE-ID, and whether that is a day. Raises InputError."""
+        """Return the event's RECURRENCE-ID, and whether that is a date without a time. Raises InputError."""
         line = _one(self.component, "RECURRENCE-ID")
         value = _checked("RECURRENCE-ID", getattr(line, "dt", line))
         is_day = not isinstance(value, datetime)
@@ -138,7 +131,7 @@ class Event:
         return self.raw.calendar.moment(value, _zone(line) or series_zone), is_day
 
     def timing(self) -> Timing:
-        """Return when it takes place. Raises InputError, OverflowError."""
+        """Parse the event's start, end and recurrence. Raises InputError or OverflowError."""
         if "EXRULE" in self.component:
             raise InputError("EXRULE", "a rule", "only EXDATE, with the periods to skip")
         start = self._moment("DTSTART")
@@ -165,14 +158,14 @@ class Event:
             if "RRULE" in self.component or not length:
                 stop = start + length
             else:
-                # Days follow the clocks; hours do not.
+                # Days are added in wall-clock time, and hours in elapsed time.
                 stop = (start + timedelta(days=length.days)).astimezone(UTC) + timedelta(seconds=length.seconds)
         if stop < start:
             raise InputError("DTEND", stop.isoformat(), f"an end after start, which is {start.isoformat()}")
         completed = (
             _stamp(self.raw.value("DTSTAMP")) if self.raw.value(_CARRIER_STATUS).upper() == "COMPLETED" else None
         )
-        # The notice that work is completed still has the planned end.
+        # A carrier's notice of completion still has the planned end, so use the time of the notice.
         return completed if completed is not None and start < completed < stop else stop
 
     def _extra(self, value: object, zone: str, timing: Timing) -> Occurrence:
@@ -198,7 +191,7 @@ class Event:
 
 
 def day_beginning_at(moment: datetime) -> date:
-    """Return the day that a time stands for in an all-day series.
+    """Return the date that a datetime represents in an all-day recurring event.
 
     Outlook writes such a day as midnight in its owner's zone, often converted to UTC. That zone is not known, but the
     nearest midnight is the right one for offsets from -10 to +13 hours.
@@ -208,12 +201,12 @@ def day_beginning_at(moment: datetime) -> date:
 
 
 def text_of(event: Component, name: str) -> str:
-    """Return a property that is a text; empty if the event has none. Raises InputError."""
+    """Return a text property of an event, or an empty string. Raises InputError if the property is repeated."""
     return str(_one(event, name) or "")
 
 
 def _parsed(raw: RawEvent) -> Component:
-    """Raises InputError. A broken line may be an exception or an end, so it is not skipped."""
+    """Parse a VEVENT. A malformed line that may hold a time raises InputError, since it could be an EXDATE or DTEND."""
     for previous, line in pairwise(raw.lines):
         may_be_time = line.name in TIME_PROPERTIES or previous.name in TIME_PROPERTIES
         if line.is_broken and may_be_time and not line.name.startswith("X-"):
@@ -230,7 +223,7 @@ def _parsed(raw: RawEvent) -> Component:
 
 
 def _stamp(text: str) -> datetime | None:
-    """Return a DTSTAMP or a LAST-MODIFIED. A wrong one is no reason to reject an event."""
+    """Parse a DTSTAMP or LAST-MODIFIED. Return None if it is invalid, since that is no reason to reject the event."""
     try:
         return datetime.fromisoformat(text.upper()).replace(tzinfo=UTC)
     except ValueError:

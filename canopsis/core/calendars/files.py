@@ -1,7 +1,7 @@
-"""Finds the events of an iCalendar file, and the zones of their times.
+"""Splits an iCalendar file into its events, and resolves their time zones.
 
-The library gets one event at a time, so a broken one spoils no other. It never sees a VTIMEZONE: it would remember
-that zone for every later file, and a schedule needs a zone with a name anyway.
+The icalendar library parses one event at a time, so that an invalid event does not affect the others. It is never given
+a VTIMEZONE, because it would cache that zone for all later files, and schedules need a named zone anyway.
 """
 
 from __future__ import annotations
@@ -18,29 +18,29 @@ from canopsis.core.calendars.zones import Observance, zone_like, zone_named
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
-MOST_EVENTS = 10_000
+MAX_EVENTS = 10_000
 
 ZONE = "X-TZID"
-"""Replaces the parameter TZID, so that the library leaves local times as they are."""
+"""Replaces the TZID parameter before parsing, so that the icalendar library does not convert local times."""
 
-_FILE = "a whole iCalendar file, from BEGIN:VCALENDAR to END:VCALENDAR"
+_FILE_HINT = "a whole iCalendar file, from BEGIN:VCALENDAR to END:VCALENDAR"
 _ZONE_PARAMETER = re.compile(r";\s*TZID\s*=", re.IGNORECASE)
 _PARSED = ("BEGIN", "END", "UID", "SEQUENCE", "STATUS", "SUMMARY", "DESCRIPTION")
 _STEPS_PER_VALUE = 25
 _STEPS_PER_EXTRA_DATE = 500
-"""Each becomes a window of its own. Counting that before parsing rejects a flood of them at once."""
+"""The CPU budget charged per RDATE, since each becomes a window. Charging before parsing rejects a flood early."""
 
 _CHARACTERS_PER_STEP = 4
 
 
 @dataclass(slots=True)
 class Calendar:
-    """What one VCALENDAR says about all its events. A file may hold several, such as notices joined with ``cat``.
+    """The settings of one VCALENDAR, which apply to all its events. A file may contain several calendars.
 
     Attributes:
-        timezone: The zone of times that name none.
-        definitions: The observances of each VTIMEZONE, by its name in lower case.
-        cancels: Whether its METHOD cancels its events.
+        timezone: The default zone for times that have none.
+        definitions: The STANDARD and DAYLIGHT components of each VTIMEZONE, by lower-case name.
+        cancels: Whether its METHOD is CANCEL.
     """
 
     timezone: str
@@ -49,7 +49,7 @@ class Calendar:
     _resolved: dict[tuple[str, int], ZoneInfo] = field(default_factory=dict)
 
     def moment(self, value: date, zone_name: str | None) -> datetime:
-        """Return a day or a time of the file with its zone. Raises InputError."""
+        """Convert a date or time from the file to a timezone-aware datetime. Raises InputError."""
         given = value if isinstance(value, datetime) else datetime.combine(value, time.min)
         if given.tzinfo is not None:
             return given.astimezone(zone_of("UTC"))
@@ -70,13 +70,7 @@ class Calendar:
 
 @dataclass(slots=True)
 class RawEvent:
-    """One VEVENT, not yet parsed.
-
-    Attributes:
-        calendar: The calendar that it is in.
-        lines: All its properties.
-        text: The properties that the library shall parse.
-    """
+    """One VEVENT before parsing. ``lines`` has all its properties, and ``text`` only those that will be parsed."""
 
     calendar: Calendar
     lines: list[Line]
@@ -88,9 +82,9 @@ class RawEvent:
 
 
 def read(content: str, timezone: str, more: Collection[str] = ()) -> list[RawEvent]:
-    """Return the events of a file; its own default zone wins over ``timezone``. Raises InputError.
+    """Split an iCalendar file into events. The file's default zone overrides ``timezone``. Raises InputError.
 
-    ``more`` are the properties to parse beside times and texts.
+    ``more`` names properties to parse in addition to the times, summary and description.
     """
     events: list[RawEvent] = []
     event_lines: list[Line] = []
@@ -118,8 +112,8 @@ def read(content: str, timezone: str, more: Collection[str] = ()) -> list[RawEve
             calendar.timezone = zone.key
         elif line.name == "METHOD":
             calendar.cancels = line.value.upper() == "CANCEL"
-    if not 0 < len(events) <= MOST_EVENTS:
-        raise InputError("content", f"{len(events)} events", f"a calendar of 1 to {MOST_EVENTS} events (VEVENT)")
+    if not 0 < len(events) <= MAX_EVENTS:
+        raise InputError("content", f"{len(events)} events", f"a calendar of 1 to {MAX_EVENTS} events (VEVENT)")
     return events
 
 
@@ -141,13 +135,13 @@ def _text_to_parse(lines: list[Line], more: Collection[str]) -> str:
 
 
 def _with_plain_zone(text: str) -> str:
-    """Return a line of times with ``ZONE`` for TZID, and with its value in upper case and without blanks."""
+    """Normalise a date property for parsing: rename TZID to X-TZID, upper-case the value and remove its spaces."""
     head, _, value = text.rpartition(":")
     return f"{_ZONE_PARAMETER.sub(f';{ZONE}=', head)}:{value.replace(' ', '').upper()}"
 
 
 def _lines_in_components(content: str) -> Iterator[tuple[str, Line]]:
-    """Yield each line of the calendars with the component that it is in. Text around them is ignored."""
+    """Yield each line with the name of its enclosing component. Text outside a VCALENDAR is ignored."""
     open_components: list[Line] = []
     has_calendar = False
     for line in lines_of(content):
@@ -160,14 +154,14 @@ def _lines_in_components(content: str) -> Iterator[tuple[str, Line]]:
         begin = open_components[-1]
         if is_end and line.value.upper() != begin.value.upper():
             expected = f"END:{begin.value} for the BEGIN in line {begin.number}"
-            raise InputError("content", line.text, f"{_FILE}; line {line.number} should be {expected}")
+            raise InputError("content", line.text, f"{_FILE_HINT}; line {line.number} should be {expected}")
         if line.is_broken and line.name in ("BEGIN", "END"):
-            raise InputError("content", line.text, f"{_FILE}; line {line.number} lacks a colon")
+            raise InputError("content", line.text, f"{_FILE_HINT}; line {line.number} lacks a colon")
         yield begin.value.upper(), line
         if is_end:
             open_components.pop()
     if open_components:
         begin = open_components[-1]
-        raise InputError("content", content[-60:], f"{_FILE}; {begin.text} in line {begin.number} has no END")
+        raise InputError("content", content[-60:], f"{_FILE_HINT}; {begin.text} in line {begin.number} has no END")
     if not has_calendar:
-        raise InputError("content", content[:60], _FILE)
+        raise InputError("content", content[:60], _FILE_HINT)

@@ -1,4 +1,4 @@
-"""Splits an iCalendar file into its properties, and repairs text that was not folded."""
+"""Splits an iCalendar file into properties, and repairs multi-line text that lacks RFC 5545 line folding."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ _STEPS_PER_LINE = 4
 
 @dataclass(slots=True)
 class Line:
-    """One property, unfolded.
+    """One iCalendar property, with its continuation lines joined.
 
     Attributes:
-        number: The line of the file on which it begins.
-        name: Its first word, in upper case.
-        text: All of it.
+        number: The line number at which it begins.
+        name: The property name, in upper case.
+        text: The complete line, including the name.
         is_broken: Whether it lacks the form ``NAME:value``.
     """
 
@@ -35,12 +35,11 @@ class Line:
 
     @property
     def value(self) -> str:
-        """What follows the first colon."""
         return self.text.partition(":")[2].strip()
 
 
 def lines_of(content: str) -> Iterator[Line]:
-    """Yield the properties of a file. A text that goes on in lines without the leading blank is joined."""
+    """Yield the properties of an iCalendar file. Multi-line text is joined even if it is not indented."""
     current: Line | None = None
     more_text: list[str] = []
     for number, text in _unfolded(content):
@@ -63,7 +62,7 @@ def _joined(line: Line, more_text: list[str]) -> Line:
 
 
 def _continues_text(line: Line, previous: Line) -> bool:
-    """Return whether a line after a free text is prose, such as "Duration: two hours", and not a property."""
+    """Return whether a line continues the previous free text ("Duration: two hours") or is a new property."""
     is_upper_case = line.text.startswith(line.name)
     if line.is_broken:
         # A damaged EXDATE must be reported, and not become part of the description.
@@ -76,7 +75,7 @@ def _continues_text(line: Line, previous: Line) -> bool:
 
 
 def _unfolded(content: str) -> Iterator[tuple[int, str]]:
-    """Yield each line that is not empty, joined with its folded continuations, and its number."""
+    """Yield the line number and text of each non-empty line of an iCalendar file, with continuation lines joined."""
     text = content.replace("\ufeff", "")
     text = re.sub(r"\r+", "\r", text).replace("\r\n", "\n").replace("\r", "\n")
     spend(_STEPS_PER_LINE * text.count("\n"))

@@ -1,4 +1,4 @@
-"""Adapts the series of a calendar to what a stored rule can express: one rule, whose first period matches it."""
+"""Rewrites recurring calendar events into the form that Canopsis stores: one RRULE that matches its own start."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _LOCAL_TIME = "%Y%m%dT%H%M%S"
 
 
 def normalised(timing: Timing) -> Timing:
-    """Return the same periods, with a start that the rule does not match as an extra date. Raises InputError."""
+    """Normalise a recurring event. A DTSTART that its RRULE does not match becomes an extra date. Raises InputError."""
     if not timing.rule:
         return timing
     parts = _with_one_end(timing)
@@ -24,7 +24,7 @@ def normalised(timing: Timing) -> Timing:
     if first_match == start:
         is_unchanged = parts == _raw_parts(timing.rule)
         return timing if is_unchanged else replace(timing, rule=text_of_parts(parts))
-    # RFC 5545 counts DTSTART as the first period, whatever the rule says.
+    # RFC 5545 counts DTSTART as the first occurrence, even if the rule does not match it.
     if first_match is None or parts.get("COUNT") == "1":
         return replace(timing, rule="")
     if "COUNT" in parts:
@@ -33,18 +33,18 @@ def normalised(timing: Timing) -> Timing:
 
 
 def is_skipped(timing: Timing, start: datetime, skipped: set[date]) -> bool:
-    """Return whether ``skipped`` has the day or the local time of a start."""
+    """Return whether an occurrence is excluded by ``skipped``, either by its day or by its local start time."""
     wall = timing.wall(start)
     return wall in skipped or wall.date() in skipped
 
 
 def names_start(reference: date, wall: datetime) -> bool:
-    """Return whether a day or a local time names the period that begins at ``wall``."""
+    """Return whether ``reference``, a day or a local time, identifies the occurrence that begins at ``wall``."""
     return reference in (wall, wall.date())
 
 
 def find_start(timing: Timing, reference: date) -> datetime | None:
-    """Return the local start of the rule's period on a day or at a local time, skipped or not."""
+    """Return the local start of the occurrence on a given day or at a given time, or None. Exclusions are ignored."""
     if not timing.rule:
         wall = timing.wall(timing.start)
         return wall if names_start(reference, wall) else None
@@ -53,12 +53,12 @@ def find_start(timing: Timing, reference: date) -> datetime | None:
 
 
 def as_time(reference: date) -> datetime:
-    """Return a local time as it is, and a day as its midnight."""
+    """Convert a date to a datetime at midnight. A datetime is returned unchanged."""
     return reference if isinstance(reference, datetime) else datetime.combine(reference, datetime.min.time())
 
 
 def ended_before(timing: Timing, split: datetime) -> Timing:
-    """Return a series without the periods from the local time ``split`` on."""
+    """Truncate a recurring event so that its last occurrence begins before the local time ``split``."""
     extra = [each for each in timing.extra if timing.wall(each.start) < split]
     start = timing.wall(timing.start)
     if split <= start:
@@ -74,7 +74,7 @@ def ended_before(timing: Timing, split: datetime) -> Timing:
 
 
 def moved_from(timing: Timing, split: datetime, changed: Timing) -> Timing:
-    """Return the periods of a series from ``split`` on, moved as ``changed`` moves the first. Raises InputError."""
+    """Return the occurrences of a series from ``split`` on, shifted to begin with ``changed``. Raises InputError."""
     zone = timing.start.tzinfo
     start, stop = changed.start.astimezone(zone), changed.stop.astimezone(zone)
     shift = timing.wall(start) - split
@@ -114,7 +114,7 @@ def _moved_rule(timing: Timing, split: datetime, shift: timedelta, days: int) ->
 
 
 def _with_one_end(timing: Timing) -> dict[str, str]:
-    """Return the parts of the rule with either COUNT or UNTIL; the UNTIL of an all-day series becomes a day."""
+    """Return the RRULE's parts with at most one of COUNT and UNTIL. For an all-day series, UNTIL becomes a date."""
     parts = _raw_parts(timing.rule)
     if timing.is_all_day and parts.get("UNTIL", "").endswith("Z"):
         parts["UNTIL"] = f"{_last_day(datetime.fromisoformat(parts['UNTIL'])):%Y%m%d}"
@@ -127,7 +127,7 @@ def _with_one_end(timing: Timing) -> dict[str, str]:
 
 
 def _last_day(until: datetime) -> date:
-    """Return the last day of an all-day series. Outlook writes its first second, and Google its last."""
+    """Convert the UNTIL of an all-day series to a date. Outlook writes the day's first second, and Google its last."""
     is_end_of_day = (until.minute + 1) % 15 == 0
     if is_end_of_day:
         return day_beginning_at(until.astimezone(UTC) + timedelta(minutes=1)) - timedelta(days=1)
@@ -135,7 +135,7 @@ def _last_day(until: datetime) -> date:
 
 
 def _raw_parts(rule: str) -> dict[str, str]:
-    """Return the parts of a rule that the library has parsed, and that is not yet validated."""
+    """Split an RRULE into a dict of its parts, without validating them."""
     return {name: value for name, _, value in (part.partition("=") for part in rule.upper().split(";"))}
 
 

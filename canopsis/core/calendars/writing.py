@@ -1,4 +1,4 @@
-"""Writes the events of an iCalendar file, and the file around them."""
+"""Serialises iCalendar events and files."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from datetime import UTC, datetime
 from icalendar import Event
 
 OURS = "@canopsis"
-"""What ends the UID of an exported event."""
+"""The suffix of the UID of every event that Canopsis exports."""
 
 NO_END = datetime(2199, 12, 31, tzinfo=UTC)
-"""The end of a period that has none: an event without an end would last no time."""
+"""The DTEND exported for an open-ended period. An event without DTEND would have zero length."""
 
 
 def file_of(product: str, name: str, components: Iterable[str]) -> str:
-    """Return a calendar of zones and events. ``product`` and ``name`` are written as they are: no user's text."""
+    """Wrap components in a VCALENDAR. ``product`` and ``name`` are not escaped, so they must not be free user input."""
     head = f"BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Canopsis//{product}//EN\r\nX-WR-CALNAME:{name}\r\n"
     return "".join([head, *components, "END:VCALENDAR\r\n"])
 
 
 def event_of(properties: Mapping[str, object]) -> str:
-    """Return the text of an event with those of these properties that are not empty."""
+    """Serialise a VEVENT with these properties, omitting empty ones."""
     event = Event()
     for name, value in properties.items():
         if value:

@@ -1,7 +1,7 @@
-"""Finds the IANA zone that a calendar file means, by its name or by its definition (VTIMEZONE).
+"""Maps the time zones of an iCalendar file to IANA zones, by name or by VTIMEZONE definition.
 
-A stored rule needs a zone with a name. So a zone that only the file defines is replaced by a known zone whose clocks
-change at the same moments.
+A stored rule needs a named zone. So a zone that only the file defines is replaced by a known zone with the same offsets
+and daylight saving changes.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ _YEARS_COMPARED = 10
 _STEPS_PER_COMPARISON = 2
 
 _PREFERRED = ("UTC", "Europe/Paris", "Europe/London", "Europe/Athens", "America/New_York", "America/Chicago")
-"""Many zones have the same clocks. Of those, users should see a familiar one."""
+"""Many zones have identical rules. These are tried first, so that users see a familiar name."""
 
 _Sample = tuple[datetime, timedelta]
-"""A moment, and the offset from UTC that a definition has then."""
+"""A point in time, and the UTC offset that a VTIMEZONE defines for it."""
 
 
 @dataclass(slots=True)
@@ -42,7 +42,6 @@ class Observance:
     lines: list[Line] = field(default_factory=list)
 
     def values(self, name: str) -> list[str]:
-        """Return the values of a property."""
         return [line.value for line in self.lines if line.name == name]
 
     def offset(self, name: str) -> timedelta:
@@ -53,7 +52,7 @@ class Observance:
         return timedelta(hours=int(found[2]), minutes=int(found[3])) * (-1 if found[1] == "-" else 1)
 
     def onsets(self, years: range) -> Iterator[datetime]:
-        """Yield its first and its listed onsets, and those of its rule in ``years``. Raises ValueError, InputError."""
+        """Yield when this offset takes effect: DTSTART, RDATEs, RRULE in ``years``. Raises ValueError, InputError."""
         spend(len(self.lines))
         first = _local_time("".join(self.values("DTSTART")))
         walls = [first, *(_local_time(each) for line in self.values("RDATE") for each in line.split(","))]
@@ -66,7 +65,7 @@ class Observance:
 
 
 def zone_named(name: str) -> ZoneInfo | None:
-    """Return the zone of an IANA or a Windows name in any letter case, also behind a vendor's prefix."""
+    """Look up a zone by its IANA or Windows name, ignoring case and vendor prefixes. Return None if it is unknown."""
     parts = name.strip().lower().split("/")
     for start in range(min(len(parts), _MAX_PREFIXES)):
         if key := _zone_keys().get("/".join(parts[start:])):
@@ -75,9 +74,9 @@ def zone_named(name: str) -> ZoneInfo | None:
 
 
 def zone_like(name: str, definition: list[Observance], year: int, fallback: ZoneInfo) -> ZoneInfo:
-    """Return a known zone that has the clocks of a definition in ``year``; ``fallback`` is tried first.
+    """Find an IANA zone that behaves like a VTIMEZONE definition in ``year``, trying ``fallback`` first.
 
-    If there is none, ``fallback`` is accepted as long as it has the same offsets. Raises InputError.
+    If none does, ``fallback`` is accepted as long as it has the same UTC offsets. Raises InputError.
     """
     try:
         samples = _samples(definition, range(year, year + _YEARS_COMPARED))
@@ -97,7 +96,7 @@ def zone_like(name: str, definition: list[Observance], year: int, fallback: Zone
 
 
 def _samples(definition: list[Observance], years: range) -> list[_Sample]:
-    """Return the offsets of a definition in each winter and summer, and on both sides of each clock change."""
+    """Sample a VTIMEZONE's UTC offset in each winter and summer, and before and after each clock change."""
     with_year_before = range(years.start - 1, years.stop)
     changes = sorted(
         (onset, each.offset("TZOFFSETTO")) for each in definition for onset in each.onsets(with_year_before)
@@ -122,7 +121,7 @@ def _local_time(text: str) -> datetime:
 
 @cache
 def _zone_keys() -> dict[str, str]:
-    """Return the IANA name for each IANA or Windows name in lower case."""
+    """Map each lower-case IANA or Windows zone name to its IANA name."""
     known = available_timezones()
     windows = {name.lower(): key for name, key in WINDOWS_TO_OLSON.items() if key in known}
     return {key.lower(): key for key in known} | windows
@@ -130,7 +129,7 @@ def _zone_keys() -> dict[str, str]:
 
 @cache
 def _common_zones() -> list[ZoneInfo]:
-    """Return a zone for each set of clocks in use. Windows has one name for each."""
+    """Return candidate zones that cover all time zone rules in use. The Windows zone list has one for each."""
     fixed = [f"Etc/GMT{hours:+}" for hours in range(-14, 13)]
     keys = dict.fromkeys((*_PREFERRED, *fixed, *WINDOWS_TO_OLSON.values()))
     return [zone for zone in map(zone_named, keys) if zone is not None]

@@ -1,1 +1,1 @@
-"""What is worked out from maintenance windows: their periods, calendar files, and availability."""
+"""Calculations on maintenance windows: their periods, iCalendar import and export, and availability."""

@@ -1,7 +1,7 @@
-"""Availability: how long an entity was in each state, without its maintenance.
+"""Computes availability: how long an entity was in each state, excluding maintenance.
 
-While an entity has an alarm, the alarm's steps tell its state and its maintenance. Without an alarm it is OK, and only
-the windows can tell whether it was in maintenance.
+While an entity has an alarm, its state and maintenance come from the alarm's steps. Without an alarm, it counts as OK,
+and its maintenance comes from the maintenance windows.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
 
 
 class History(NamedTuple):
-    """One alarm: ``resolved`` is None while it is open; ``steps`` are oldest first."""
+    """The history of one alarm. ``resolved`` is None while it is open, and ``steps`` are sorted oldest first."""
 
     created: float
     resolved: float | None
@@ -29,7 +29,7 @@ class History(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Times:
-    """The seconds of a time range: in each state, by its number, and in maintenance."""
+    """The seconds that an entity spent in each state (indexed by state number) and in maintenance."""
 
     states: tuple[float, ...]
     maintenance: float
@@ -40,41 +40,42 @@ class Times:
         return [each / total if total else 0.0 for each in self.states]
 
     def availability(self, down: Collection[int]) -> float | None:
-        """Return the share of the states that are not ``down``; None if there is no time outside maintenance."""
+        """Return the fraction of non-maintenance time spent outside the ``down`` states; None if there was none."""
         total = sum(self.states)
         return sum(each for state, each in enumerate(self.states) if state not in down) / total if total else None
 
 
-class _Turn(NamedTuple):
-    """From ``t`` on, one of the things that decide how time counts has this ``value``."""
+class _Transition(NamedTuple):
+    """A change on an entity's timeline: an alarm opens or closes, its state changes, or maintenance starts or ends."""
 
     t: float
-    what: str
+    variable: str
     value: int
 
 
 def measure(span: Period, alarms: Iterable[History], windows: Iterable[Period]) -> Times:
-    """Return the times of an entity in ``span``, from its alarms, oldest first, and the periods that cover it."""
-    turns = [turn for alarm in alarms for turn in _of_alarm(alarm)]
-    turns += [turn for each in windows for turn in (_Turn(each.start, "windows", 1), _Turn(each.stop, "windows", -1))]
+    """Sum an entity's time per state within ``span``, given its alarms (oldest first) and maintenance periods."""
+    transitions = [transition for alarm in alarms for transition in _alarm_transitions(alarm)]
+    for period in windows:
+        transitions += [_Transition(period.start, "windows", 1), _Transition(period.stop, "windows", -1)]
     seconds = [0.0] * (len(STATES) + 1)
-    standing = {"open": 0, "state": 0, "marked": 0, "windows": 0}
+    current = {"open": 0, "state": 0, "marked": 0, "windows": 0}
     before = span.start
-    for t, what, value in [*sorted(turns, key=lambda each: each.t), _Turn(inf, "windows", 0)]:
+    for t, variable, value in [*sorted(transitions, key=lambda each: each.t), _Transition(inf, "windows", 0)]:
         until = max(before, min(t, span.stop))
-        is_planned = standing["marked"] if standing["open"] else standing["windows"]
-        seconds[-1 if is_planned else standing["state"]] += until - before
-        standing[what] = standing[what] + value if what == "windows" else value
+        in_maintenance = current["marked"] if current["open"] else current["windows"]
+        seconds[-1 if in_maintenance else current["state"]] += until - before
+        current[variable] = current[variable] + value if variable == "windows" else value
         before = until
     return Times(tuple(seconds[:-1]), seconds[-1])
 
 
-def _of_alarm(alarm: History) -> Iterator[_Turn]:
+def _alarm_transitions(alarm: History) -> Iterator[_Transition]:
     end = inf if alarm.resolved is None else alarm.resolved
-    yield _Turn(alarm.created, "open", 1)
+    yield _Transition(alarm.created, "open", 1)
     for step in alarm.steps:
         if step.type in STATE_STEPS:
-            yield _Turn(min(step.t, end), "state", step.value)
+            yield _Transition(min(step.t, end), "state", step.value)
         elif step.type in (ENTER, LEAVE):
-            yield _Turn(min(step.t, end), "marked", step.type == ENTER)
-    yield from (_Turn(end, what, 0) for what in ("open", "state", "marked"))
+            yield _Transition(min(step.t, end), "marked", step.type == ENTER)
+    yield from (_Transition(end, variable, 0) for variable in ("open", "state", "marked"))

@@ -23,17 +23,17 @@ from canopsis.core.schedules.zones import latest, local, zone_of
 
 OWN = "X-CANOPSIS-WINDOW"
 OWN_FIELDS = ("hosts", "entities", "pattern", "type", "priority", "requested_by", "timezone")
-"""What iCalendar has no property for: ``OWN`` holds these as JSON."""
+"""The window fields that iCalendar has no property for. They are exported as JSON in X-CANOPSIS-WINDOW."""
 
-_MOST_SKIPPED = 5000
-_MOST_NAMED = 10
+_MAX_EXDATES = 5000
+_MAX_LOCATIONS = 10
 _ZONE_YEARS = 30
 _STEPS_PER_ZONE_YEAR = 500
 _STEPS_PER_EXDATE = 20
 
 
 def calendar_of(windows: Sequence[Window], now: float) -> str:
-    """Return the calendar of stored windows."""
+    """Return the text of an iCalendar file with these maintenance windows."""
     recurring = [each for each in windows if each.get("rrule") and each.get("timezone", "UTC") != "UTC"]
     first = min((each["start"].year for each in recurring), default=0)
     last = datetime.fromtimestamp(now, UTC).year + _ZONE_YEARS
@@ -48,7 +48,7 @@ def _zone(name: str, first_year: int, last_year: int) -> str:
     zone = Timezone.from_tzinfo(zone_of(name), name, date(first_year, 1, 1), date(last_year, 1, 1))
     parts: list[Any] = zone.subcomponents
     for part in parts:
-        # The library dates a jump forward by the new time; RFC 5545 wants the time before it.
+        # The library dates the start of daylight saving time in the new offset, but RFC 5545 requires the old one.
         jump = max(timedelta(), part["TZOFFSETTO"].td - part["TZOFFSETFROM"].td)
         for start in (part["DTSTART"], *(part["RDATE"].dts if "RDATE" in part else ())):
             start.dt -= jump
@@ -57,12 +57,12 @@ def _zone(name: str, first_year: int, last_year: int) -> str:
 
 
 def times_of(window: Window) -> dict[str, object]:
-    """Return the properties that say when a stored window applies."""
-    return _recurring(window) if window.get("rrule") else _once(window)
+    """Return the iCalendar properties for a window's times: DTSTART, DTEND and, if it recurs, RRULE and EXDATE."""
+    return _recurring_times(window) if window.get("rrule") else _one_off_times(window)
 
 
 def _texts_of(window: Window) -> dict[str, object]:
-    places = [*window.get("hosts", ())[:_MOST_NAMED], *window.get("entities", ())[:_MOST_NAMED]]
+    locations = [*window.get("hosts", ())[:_MAX_LOCATIONS], *window.get("entities", ())[:_MAX_LOCATIONS]]
     own = {"type": USUAL_TYPE} | {name: window[name] for name in OWN_FIELDS if name in window}
     return {
         "UID": window["id"] + OURS,
@@ -70,26 +70,26 @@ def _texts_of(window: Window) -> dict[str, object]:
         "SEQUENCE": window["rev"] - 1,
         "SUMMARY": window.get("reason") or window["id"],
         "DESCRIPTION": window.get("description"),
-        "LOCATION": ", ".join(places),
+        "LOCATION": ", ".join(locations),
         "STATUS": "CONFIRMED" if window.get("enabled", True) else "CANCELLED",
         OWN: vText(msgspec.json.encode(own).decode(), params={"VALUE": "TEXT"}),
     }
 
 
-def _once(window: Window) -> dict[str, object]:
-    """In UTC: a local time may occur twice."""
+def _one_off_times(window: Window) -> dict[str, object]:
+    """Return DTSTART and DTEND of a one-off window. They are in UTC, because a local time can be ambiguous."""
     start = window["start"].astimezone(UTC).replace(microsecond=0)
     stop = (window.get("stop") or NO_END).astimezone(UTC)
     return {"DTSTART": start, "DTEND": max(stop, start + timedelta(seconds=1))}
 
 
-def _recurring(window: Window) -> dict[str, object]:
+def _recurring_times(window: Window) -> dict[str, object]:
     zone, recurrence = zone_of(window.get("timezone", "UTC")), recurrence_of(window)
     start, stop = (local(window[name].timestamp(), zone) for name in ("start", "stop"))
-    # Calendars count DTSTART as a period, even on a day that the rule does not name.
+    # Calendars count DTSTART as an occurrence even if the rule does not match it, so use the first match.
     first = next(recurrence.since(start), start)
     length = stop - start if stop > start else window["stop"] - window["start"]
-    skipped = sorted(set(islice(_skipped(window, recurrence, zone), _MOST_SKIPPED)))
+    skipped = sorted(set(islice(_skipped(window, recurrence, zone), _MAX_EXDATES)))
     spend(_STEPS_PER_EXDATE * len(skipped))
     return {
         "DTSTART": first.replace(tzinfo=zone),
@@ -100,7 +100,7 @@ def _recurring(window: Window) -> dict[str, object]:
 
 
 def _rule(text: str, recurrence: Recurrence, zone: ZoneInfo) -> str:
-    """Return a rule as RFC 5545 wants it: UNTIL is in UTC."""
+    """Normalise a recurrence rule for export. RFC 5545 requires UNTIL to be in UTC."""
     rule = ";".join(filter(None, text.replace(" ", "").upper().removeprefix("RRULE:").split(";")))
     until = recurrence.last() if "UNTIL" in rule else None
     if until is None:
@@ -109,7 +109,7 @@ def _rule(text: str, recurrence: Recurrence, zone: ZoneInfo) -> str:
 
 
 def _skipped(window: Window, recurrence: Recurrence, zone: ZoneInfo) -> Iterator[datetime]:
-    """Yield the local start of each period that an exception leaves out: a calendar cannot skip whole days."""
+    """Yield the local start of each occurrence that the window's exceptions skip. EXDATE cannot hold date ranges."""
     for exception in window.get("exceptions", ()):
         first, last = skipped_starts(exception, "exceptions", zone)
         yield from [first] if first == last else takewhile(last.__ge__, recurrence.since(first))

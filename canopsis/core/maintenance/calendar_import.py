@@ -1,4 +1,4 @@
-"""Turns the events of an iCalendar file into maintenance windows: one for each entry."""
+"""Converts the events of an iCalendar file into maintenance windows."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from canopsis.core.schedules.zones import local, zone_of
 from canopsis.errors import InputError
 
 PART = r"^(ics-[0-9a-f]{12})-[0-9]{8}T[0-9]{6}Z$"
-"""The id of a part of a foreign series; its group is the id of the series."""
+"""Matches the id of a window split off from an imported recurring event. The group captures the id of the series."""
 
-_TIMES = ("start", "stop", "rrule", "timezone", "exceptions")
-_TEXTS = ("reason", "description")
-_COVERS = ("hosts", "entities", "pattern")
+_TIME_FIELDS = ("start", "stop", "rrule", "timezone", "exceptions")
+_TEXT_FIELDS = ("reason", "description")
+_COVERAGE_FIELDS = ("hosts", "entities", "pattern")
 
 
 def entries_of(content: str, timezone: str) -> dict[str, Entry]:
-    """Return the entries of a file, by window id; ``timezone`` is for times without one. Raises InputError."""
+    """Parse an iCalendar file into entries by window id. ``timezone`` is the default zone. Raises InputError."""
     return entries.read(content, timezone, Reading(_id_of, _texts, (OWN,), OWN))
 
 
@@ -53,21 +53,22 @@ def _texts(window_id: str, event: Component) -> dict[str, Any]:
 def window_of(
     entry: Entry, stored: Window | None, covers: Mapping[str, Any], *, keep_times: bool = False
 ) -> dict[str, Any] | None:
-    """Return the window that an entry makes of the ``stored`` one; None if it only cancels what is not there.
+    """Merge a calendar entry into the stored maintenance window. Return None if it only cancels an unknown window.
 
-    What the event says that it covers wins over ``covers``, and that over what is stored. With ``keep_times``,
-    the stored window keeps its times, and stays on or off.
+    The hosts, entities and pattern come from the event if it has any, else from ``covers``, else from the stored
+    window. With ``keep_times``, the stored times and the ``enabled`` flag stay as they are.
     """
     fields = {name: value for name, value in entry.fields.items() if not (keep_times and name == "enabled")}
     if "start" not in fields and stored is None:
         return None
     window = dict(stored or {})
     if "start" in fields:
-        own = {name: fields[name] for name in _COVERS if name in fields} or covers
-        is_same = stored is not None and (keep_times or _has_times(stored, fields))
-        dropped = (*(_COVERS if own else ()), *(() if is_same else _TIMES))
-        window = {name: value for name, value in window.items() if name not in dropped} | dict(own)
-        kept = (*(_TIMES if is_same else ()), *(name for name in _TEXTS if _has_text(window, fields, name)))
+        coverage = {name: fields[name] for name in _COVERAGE_FIELDS if name in fields} or covers
+        times_stay = stored is not None and (keep_times or _has_same_times(stored, fields))
+        dropped = (*(_COVERAGE_FIELDS if coverage else ()), *(() if times_stay else _TIME_FIELDS))
+        window = {name: value for name, value in window.items() if name not in dropped} | dict(coverage)
+        unchanged_texts = [name for name in _TEXT_FIELDS if _has_same_text(window, fields, name)]
+        kept = (*(_TIME_FIELDS if times_stay else ()), *unchanged_texts)
         fields = {name: value for name, value in fields.items() if name not in kept}
     window |= fields
     if entry.skips and window.get("rrule") and not keep_times:
@@ -88,19 +89,24 @@ def _as_day(skip: str) -> str:
     return day_beginning_at(datetime.fromisoformat(skip)).isoformat()
 
 
-def _has_text(window: Window, fields: Mapping[str, Any], name: str) -> bool:
-    """Tell whether a text differs only in blanks and line ends, which a calendar does not keep."""
+def _has_same_text(window: Window, fields: Mapping[str, Any], name: str) -> bool:
+    """Return whether the stored and the imported text are equal apart from whitespace, which calendars alter."""
     return bool(window.get(name, "").split() == fields[name].split())
 
 
-def _has_times(stored: Window, fields: Mapping[str, Any]) -> bool:
-    """Tell whether these are the times that the export writes: it spells out exceptions and cuts to seconds."""
+def _has_same_times(stored: Window, fields: Mapping[str, Any]) -> bool:
+    """Return whether the imported times equal the stored ones, or what an export would have made of them.
+
+    An export expands exceptions and truncates times to seconds.
+    """
     zone = zone_of(stored.get("timezone", "UTC"))
-    walls = {name: local(stored[name].timestamp(), zone).isoformat() for name in ("start", "stop") if "rrule" in stored}
-    as_stored = {"timezone": "UTC", "exceptions": [], **stored, **walls}
+    local_times = {
+        name: local(stored[name].timestamp(), zone).isoformat() for name in ("start", "stop") if "rrule" in stored
+    }
+    as_stored = {"timezone": "UTC", "exceptions": [], **stored, **local_times}
     given = {"timezone": "UTC", "exceptions": [], **fields}
-    # Most windows are written as they are stored, and writing an event takes long.
-    if all(as_stored.get(name) == given.get(name) for name in _TIMES):
+    # Compare directly first: most windows are exported unchanged, and serialising an event is slow.
+    if all(as_stored.get(name) == given.get(name) for name in _TIME_FIELDS):
         return True
     own = {"exceptions": [], **times_in(event_of(times_of(stored))), "timezone": zone.key}
-    return all(own.get(name) == given.get(name) for name in _TIMES)
+    return all(own.get(name) == given.get(name) for name in _TIME_FIELDS)

@@ -1,8 +1,4 @@
-"""Compares the events of a calendar with what earlier imports saw.
-
-An older version of an event must not replace a newer one. And an event that has not changed must not undo what an
-operator did to its window, such as ending it early.
-"""
+"""Compares the events of a calendar with the records of earlier imports."""
 
 from __future__ import annotations
 
@@ -19,11 +15,10 @@ from canopsis.core.maintenance.periods import TIMES, Window
 
 
 class ImportRecord(NamedTuple):
-    """The last import of one event.
+    """What was recorded when a calendar event was last imported as a maintenance window.
 
     Attributes:
-        version: The version of the event.
-        digest: A hash of everything that the event said about its times.
+        digest: A hash of the event's times.
         has_window: False if no window was stored, because the event was cancelled or in the past.
     """
 
@@ -33,13 +28,13 @@ class ImportRecord(NamedTuple):
 
 
 def digest_of(entry: Entry) -> str:
-    """Return a hash that changes when the periods of an event do."""
+    """Return a hash of a calendar event's times, to detect whether it was rescheduled."""
     times = [entry.fields.get(name) for name in TIMES]
     return blake2b(msgspec.json.encode([times, entry.skips, entry.parts]), digest_size=16).hexdigest()
 
 
 def outdated_ids(entries: Mapping[str, Entry], records: Mapping[str, ImportRecord]) -> set[str]:
-    """Return the ids of the entries of which a newer version has been imported."""
+    """Return the ids of the calendar entries for which a newer version has already been imported."""
 
     def is_older(entry: Entry, entry_id: str) -> bool:
         # The export numbers its events by the window's revision, which starts again if the window is recreated.
@@ -53,7 +48,7 @@ def outdated_ids(entries: Mapping[str, Entry], records: Mapping[str, ImportRecor
 
 
 def is_unchanged(entry: Entry, record: ImportRecord | None, stored: Window | None) -> bool:
-    """Return whether an event has the same times as when its window was imported; ``stored`` includes ``updated``."""
+    """Return whether a calendar event's times are unchanged since its last import. ``stored`` must have ``updated``."""
     if stored is None or "unusable" in stored or not entry.fields:
         return False
     if record is not None:

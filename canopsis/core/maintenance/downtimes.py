@@ -1,4 +1,4 @@
-"""What a ``downtime`` event does to its maintenance window. Applying one twice changes nothing."""
+"""Converts ``downtime`` events from monitoring tools into maintenance windows. The conversion is idempotent."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from canopsis.core.rules.timing.maintenance_window import MOST_REASON, Maintenan
 
 
 def window_id(event: Downtime) -> str:
-    """Return the id of the window. It depends on the entity, so no sender can reach the window of another."""
+    """Return the window id for a downtime. It hashes the source and entity, so senders cannot edit others' windows."""
     names = f"{connector_id(event.connector, event.connector_name)}\0{event.entity_id}\0{event.downtime_id}"
     return f"downtime-{blake2b(names.encode(), digest_size=12).hexdigest()}"
 
 
 def applied(event: Downtime, old: MaintenanceWindow | None, now: float) -> MaintenanceWindow | None:
-    """Return the window after the event; None where there is none and the event makes none."""
+    """Create, update or cancel a maintenance window for a downtime event. Return None if there is nothing to cancel."""
     at = _date(now)
     current = old if old is not None and old.enabled and (old.stop is None or old.stop > at) else None
-    usual = current.start if current is not None and current.start else _date(event.timestamp)
-    start, stop = usual if event.start is None else _date(event.start), _date(event.end or 0.0)
+    default_start = current.start if current is not None and current.start else _date(event.timestamp)
+    start, stop = default_start if event.start is None else _date(event.start), _date(event.end or 0.0)
     if stop <= start:
         return old if current is None else _cancelled(current, at)
     flexible = "" if event.fixed else ", flexible: covered from start to end"
@@ -49,5 +49,5 @@ def _cancelled(window: MaintenanceWindow, at: datetime) -> MaintenanceWindow:
 
 
 def _date(seconds: float) -> datetime:
-    """Whole seconds: the database would round more, and a repeat would look like a change."""
+    """Truncate to seconds. Otherwise the database would round the time, and a repeated event would look changed."""
     return datetime.fromtimestamp(int(seconds), UTC)

@@ -1,4 +1,4 @@
-"""The periods of stored maintenance windows. A window is given as its document: most callers need only its times."""
+"""Computes when maintenance windows are active. It works on raw documents, because most callers need only times."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from canopsis.core.schedules.zones import earliest, local, zone_of
 Window = Mapping[str, Any]
 
 TIMES = ("start", "stop", "rrule", "timezone", "exceptions", "enabled")
-"""The fields of a window that say when it applies."""
+"""The fields that determine when a maintenance window is active."""
 
-_REMEMBERED = 20_000
+_SCHEDULE_CACHE_SIZE = 20_000
 _STEPS_PER_ENDED_PERIOD = 500
 _NEVER = Schedule(None, datetime.fromtimestamp(0, UTC))
 
-_recurring = lru_cache(_REMEMBERED)(Schedule)
-"""Checking a recurrence rule costs far more than asking it."""
+_cached_schedule = lru_cache(_SCHEDULE_CACHE_SIZE)(Schedule)
+"""A cache of schedules, because validating a recurrence rule costs far more than querying it."""
 
 
 class Span(msgspec.Struct, frozen=True):
@@ -38,43 +38,48 @@ class Span(msgspec.Struct, frozen=True):
 
 
 def span_of(period: Period) -> Span:
-    """Return a period as JSON can hold it."""
+    """Convert a period for JSON output, which cannot represent infinite times."""
     return Span(max(period.start, 0.0), period.stop if isfinite(period.stop) else None)
 
 
 def schedule_of(window: Window) -> Schedule:
-    """Return when a window applies: never, if it is turned off."""
+    """Return the schedule of a maintenance window. A disabled window is never active."""
     if not window.get("enabled", True):
         return _NEVER
     start, stop = window.get("start"), window.get("stop")
     if not window.get("rrule"):
         return Schedule(start, stop)
-    return _recurring(start, stop, window["rrule"], window.get("timezone", "UTC"), tuple(window.get("exceptions", ())))
+    return _cached_schedule(
+        start, stop, window["rrule"], window.get("timezone", "UTC"), tuple(window.get("exceptions", ()))
+    )
 
 
 def between(windows: Iterable[Window], since: float, until: float) -> Iterator[tuple[Period, Window]]:
-    """Yield the periods that overlap a time range, each with its window, the earliest first."""
-    alike: dict[Schedule, list[Window]] = {}
+    """Yield each maintenance period that overlaps a time range, with its window, in order of start."""
+    by_schedule: dict[Schedule, list[Window]] = {}
     for window in windows:
-        alike.setdefault(schedule_of(window), []).append(window)
-    found = merge(*(_of(schedule, own, since) for schedule, own in alike.items()), key=lambda each: each[0].start)
+        by_schedule.setdefault(schedule_of(window), []).append(window)
+    found = merge(
+        *(_periods_of(schedule, group, since) for schedule, group in by_schedule.items()),
+        key=lambda each: each[0].start,
+    )
     return takewhile(lambda each: each[0].start < until, found)
 
 
-def _of(schedule: Schedule, windows: list[Window], since: float) -> Iterator[tuple[Period, Window]]:
+def _periods_of(schedule: Schedule, windows: list[Window], since: float) -> Iterator[tuple[Period, Window]]:
     return ((period, window) for period in schedule.periods(since) for window in windows)
 
 
 def recurrence_of(window: Window) -> Recurrence:
-    """Return the local starts of a recurring window, with those that its exceptions skip."""
+    """Return the recurrence of a repeating window, without applying its exceptions."""
     zone = zone_of(window.get("timezone", "UTC"))
     return Recurrence(window["rrule"], local(window["start"].timestamp(), zone), zone)
 
 
 def ended(window: Window, now: float) -> list[dict[str, Any]]:
-    """Return what replaces a window to end its running period at ``now``; nothing if none is running.
+    """Return the documents to save in order to end a maintenance window now, or an empty list if it is not active.
 
-    A recurring window skips that period. A second window, which does not recur, then keeps the part that has run.
+    A recurring window gets an exception for the current period, and a new one-off window records the elapsed part.
     """
     running = []
     for period in takewhile(lambda each: each.start <= now, schedule_of(window).periods(now)):
@@ -94,7 +99,7 @@ def ended(window: Window, now: float) -> list[dict[str, Any]]:
 
 
 def _local_start(window: Window, period: Period) -> datetime:
-    """Return the start that the rule names: the clocks may have jumped over it."""
+    """Return a period's nominal local start, which differs from the real one if a clock change skipped it."""
     zone = zone_of(window.get("timezone", "UTC"))
     starts = recurrence_of(window).since(local(period.start, zone) - timedelta(days=1))
     return next(each for each in starts if earliest(each, zone) >= period.start)

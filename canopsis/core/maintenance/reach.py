@@ -1,7 +1,7 @@
-"""Which maintenance windows lie in a scope.
+"""Checks whether a maintenance window stays within the entities that a user may access (the user's scope).
 
-Only lists can be held against a scope: what a condition matches changes with the entities. ``store/maintenance`` asks
-the database the same question.
+Only host and entity lists can be checked, because what a pattern matches changes over time. ``store/maintenance``
+implements the same check as a database query.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from canopsis.core.entities.scope import Scope
 
 
 def beyond(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
-    """Yield the field and the value of each part of a window that may cover something outside ``scope``."""
+    """Yield the field and value of each host, entity or pattern of a window that may reach outside ``scope``."""
     if window.get("pattern"):
         yield "pattern", window["pattern"]
     yield from (("hosts", each) for each in window.get("hosts", ()) if not scope.holds(id_of(each)))
@@ -22,5 +22,4 @@ def beyond(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, objec
 
 
 def lies_in(scope: Scope, window: Mapping[str, Any]) -> bool:
-    """Tell whether a window can cover nothing outside ``scope``."""
     return next(beyond(scope, window), None) is None

@@ -1,1 +1,1 @@
-"""Patterns and searches, and how to match them fast."""
+"""The pattern and search languages, and the indexes that make matching fast."""

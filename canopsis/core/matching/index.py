@@ -11,41 +11,41 @@ from canopsis.core.matching.pattern import Matcher, Reader
 from canopsis.core.matching.preconditions import Clause, Key, Pattern
 from canopsis.core.matching.regex import Regex, united
 
-Places = tuple[int, ...]
-Values = dict[tuple[bool, object], Places]
+Positions = tuple[int, ...]
+Values = dict[tuple[bool, object], Positions]
 
 _LEAF = 16
-"""Regular expressions that are looked for together and not parted further."""
+"""The maximum number of regular expressions in a leaf of the search tree."""
 
-_BRANCHES = 8
+_BRANCHING_FACTOR = 8
 
 
 class Index:
-    """Finds the places, in their order, of the patterns that a subject may match; a pattern not found cannot match."""
+    """Narrows many patterns down to the candidates that may match an event. It never omits a pattern that matches."""
 
     def __init__(self, given: Sequence[Pattern]) -> None:
         known = list(given)
-        crowd = preconditions.crowds(known)
+        key_counts = preconditions.crowds(known)
         keyed: dict[Key, list[int]] = defaultdict(list)
-        searched: dict[str, list[tuple[Regex, int]]] = defaultdict(list)
-        rest: list[int] = []
-        for place, pattern in enumerate(known):
-            keys = preconditions.keys_of(pattern, crowd)
+        by_regex: dict[str, list[tuple[Regex, int]]] = defaultdict(list)
+        unindexed: list[int] = []
+        for position, pattern in enumerate(known):
+            keys = preconditions.keys_of(pattern, key_counts)
             regex = preconditions.regex_of(pattern) if keys is None else None
             for key in keys or ():
-                keyed[key].append(place)
+                keyed[key].append(position)
             if regex is not None:
-                searched[regex[0]].append((regex[1], place))
+                by_regex[regex[0]].append((regex[1], position))
             elif keys is None:
-                rest.append(place)
-        self._fields = _fields(keyed)
-        self._searches = [(patterns.reader(field), _Search(found)) for field, found in searched.items()]
-        self._shared, self._always = _shared(known, rest)
+                unindexed.append(position)
+        self._field_tables = _field_tables(keyed)
+        self._searches = [(patterns.reader(field), _RegexTree(found)) for field, found in by_regex.items()]
+        self._shared, self._always = _shared(known, unindexed)
 
     def places(self, subject: object) -> list[int]:
-        """Return the places of the patterns that ``subject`` may match, in their order."""
+        """Return the sorted positions of the patterns that ``subject`` may match."""
         found: set[int] = set(self._always)
-        for read, texts, values in self._fields:
+        for read, texts, values in self._field_tables:
             value = read(subject)
             if type(value) is str:
                 found.update(texts.get(value, ()))
@@ -59,8 +59,8 @@ class Index:
         return sorted(found) if found else []
 
 
-def _fields(keyed: dict[Key, list[int]]) -> list[tuple[Reader, dict[str, Places], Values]]:
-    """Return for each field what reads it, and the places by value: of texts apart, for most are."""
+def _field_tables(keyed: dict[Key, list[int]]) -> list[tuple[Reader, dict[str, Positions], Values]]:
+    """Build each field's reader and its tables from value to pattern positions. Strings get their own table."""
     fields: dict[str, Values] = defaultdict(dict)
     for (field, is_bool, value), places in keyed.items():
         fields[field][is_bool, value] = tuple(places)
@@ -80,43 +80,46 @@ def _look_up(value: object, values: Values, found: set[int]) -> None:
             found.update(values.get((type(item) is bool, item), ()))
 
 
-def _search(value: object, search: _Search, found: set[int]) -> None:
+def _search(value: object, search: _RegexTree, found: set[int]) -> None:
     for item in value if isinstance(value, list) else (value,):
         if type(item) is str:
-            search.look(item, found)
+            search.collect(item, found)
 
 
-class _Search:
-    """Regular expressions over one text: one search for all of them, and narrower ones where it finds something."""
+class _RegexTree:
+    """A tree of combined regular expressions. A node's children are searched only if the node's union matches."""
 
-    __slots__ = ("_parts", "_places", "_together")
+    __slots__ = ("_children", "_positions", "_union")
 
     def __init__(self, items: Sequence[tuple[Regex, int]]) -> None:
-        self._together = united([regex for regex, _ in items])
-        self._places: Places = ()
-        self._parts: list[_Search] = []
+        self._union = united([regex for regex, _ in items])
+        self._positions: Positions = ()
+        self._children: list[_RegexTree] = []
         if len(items) <= _LEAF:
-            self._places = tuple(place for _, place in items)
+            self._positions = tuple(position for _, position in items)
         else:
-            size = -(-len(items) // _BRANCHES)
-            self._parts = [_Search(items[start : start + size]) for start in range(0, len(items), size)]
+            size = -(-len(items) // _BRANCHING_FACTOR)
+            self._children = [_RegexTree(items[start : start + size]) for start in range(0, len(items), size)]
 
-    def look(self, text: str, found: set[int]) -> None:
-        """Add to ``found`` the places of the expressions that may be found in ``text``."""
-        if self._together is None or self._together.found_in(text):
-            found.update(self._places)
-            for part in self._parts:
-                part.look(text, found)
+    def collect(self, text: str, found: set[int]) -> None:
+        """Add the positions of the expressions that may match ``text`` to ``found``."""
+        if self._union is None or self._union.found_in(text):
+            found.update(self._positions)
+            for part in self._children:
+                part.collect(text, found)
 
 
-def _shared(known: Sequence[Pattern], rest: Sequence[int]) -> tuple[list[tuple[Matcher, Places]], Places]:
-    """Return, for the patterns at ``rest``, the conditions to test, each once, and the places of those without."""
-    parts = {place: preconditions.clauses(known[place]) for place in rest}
+def _shared(known: Sequence[Pattern], unindexed: Sequence[int]) -> tuple[list[tuple[Matcher, Positions]], Positions]:
+    """Group the unindexed patterns by their most common condition, so that each such condition is tested once.
+
+    Return the groups, and the positions of the patterns that have no conditions.
+    """
+    parts = {position: preconditions.clauses(known[position]) for position in unindexed}
     count = Counter(clause.text for clauses in parts.values() for clause in clauses)
     groups: dict[bytes, tuple[Clause, list[int]]] = {}
-    for place, clauses in parts.items():
+    for position, clauses in parts.items():
         if clauses:
             chosen = max(clauses, key=lambda clause: count[clause.text])
-            groups.setdefault(chosen.text, (chosen, []))[1].append(place)
+            groups.setdefault(chosen.text, (chosen, []))[1].append(position)
     shared = [(patterns.compile(clause.pattern), tuple(places)) for clause, places in groups.values()]
-    return shared, tuple(place for place, clauses in parts.items() if not clauses)
+    return shared, tuple(position for position, clauses in parts.items() if not clauses)

@@ -1,9 +1,9 @@
-"""The pattern language of rules and searches: ``{field: value}`` and operators, in MongoDB's syntax.
+"""The pattern language of rules and searches: ``{field: value}`` and operators, in MongoDB's query syntax.
 
-``{"component": "srv1", "state": {"$gte": 2}, "$or": [{"output": {"$regex": "disk"}}, …]}``. Works
-on events and on documents; ``a.b`` reads inside; what an event type does not know is looked for in
-``extra``. A list matches when one of its values does. A field that is not there is ``null``.
-``$like`` (``par-*``) and ``$word`` are additions (``wildcards.py``); searches and saved views are made of them.
+Example: ``{"component": "srv1", "state": {"$gte": 2}, "$or": [{"output": {"$regex": "disk"}}, …]}``.
+Patterns match events and dicts. ``a.b`` reads a nested field, and unknown fields are looked up in ``extra``. A list
+matches if any of its items does. A missing field equals ``null``.
+``$like`` (``par-*``) and ``$word`` are Canopsis extensions for searches and saved views; see ``wildcards.py``.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from canopsis.core.matching import regex, wildcards
 from canopsis.errors import InvalidPattern
 
 Matcher = Callable[[Any], bool]
-"""Takes an event or a document."""
+"""A compiled pattern. It returns whether an event or a document matches."""
 
 Reader = Callable[[object], object]
-"""Takes an event or a document and returns a field of it, or ``ABSENT``."""
+"""Returns one field of an event or a document, or ``ABSENT``."""
 
 _Test = Callable[[object], bool]
 
@@ -32,12 +32,12 @@ ABSENT: object = msgspec.UNSET
 
 
 def compile(pattern: object) -> Matcher:
-    """Return a function that tells whether an event or a document matches. Raises InvalidPattern."""
+    """Compile a pattern into a function that tests an event or a document. Raises InvalidPattern."""
     return _pattern(pattern, "pattern", 1)
 
 
 def fields_in(pattern: Mapping[str, Any]) -> set[str]:
-    """Return the fields that a valid pattern names, each up to its first dot."""
+    """Return the top-level fields that a valid pattern refers to: ``infos`` for ``infos.site``."""
     found: set[str] = set()
     for key, value in pattern.items():
         if key[0] != "$":
@@ -79,23 +79,23 @@ def _all_of(tests: Sequence[_Test]) -> _Test:
     if len(tests) == 1:
         return tests[0]
 
-    def tested(subject: object) -> bool:
+    def combined_test(subject: object) -> bool:
         for test in tests:  # noqa: SIM110 - a generator takes twice as long
             if not test(subject):
                 return False
         return True
 
-    return tested
+    return combined_test
 
 
 def _any_of(tests: Sequence[_Test]) -> _Test:
-    def tested(subject: object) -> bool:
+    def combined_test(subject: object) -> bool:
         for test in tests:  # noqa: SIM110 - as above
             if test(subject):
                 return True
         return False
 
-    return tested
+    return combined_test
 
 
 def _none_of(tests: Sequence[_Test]) -> _Test:
@@ -110,32 +110,32 @@ _COMBINE: dict[str, Callable[[Sequence[_Test]], _Test]] = {"$and": _all_of, "$or
 
 
 def reader(path: str) -> Reader:
-    """Return what reads the field ``path`` of a subject; ``ABSENT`` where there is none.
+    """Return a function that reads a field from an event or a document, or returns ``ABSENT``.
 
-    A dot leads into an object, unless it is part of a key: ``labels.app.kubernetes.io/name``.
+    A dot selects a nested field, but may also be part of a key, as in ``labels.app.kubernetes.io/name``.
     """
     first, *rest = path.split(".")
     if not rest:
-        return _top(first)
+        return _top_level_reader(first)
     steps = [(name, ".".join(rest[index:])) for index, name in enumerate(rest)]
 
-    read_whole, read_first = _top(path), _top(first)
+    read_dotted_key, read_first = _top_level_reader(path), _top_level_reader(first)
 
     def read(subject: object) -> object:
-        if (found := read_whole(subject)) is not ABSENT or (value := read_first(subject)) is ABSENT:
+        if (found := read_dotted_key(subject)) is not ABSENT or (value := read_first(subject)) is ABSENT:
             return found
-        for name, whole in steps:
-            found = _inside(value, whole)
+        for name, remaining_path in steps:
+            found = _nested_field(value, remaining_path)
             if found is not ABSENT:
                 return found
-            value = _inside(value, name)
+            value = _nested_field(value, name)
         return ABSENT
 
     return read
 
 
-def _top(name: str) -> Reader:
-    """Return what reads the field ``name``: each event is asked for it, so what a type has is looked up once."""
+def _top_level_reader(name: str) -> Reader:
+    """Return a reader for a top-level field. It runs for every event, so it caches the accessor for each type."""
     readers: dict[type, Reader] = {}
 
     def read(subject: object) -> object:
@@ -161,7 +161,7 @@ def _reader_of(kind: type, name: str) -> Reader:
 
 
 def _field(subject: object, name: str) -> object:
-    # The test for a Mapping alone takes longer than all the rest.
+    # Check for dict first: isinstance(subject, Mapping) is slower than the rest of this function.
     if type(subject) is dict or (not isinstance(subject, msgspec.Struct) and isinstance(subject, Mapping)):
         found, extra = subject.get(name, ABSENT), subject.get("extra")
     elif isinstance(subject, msgspec.Struct):
@@ -174,18 +174,18 @@ def _field(subject: object, name: str) -> object:
     return found
 
 
-def _inside(value: object, name: str) -> object:
-    """Return the field ``name`` of ``value``, or of each thing in it when it is a list."""
+def _nested_field(value: object, name: str) -> object:
+    """Return a field of ``value``. If ``value`` is a list, collect that field from each item."""
     if type(value) is dict and name in value:
         return value[name]
     if isinstance(value, list):
-        found = [inner for inner in (_inside(item, name) for item in value) if inner is not ABSENT]
+        found = [inner for inner in (_nested_field(item, name) for item in value) if inner is not ABSENT]
         return found or ABSENT
     return _field(value, name)
 
 
 def _condition(value: object, path: str, depth: int) -> _Test:
-    """Return the test of one field: a plain value, or an object of operators."""
+    """Compile the condition on one field, which is a plain value or an object of operators."""
     if type(value) is not dict:
         return _equals(value, path)
     if depth > MAX_DEPTH:
@@ -198,14 +198,14 @@ def _condition(value: object, path: str, depth: int) -> _Test:
     return _all_of(tests)
 
 
-def _operator(key: str, operand: object, whole: Mapping[str, object], path: str, depth: int) -> _Test:
+def _operator(key: str, operand: object, condition: Mapping[str, object], path: str, depth: int) -> _Test:
     here = f"{path}.{key}"
     if key == "$not":
         if type(operand) is not dict:
             raise InvalidPattern(here, operand, "an object of operators")
         return _negated(_condition(operand, here, depth + 1))
     if key == "$regex":
-        return _regex(operand, whole.get("$options", ""), here)
+        return _regex(operand, condition.get("$options", ""), here)
     return _OPERATORS[key](operand, here)
 
 
@@ -215,8 +215,8 @@ def _scalar(value: object, path: str) -> object:
     raise InvalidPattern(path, value, "a text, a number, true, false or null")
 
 
-def _same(found: object, value: object) -> bool:
-    """Tell whether two values are equal; true is not 1, and null is also what is not there."""
+def _values_equal(found: object, value: object) -> bool:
+    """Compare two values as patterns do: true does not equal 1, and null equals a missing field."""
     if value is None:
         return found is None or found is ABSENT
     return bool(found == value) and (type(found) is bool) == (type(value) is bool)
@@ -226,18 +226,18 @@ def _equals(operand: object, path: str) -> _Test:
     value = _scalar(operand, path)
     if type(value) is str:
         return lambda found: found == value or (isinstance(found, list) and value in found)
-    return _each(lambda found: _same(found, value))
+    return _for_any_item(lambda found: _values_equal(found, value))
 
 
-def _each(test: _Test) -> _Test:
-    """Return a test that a list passes when one of its values does."""
+def _for_any_item(test: _Test) -> _Test:
+    """Wrap a test so that it also accepts a list in which any item passes."""
 
-    def tested(found: object) -> bool:
+    def combined_test(found: object) -> bool:
         if isinstance(found, list):
             return any(test(item) for item in found)
         return test(found)
 
-    return tested
+    return combined_test
 
 
 def _one_of(operand: object, path: str) -> _Test:
@@ -245,8 +245,10 @@ def _one_of(operand: object, path: str) -> _Test:
         raise InvalidPattern(path, operand, "a list of values")
     values = [_scalar(item, f"{path}[{index}]") for index, item in enumerate(operand)]
     plain = {value for value in values if type(value) is not bool}
-    return _each(
-        lambda found: found in plain if type(found) in (str, int) else any(_same(found, value) for value in values)
+    return _for_any_item(
+        lambda found: (
+            found in plain if type(found) in (str, int) else any(_values_equal(found, value) for value in values)
+        )
     )
 
 
@@ -264,42 +266,42 @@ def _exists(operand: object, path: str) -> _Test:
     return lambda found: (found is not ABSENT and found is not None) == operand
 
 
-def _compared(compare: Callable[[Any, Any], bool]) -> Callable[[object, str], _Test]:
-    """Return an operator that compares numbers with numbers and texts with texts, nothing else."""
+def _comparison(compare: Callable[[Any, Any], bool]) -> Callable[[object, str], _Test]:
+    """Build an ordering operator such as ``$gt``. It compares only numbers with numbers and strings with strings."""
 
     def operator(operand: object, path: str) -> _Test:
         value = _scalar(operand, path)
         if value is None or type(value) is bool:
             raise InvalidPattern(path, value, "a number or a text")
         kinds = (str,) if type(value) is str else (int, float)
-        return _each(lambda found: type(found) in kinds and compare(found, value))
+        return _for_any_item(lambda found: type(found) in kinds and compare(found, value))
 
     return operator
 
 
 def _regex(operand: object, options: object, path: str) -> _Test:
     found_in = regex.compile(operand, path, options).found_in
-    return _each(lambda found: type(found) is str and found_in(found))
+    return _for_any_item(lambda found: type(found) is str and found_in(found))
 
 
 def _like(operand: object, path: str) -> _Test:
     found_in = regex.compile_own(wildcards.like(operand, path)).found_in
-    return _each(lambda found: type(found) is str and found_in(found))
+    return _for_any_item(lambda found: type(found) is str and found_in(found))
 
 
 def _word(operand: object, path: str) -> _Test:
     found_in = regex.compile_own(wildcards.word(operand, path)).found_in
     word = str(operand).strip("*")
-    # In ASCII ``in`` finds the same, and much faster: a search reads every event of the log.
+    # For ASCII text, ``in`` gives the same result much faster. A search may read every event in the log.
     is_plain, lower = word.isascii() and "*" not in word, word.lower()
-    return _each(
+    return _for_any_item(
         lambda found: (
             type(found) is str and (lower in found.lower() if is_plain and found.isascii() else found_in(found))
         )
     )
 
 
-def _all_there(operand: object, path: str) -> _Test:
+def _contains_all(operand: object, path: str) -> _Test:
     if type(operand) is not list or not operand:
         raise InvalidPattern(path, operand, "a list of at least one value")
     return _all_of([_equals(item, f"{path}[{index}]") for index, item in enumerate(operand)])
@@ -310,13 +312,13 @@ _OPERATORS: dict[str, Callable[[object, str], _Test]] = {
     "$ne": _differs,
     "$in": _one_of,
     "$nin": _not_one_of,
-    "$all": _all_there,
+    "$all": _contains_all,
     "$like": _like,
     "$word": _word,
     "$exists": _exists,
-    "$gt": _compared(lambda found, value: found > value),
-    "$gte": _compared(lambda found, value: found >= value),
-    "$lt": _compared(lambda found, value: found < value),
-    "$lte": _compared(lambda found, value: found <= value),
+    "$gt": _comparison(lambda found, value: found > value),
+    "$gte": _comparison(lambda found, value: found >= value),
+    "$lt": _comparison(lambda found, value: found < value),
+    "$lte": _comparison(lambda found, value: found <= value),
 }
 _ALLOWED = _OPERATORS.keys() | {"$regex", "$options", "$not"}

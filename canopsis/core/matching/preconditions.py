@@ -1,6 +1,6 @@
-"""Extracts the conditions that every match of a pattern meets; the index finds rules by them.
+"""Extracts necessary conditions from patterns, so that the index can skip the patterns that cannot match.
 
-A *key* is ``(field, is it a boolean, value)``: as in patterns, true is not 1.
+A *key* is a required field value: ``(field, is_boolean, value)``. The flag keeps true distinct from 1.
 """
 
 from __future__ import annotations
@@ -18,56 +18,59 @@ from canopsis.core.matching.regex import compile as compile_regex
 
 Key = tuple[str, bool, object]
 Pattern = Mapping[str, Any]
-"""A pattern that ``pattern.compile`` takes."""
+"""A pattern that ``pattern.compile`` accepts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Clause:
-    """A part of a pattern that each match fulfils. ``text`` is the same for equal ones."""
+    """One top-level condition of a pattern. ``text`` is its JSON, used to detect equal conditions."""
 
     pattern: Pattern
     text: bytes
 
 
 def crowds(patterns: list[Pattern]) -> Counter[Key]:
-    """Return how many of ``patterns`` name each key."""
-    return Counter(key for pattern in patterns for key in {key for keys in _alternatives(pattern) for key in keys})
+    """Count, for each index key (a field and a value), how many of the patterns use it."""
+    return Counter(key for pattern in patterns for key in {key for keys in _key_sets(pattern) for key in keys})
 
 
-def keys_of(pattern: Pattern, crowd: Counter[Key]) -> frozenset[Key] | None:
-    """Return keys of which each match has one, the set that fewest share; None where no value is demanded."""
-    found = list(_alternatives(pattern, crowd))
-    return min(found, key=lambda keys: _weight(keys, crowd)) if found else None
+def keys_of(pattern: Pattern, key_counts: Counter[Key]) -> frozenset[Key] | None:
+    """Choose the keys to index a pattern under, preferring rare ones. Every match has at least one of these keys.
+
+    Return None if the pattern requires no exact value.
+    """
+    found = list(_key_sets(pattern, key_counts))
+    return min(found, key=lambda keys: _weight(keys, key_counts)) if found else None
 
 
-def _weight(keys: frozenset[Key], crowd: Counter[Key]) -> tuple[int, int]:
-    return max((crowd[key] for key in keys), default=0), len(keys)
+def _weight(keys: frozenset[Key], key_counts: Counter[Key]) -> tuple[int, int]:
+    return max((key_counts[key] for key in keys), default=0), len(keys)
 
 
-def _alternatives(pattern: Pattern, crowd: Counter[Key] | None = None) -> Iterator[frozenset[Key]]:
-    """Yield sets of keys; a match has one of each set."""
+def _key_sets(pattern: Pattern, key_counts: Counter[Key] | None = None) -> Iterator[frozenset[Key]]:
+    """Yield the sets of keys that a pattern could be indexed under. Every match has a key from each set."""
     for field, value in pattern.items():
         if field == "$and":
             for part in value:
-                yield from _alternatives(part, crowd)
+                yield from _key_sets(part, key_counts)
         elif field == "$or":
-            yield from _united([list(_alternatives(part, crowd)) for part in value], crowd)
+            yield from _keys_of_or([list(_key_sets(part, key_counts)) for part in value], key_counts)
         elif field[0] != "$":
-            yield from _of_condition(field, value)
+            yield from _keys_of_condition(field, value)
 
 
-def _united(parts: list[list[frozenset[Key]]], crowd: Counter[Key] | None) -> Iterator[frozenset[Key]]:
-    """Yield keys of which a match of any of ``parts`` has one: where there is a choice, those that fewest share."""
+def _keys_of_or(parts: list[list[frozenset[Key]]], key_counts: Counter[Key] | None) -> Iterator[frozenset[Key]]:
+    """Yield the index keys of an ``$or``: the union of the rarest key set of each branch."""
     if not all(parts):
         return
-    if crowd is None:
-        # To be counted: whatever one of them might be found by.
+    if key_counts is None:
+        # While keys are being counted, include every key that a branch could be indexed under.
         yield frozenset(key for part in parts for keys in part for key in keys)
         return
-    yield frozenset().union(*(min(part, key=lambda keys: _weight(keys, crowd)) for part in parts))
+    yield frozenset().union(*(min(part, key=lambda keys: _weight(keys, key_counts)) for part in parts))
 
 
-def _of_condition(field: str, condition: object) -> Iterator[frozenset[Key]]:
+def _keys_of_condition(field: str, condition: object) -> Iterator[frozenset[Key]]:
     if type(condition) is not dict:
         if condition is not None:
             yield frozenset((_key(field, condition),))
@@ -86,7 +89,7 @@ def _key(field: str, value: object) -> Key:
 
 
 def regex_of(pattern: Pattern) -> tuple[str, Regex] | None:
-    """Return a field and the regular expression that each match has in it; None where none is demanded."""
+    """Return a field and a regular expression that it must match for the pattern to match, or None."""
     for field, value in _fields(pattern):
         for regex in _regexes(field, value) if type(value) is dict else ():
             if can_be_united(regex):
@@ -112,6 +115,6 @@ def _fields(pattern: Pattern) -> Iterator[tuple[str, object]]:
 
 
 def clauses(pattern: Pattern) -> list[Clause]:
-    """Return the parts that each match fulfils, one a field or operator of the pattern."""
+    """Split a pattern into its top-level conditions, one for each field or operator."""
     parts: list[Pattern] = [{field: value} for field, value in pattern.items()]
     return [Clause(part, msgspec.json.encode(part)) for part in parts]

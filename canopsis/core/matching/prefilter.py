@@ -1,4 +1,4 @@
-"""Splits patterns by what they ask of an entity, so that most are ruled out once for an entity, not for each event."""
+"""Rules out most patterns once per entity, so that they need not be tested against each of its events."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ from canopsis.core.matching.preconditions import Pattern
 
 
 class Prefilter:
-    """``lasting`` are the fields that all events of an entity have in common.
+    """Splits patterns into those with conditions on ``lasting`` fields, which are constant per entity, and the rest.
 
-    An event matches no pattern if neither ``concerns_entity`` nor ``concerns_event`` is true of it. ``other_fields``
-    are those that the second one looks at.
+    An event cannot match any pattern if both ``concerns_entity`` and ``concerns_event`` return False. ``other_fields``
+    holds the fields that ``concerns_event`` reads.
     """
 
     def __init__(self, given: Sequence[Pattern], lasting: Set[str]) -> None:
         parts = [
             {name: each[name] for name in each if patterns.fields_in({name: each[name]}) <= lasting} for each in given
         ]
-        bound = [each for each in parts if each]
-        free = [each for each, part in zip(given, parts, strict=True) if not part]
-        self._matchers = [patterns.compile(each) for each in bound]
-        self._bound, self._free = Index(bound), Index(free)
-        self.other_fields: frozenset[str] = frozenset().union(*map(patterns.fields_in, free))
+        entity_patterns = [each for each in parts if each]
+        event_patterns = [each for each, part in zip(given, parts, strict=True) if not part]
+        self._matchers = [patterns.compile(each) for each in entity_patterns]
+        self._entity_index, self._event_index = Index(entity_patterns), Index(event_patterns)
+        self.other_fields: frozenset[str] = frozenset().union(*map(patterns.fields_in, event_patterns))
 
     def concerns_entity(self, subject: object) -> bool:
-        """Tell whether a pattern that asks for lasting fields may match an event of this entity."""
-        return any(self._matchers[place](subject) for place in self._bound.places(subject))
+        """Return whether the entity satisfies the per-entity conditions of any pattern that has some."""
+        return any(self._matchers[place](subject) for place in self._entity_index.places(subject))
 
     def concerns_event(self, event: object) -> bool:
-        """Tell whether one of the other patterns may match."""
-        return bool(self._free.places(event))
+        """Return whether the event may match a pattern that has no per-entity conditions."""
+        return bool(self._event_index.places(event))

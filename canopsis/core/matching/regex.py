@@ -10,17 +10,16 @@ import re2
 from canopsis.errors import InvalidPattern
 
 MAX_REGEX = 1000
-"""Characters of a regular expression."""
 
 FLAGS = "ims"
 
 _ALLOWED = f"a regular expression (RE2) of at most {MAX_REGEX} characters"
 _QUOTE = "\\Q"
-"""Quotes what follows, to the end when there is no ``\\E``: nothing may stand behind such an expression."""
+"""Starts literal text in RE2. If left open, it would swallow any expression that is appended."""
 
 
 _Compiled: TypeAlias = Any
-"""What re2 makes; it has no types."""
+"""An object of the re2 library, which has no type annotations."""
 
 
 def _options() -> _Compiled:
@@ -33,7 +32,7 @@ _OPTIONS = _options()
 
 
 class Regex:
-    """A compiled regular expression; ``text`` has its flags in it, ``names`` are its groups'."""
+    """A compiled RE2 expression. ``text`` is its source with inline flags, and ``names`` lists its named groups."""
 
     __slots__ = ("_search", "names", "text")
 
@@ -43,19 +42,19 @@ class Regex:
         self._search = compiled.search
 
     def found_in(self, value: str) -> bool:
-        """Tell whether the expression is found anywhere in ``value``."""
+        """Return whether the expression matches anywhere in ``value``."""
         return self._search(value) is not None
 
     def groups(self, value: str) -> dict[str, str] | None:
-        """Return the named groups of the first place where it is found; those that took no part are not there."""
+        """Return the named groups of the first match, omitting unmatched groups. Return None if there is no match."""
         found = self._search(value)
         return None if found is None else {name: text for name, text in found.groupdict().items() if text is not None}
 
 
 def compile(text: object, path: str, options: object = "") -> Regex:
-    """Return the regular expression ``text`` with ``options``, letters of ``i``, ``m`` and ``s``.
+    """Compile a user's regular expression. ``options`` may contain the flags ``i``, ``m`` and ``s``.
 
-    Raises InvalidPattern, which names ``path``.
+    Raises InvalidPattern for the field ``path``.
     """
     if type(text) is not str or len(text) > MAX_REGEX:
         raise InvalidPattern(path, text, _ALLOWED)
@@ -70,17 +69,17 @@ def compile(text: object, path: str, options: object = "") -> Regex:
 
 
 def compile_own(text: str) -> Regex:
-    """Return a regular expression that we wrote ourselves, however long it is."""
+    """Compile a regular expression that Canopsis generated. The length limit for user input does not apply."""
     return Regex(text, re2.compile(text, _OPTIONS))
 
 
 def can_be_united(regex: Regex) -> bool:
-    """Tell whether the expression may be one of a union."""
+    """Return whether the expression can safely be joined to others with ``|``."""
     return _QUOTE not in regex.text
 
 
 def united(regexes: Sequence[Regex]) -> Regex | None:
-    """Return an expression that is found where one of ``regexes`` is; None when together they are too large."""
+    """Combine expressions into one that matches if any of them does. Return None if it is too large for RE2."""
     text = "|".join(f"(?:{regex.text})" for regex in regexes)
     try:
         return Regex(text, re2.compile(text, _OPTIONS))

@@ -1,6 +1,6 @@
-"""The search language of lists: ``state:critical component:web1 disk`` in place of several parameters.
+"""Translates a search such as ``state:critical component:web1 disk`` into query parameters and patterns.
 
-The field of the console reads the same (``web/ui/query.js``).
+The console's search box parses the same syntax in ``web/ui/query.js``.
 """
 
 from __future__ import annotations
@@ -17,47 +17,47 @@ from canopsis.core.parameters import Parameter, declared_name
 from canopsis.core.schedules.durations import has_unit
 
 REST = "search"
-"""The parameter for words that have no name."""
+"""The query parameter that receives the free-text words of a search."""
 
 NOT = "not"
-"""The parameter for what is left out."""
+"""The query parameter that receives negated search terms."""
 
-OTHER_NAMES: Mapping[str, str] = subject.ALIASES | {
+PARAMETER_ALIASES: Mapping[str, str] = subject.ALIASES | {
     "severity": "state",
     "since": "from",
     "until": "to",
 }
-"""What other tools call a parameter."""
+"""Aliases for query parameters, as other monitoring tools name them."""
 
-# These terms were plain words, and found tags, before they became filters. ``host:`` is left out: a tag would keep the
-# database from using the index of components, which a search through the whole history needs.
+# Before these terms became filters, they were plain words that matched tags, so they still do. ``host:`` does not: also
+# matching tags would stop MongoDB from using the component index, which history searches need.
 _TAG_PREFIXES = ("team", "owner", "parent", "assignee", "service", "severity")
 
 _NAME = r'\w+(?:\.(?:"[^"]*"|[^\s:"]+))?'
-# Two of them are no exclusion: ``--config`` is a word.
+# One leading hyphen negates a term. Two do not: ``--config`` is an ordinary word.
 _TOKEN = re.compile(rf'((?:-(?!-)|(?:not|NOT)\s+)?)((?:({_NAME}):)?(?:"([^"]*)"?|(\S+)))')
 _ARGUMENT = re.compile(r"(-?)(?:(\w+\.)([^:]+):|(\w+:))?(.*)", re.DOTALL)
-_WHOLE = re.compile("0|-?[1-9][0-9]{0,17}")
+_INTEGER = re.compile("0|-?[1-9][0-9]{0,17}")
 _NUMBERS: Mapping[str, Mapping[str, str]] = {
     "state": {word: str(number) for number, word in enumerate(STATES)},
     "status": {word: str(number) for number, word in NAMES.items()},
 }
 _FLAGS = {"yes": "true", "no": "false"}
-_TRUTHS = {"yes": True, "true": True, "no": False, "false": False}
+_BOOLEANS = {"yes": True, "true": True, "no": False, "false": False}
 
 
 def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]:
-    """Yield the parameters that ``text`` stands for; ``names`` are those that it may name."""
+    """Parse a search into pairs of query parameter and value. ``names`` holds the parameters that it may use."""
     rest = []
     for found in _TOKEN.finditer(text):
         excludes, term, given, quoted, plain = found.groups()
-        name = given if given in names else OTHER_NAMES.get(given, (given or "").replace('"', ""))
+        name = given if given in names else PARAMETER_ALIASES.get(given, (given or "").replace('"', ""))
         declared = declared_name(name, names)
         if excludes and NOT in names:
             yield NOT, term
         elif declared and not excludes:
             words = (plain if quoted is None else quoted).split(",")
-            yield name, ",".join(_value(name, names[declared], each) for each in words)
+            yield name, ",".join(_parameter_value(name, names[declared], each) for each in words)
         else:
             rest.append(found[0].replace('"', ""))
     if any(rest):
@@ -80,53 +80,53 @@ def split_tag_terms(text: str) -> tuple[str, dict[str, list[str]]]:
     return " ".join(rest), by_name
 
 
-def _value(name: str, parameter: Parameter, word: str) -> str:
+def _parameter_value(name: str, parameter: Parameter, word: str) -> str:
     if name in ("from", "to") and has_unit(word):
         return f"-{word}"
-    meant = _FLAGS if parameter.schema.get("type") == "boolean" else _NUMBERS.get(name, {})
-    return meant.get(word, word)
+    synonyms = _FLAGS if parameter.schema.get("type") == "boolean" else _NUMBERS.get(name, {})
+    return synonyms.get(word, word)
 
 
 def like(**names: str | None) -> dict[str, Any]:
-    """Return the pattern of the ``names`` that are not None; ``*`` is any text. Raises InputError naming the field."""
+    """Build a pattern from field values in which ``*`` is a wildcard. None values are skipped. Raises InputError."""
     return {field: _like(field, name) for field, name in names.items() if name is not None}
 
 
 def _like(field: str, name: str) -> object:
     if "*" not in name:
         return name
-    wildcards.like(name, field)  # Refuse it here, under the name that the user typed.
+    wildcards.like(name, field)  # Validate now, so that the error names the user's field.
     return {"$like": name}
 
 
 def named(names: Mapping[str, str | None], *, literal: bool) -> dict[str, Any]:
-    """Return the pattern of ``like``; with ``literal``, a ``*`` is an ordinary character. Raises InputError."""
+    """Build a pattern from field values, skipping None. ``*`` is a wildcard unless ``literal``. Raises InputError."""
     return {field: name for field, name in names.items() if name is not None} if literal else like(**names)
 
 
 def any_of(field: str, names: Iterable[str]) -> dict[str, Any]:
-    """Return the pattern that finds one of ``names`` in ``field``; ``*`` is any text. Raises InputError."""
+    """Build a pattern that matches if ``field`` has one of ``names``, with ``*`` as a wildcard. Raises InputError."""
     return _either([{field: _like(field, each)} for each in names])
 
 
 def of_infos(asked: Iterable[tuple[str, str]], stored: Callable[[str], str] = str) -> list[dict[str, Any]]:
-    """Return a pattern for each info that is ``asked`` for by name and value: it has one of the values.
+    """Build one pattern per entity info from name and value pairs. Several values for one name are alternatives.
 
-    ``stored`` returns the key under which documents have an info. Raises InputError.
+    ``stored`` converts an info's name to its key in stored documents. Raises InputError.
     """
     choices: dict[str, list[dict[str, Any]]] = {}
     for name, value in asked:
-        choices.setdefault(name, []).append({f"{INFOS}.{stored(name)}": _info(f"{INFOS}.{name}", value)})
+        choices.setdefault(name, []).append({f"{INFOS}.{stored(name)}": _info_condition(f"{INFOS}.{name}", value)})
     return [_either(each) for each in choices.values()]
 
 
-def _info(field: str, value: str) -> object:
-    """Return what finds an info: a search is text, so ``3`` also means the number, and ``yes`` also true."""
+def _info_condition(field: str, value: str) -> object:
+    """Build the condition for one entity info. A search is text, so ``3`` also matches 3, and ``yes`` matches true."""
     if value == "*":
         return {"$exists": True}
-    if value in _TRUTHS:
-        return {"$in": [value, _TRUTHS[value]]}
-    return {"$in": [value, int(value)]} if _WHOLE.fullmatch(value) else _like(field, value)
+    if value in _BOOLEANS:
+        return {"$in": [value, _BOOLEANS[value]]}
+    return {"$in": [value, int(value)]} if _INTEGER.fullmatch(value) else _like(field, value)
 
 
 def _either(patterns: list[dict[str, Any]]) -> dict[str, Any]:
@@ -134,7 +134,7 @@ def _either(patterns: list[dict[str, Any]]) -> dict[str, Any]:
 
 
 def all_words(text: str, fields: Collection[str], *, literal: bool = False) -> dict[str, Any]:
-    """Return the pattern that finds each word of ``text`` in one of ``fields``; for ``literal``, see ``named``."""
+    """Build a pattern that requires each word of ``text`` in one of ``fields``. ``literal`` disables wildcards."""
     if literal:
         tests = [{"$regex": re.escape(word), "$options": "i"} for word in text.split()]
     else:
@@ -144,7 +144,7 @@ def all_words(text: str, fields: Collection[str], *, literal: bool = False) -> d
 
 
 def write(words: Collection[str]) -> str:
-    """Return words of a command line as one text: a word with a blank is what had quotes there."""
+    """Join command-line arguments into one search, restoring the quotes around values that contain spaces."""
     return " ".join(each if '"' in each else _ARGUMENT.sub(_with_quotes, each, count=1) for each in words)
 
 

@@ -1,4 +1,4 @@
-"""The wildcard ``*`` of rules, scopes, views and searches, as regular expressions that RE2 and MongoDB read alike."""
+"""Translates the wildcard ``*`` into regular expressions that behave the same in RE2 and MongoDB."""
 
 from __future__ import annotations
 
@@ -9,66 +9,66 @@ from os.path import commonprefix
 
 from canopsis.errors import InvalidPattern
 
-MOST_STARS = 3
-"""In one name or word: MongoDB backtracks, so each one multiplies the time."""
+MAX_STARS = 3
+"""The maximum number of wildcards in one name or word. MongoDB backtracks, so each one multiplies the search time."""
 
 MAX_LENGTH = 1024
 
-_AT_ONCE = 4000
-"""Bytes of the names of one expression: escaped and compiled, it must fit into the 32 KB that MongoDB allows."""
+_MAX_BYTES_PER_EXPRESSION = 4000
+"""How many bytes of names go into one regular expression. Once compiled, it must fit MongoDB's limit of 32 KB."""
 
-_USABLE = re.compile(rf"[^\0\ud800-\udfff]{{1,{MAX_LENGTH}}}")
+_VALID_TEXT = re.compile(rf"[^\0\ud800-\udfff]{{1,{MAX_LENGTH}}}")
 
 
-def expression(text: str, star: str, most: int = 0) -> str:
-    """Return ``text`` escaped, with ``star`` in place of each ``*``, or of the first ``most``."""
-    return star.join(map(re.escape, re.split(r"\*+", text, maxsplit=most)))
+def expression(text: str, star: str, max_stars: int = 0) -> str:
+    """Escape ``text`` for a regular expression, replacing each ``*`` with ``star``, up to an optional limit."""
+    return star.join(map(re.escape, re.split(r"\*+", text, maxsplit=max_stars)))
 
 
 def like(text: object, field: str) -> str:
-    """Return the expression of ``$like``: the whole value, where ``*`` is any text. Raises InvalidPattern."""
-    name = _text(text, field)
-    if name.count("*") > MOST_STARS:
-        raise InvalidPattern(field, name, f"a name with at most {MOST_STARS} *; each matches any text")
+    """Return the regular expression for ``$like``: a full match, with ``*`` for any text. Raises InvalidPattern."""
+    name = _validate_text(text, field)
+    if name.count("*") > MAX_STARS:
+        raise InvalidPattern(field, name, f"a name with at most {MAX_STARS} *; each matches any text")
     return f"^{expression(name, '(?s:.*)')}$"
 
 
 def word(text: object, field: str) -> str:
-    """Return the expression of ``$word``: anywhere, in any case, where ``*`` is any text without a space.
+    """Return the regular expression for ``$word``: a case-insensitive substring match. Raises InvalidPattern.
 
-    Raises InvalidPattern.
+    ``*`` matches any text without whitespace.
     """
-    return "(?i)" + expression(_text(text, field).strip("*"), r"\S*", MOST_STARS)
+    return "(?i)" + expression(_validate_text(text, field).strip("*"), r"\S*", MAX_STARS)
 
 
 def one_of(names: Iterable[str]) -> Iterator[str]:
-    """Yield expressions that together find exactly ``names``, however many, without trying them one by one."""
+    """Yield regular expressions that together match the given names. Shared prefixes are merged for speed."""
     part: list[str] = []
     size = 0
     for name in sorted(names):
         part.append(name)
         size += len(name.encode()) + 1
-        if size > _AT_ONCE:
-            yield _tree(part)
+        if size > _MAX_BYTES_PER_EXPRESSION:
+            yield _trie_expression(part)
             part, size = [], 0
     if part:
-        yield _tree(part)
+        yield _trie_expression(part)
 
 
-def _tree(names: Sequence[str]) -> str:
-    """Return the expression of sorted names, in which what they begin with alike stands once."""
-    shared = commonprefix(names)  # noqa: RUF071 - these are no paths
+def _trie_expression(names: Sequence[str]) -> str:
+    """Build a regular expression from sorted names as a trie, so that each common prefix appears once."""
+    shared = commonprefix(names)  # noqa: RUF071 - these are not paths
     if len(names) == 1:
         return re.escape(shared)
     rests = groupby((each[len(shared) :] for each in names), lambda rest: rest[:1])
-    return f"{re.escape(shared)}(?:{'|'.join(_tree(list(alike)) for _, alike in rests)})"
+    return f"{re.escape(shared)}(?:{'|'.join(_trie_expression(list(group)) for _, group in rests)})"
 
 
-def _text(text: object, field: str) -> str:
-    if type(text) is not str or not _USABLE.fullmatch(text):
+def _validate_text(text: object, field: str) -> str:
+    if type(text) is not str or not _VALID_TEXT.fullmatch(text):
         raise InvalidPattern(field, text, f"a text of 1 to {MAX_LENGTH} characters, without NUL")
     return text
 
 
 OPERATORS = {"$like": like, "$word": word}
-"""The operators of patterns that MongoDB lacks, and their regular expressions."""
+"""The pattern operators that MongoDB lacks, each with the function that translates it to a regular expression."""

@@ -1,4 +1,4 @@
-"""The notification pipeline: which alarms reach which people, when, and in which words.
+"""The notification pipeline, which decides who is notified of an alarm, when, and with what text.
 
 A change of an alarm passes through these modules, in this order:
 
@@ -7,8 +7,9 @@ A change of an alarm passes through these modules, in this order:
 3. ``state_machine`` decides for each rule and alarm whether to wait, hold, notify or close.
 4. ``escalation`` pages whoever is responsible now, and moves on when they do not respond.
 5. ``fallback`` pages the site's fallback recipients, or marks the alarm, when nobody was reached.
-6. ``updates`` tells the people who know of an alarm what happened to it.
-7. ``rendering`` words each message when it leaves the outbox.
+6. ``updates`` reports later changes to the people who were notified.
+7. ``rendering`` builds the text of each message when it leaves the outbox.
 
-``docs/how-it-works.md`` states the guarantee, and ``tests/paging_simulator`` checks it.
+A *notice* is the stored state of one rule for one alarm. A *follower* is an alarm grouped under another, its *cause*.
+``docs/how-it-works.md`` states the delivery guarantee, and ``tests/paging_simulator`` checks it.
 """

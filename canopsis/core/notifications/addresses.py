@@ -1,4 +1,4 @@
-"""Addresses: the words in ``to`` that name a receiver, a mailbox, a contact or whoever is on call."""
+"""Parses the entries of ``to``, each of which names a receiver, a mailbox, a contact or whoever is on call."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ ADDRESSES = (
 MOST_ADDRESSES = 50
 
 _ROTA = re.compile(rf"rota:({ID.pattern})(?:/([1-9]))?")
-_OF_ALARM = ("team", "owner", "assignee")
+_ALARM_ROLES = ("team", "owner", "assignee")
 
 
 class Address(NamedTuple):
-    """``name`` is an id, a mail address or a field of the alarm. ``place`` counts those on call, from 1."""
+    """A parsed recipient. ``name`` is an id, mail address or alarm field. ``place`` is 2 for the second on call."""
 
     kind: Literal["receiver", "mail", "contact", "rota", "alarm"]
     name: str
@@ -30,7 +30,7 @@ class Address(NamedTuple):
 
 
 def address_of(text: str, field: str = "to") -> Address:
-    """Return what ``text`` names. Raises InputError naming ``field``."""
+    """Parse a recipient such as ``contact:alice`` or ``rota:ops/2``. Raises InputError for ``field``."""
     kind, _, name = text.partition(":")
     if ID.fullmatch(text):
         return Address("receiver", text)
@@ -38,7 +38,7 @@ def address_of(text: str, field: str = "to") -> Address:
         return Address("mail", text)
     if kind == "contact" and ID.fullmatch(name):
         return Address("contact", name)
-    if kind == "alarm" and name in _OF_ALARM:
+    if kind == "alarm" and name in _ALARM_ROLES:
         return Address("alarm", name)
     if found := _ROTA.fullmatch(text):
         return Address("rota", found[1], int(found[2] or 1))
@@ -46,6 +46,5 @@ def address_of(text: str, field: str = "to") -> Address:
 
 
 def check_addresses(texts: Sequence[str], field: str) -> None:
-    """Raise InputError for the first of ``texts`` that is no address."""
-    for place, text in enumerate(texts):
-        address_of(text, f"{field}[{place}]")
+    for index, text in enumerate(texts):
+        address_of(text, f"{field}[{index}]")

@@ -1,4 +1,4 @@
-"""The record of an alarm's change that the worker leaves for the sender."""
+"""The record of an alarm's change, which the worker stores for the notification sender to process."""
 
 from __future__ import annotations
 
@@ -9,16 +9,14 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     """One event's effect on an alarm. It is stored as an array, so new fields go at the end and need a default.
 
     Attributes:
-        alarm_id: The alarm that changed.
-        event_id: The event that changed it.
-        words: What happened, in the words of a rule's ``on``. Muted steps are left out.
-        triggered: The rules with ``to`` that match the alarm and have one of ``words`` in their ``on``.
-        to: The receivers that an operator sends the alarm to by hand.
+        words: The change types, such as ``opened`` or ``ack``. Muted steps are omitted.
+        triggered: The rules with recipients (``to``) that match the alarm and subscribe to one of these types.
+        to: The receivers that an operator sends the alarm to manually.
         state: The alarm's state after the change. None if the record does not come from an event.
         at: When the worker applied the change, in seconds since the epoch.
         alone: Whether a person acted on this one alarm, and not on its whole group.
         matching: The paging rules whose pattern matches the alarm. None in records of earlier releases.
-        queued: The id of the message about a problem that the worker queued, for each rule with a notifier.
+        queued: The ids of the problem messages that the worker queued directly, by rule id.
         from_message: The destination of the message from which a person took this action, if any.
     """
 

@@ -14,36 +14,36 @@ import msgspec
 CONTEXT_KEY = "context"
 
 FROM_MESSAGE = "from_message"
-"""The extra field of an action that was taken from a message. Its value is the destination of that message."""
+"""The ``extra`` field of an action event that was triggered from a notification. It holds that message's destination.
+"""
 
 Occasion = Literal[
     "update",  # The alarm changed; `happened` says how. Also every message of a rule with a notifier.
     "problem",  # The first message about a problem.
     "worse",  # The problem is more severe than in the recipient's last message.
     "handover",  # The recipient became responsible for a problem that was already open.
-    "escalation",  # The steps before did not acknowledge, or could not be reached.
+    "escalation",  # The recipients of earlier steps did not acknowledge, or could not be reached.
     "reminder",  # The rule's `repeat` has passed.
     "resumed",  # An acknowledgement, a snooze or a window ended, or the problem came back.
     "new_followers",  # Alarms joined the group, or got worse, after its cause was acknowledged.
     "left_group",  # The alarm is still active, although its cause no longer explains it.
     "stayed_down",  # A flapping alarm has stopped changing, and is not OK.
-    "group_grew",  # The group behind a flapping cause has multiplied.
+    "group_grew",  # The group under a flapping cause has grown several times larger.
     "fallback",  # The rule reached nobody, so the message goes to the site's fallback recipients.
 ]
 
 
 class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """The circumstances of one message to one destination. Names are ready for display.
+    """Why a notification is sent, and the state of its escalation. Names are display names.
 
     Attributes:
-        occasion: Why the message is sent.
         contact: The id of the contact that the destination belongs to. Empty if the rule names the destination itself.
         previous_state: The alarm's state in the previous message about it, if there was one.
         unanswered: Who was notified before and has not acknowledged.
         unreachable: Who should have been notified before, but could not be reached.
         next_at: When the next escalation step is due, in seconds since the epoch.
         next_to: Who is notified at ``next_at``.
-        new_followers: How many alarms the acknowledgement of the cause does not cover.
+        new_followers: How many grouped alarms the acknowledgement of the cause does not cover.
         former_cause: The name of the cause whose group the alarm has left.
     """
 
@@ -62,7 +62,7 @@ NO_CONTEXT = MessageContext()
 
 
 def with_context(alert: Mapping[str, Any], context: MessageContext) -> dict[str, Any]:
-    """Return the alert as the outbox stores it."""
+    """Embed a message's context in its alert, for storage in the outbox."""
     return {**alert, CONTEXT_KEY: msgspec.to_builtins(context)}
 
 

@@ -58,7 +58,7 @@ class FoldedAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
 
 
 class Folded(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A message in a digest. Digests that an older release stored have no ``alarm`` and no ``webhook_subject``."""
+    """One of the messages that a digest combines. Older releases stored no ``alarm`` and no ``webhook_subject``."""
 
     notification_id: str
     alarm_id: str
@@ -69,7 +69,7 @@ class Folded(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def fold_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> FoldedAlarm:
-    """Return what a digest needs to know about a message's alarm."""
+    """Extract the details of a message's alarm that a digest needs for its summary."""
     status = message_status(alert, happened)
     is_unhandled = status in ACTIVE_STATUSES and not any(alert.get(mark) for mark in ("ack", "snooze", "cancel"))
     label_for_programs = webhook_status(alert, happened)
@@ -102,7 +102,6 @@ def digest_subject(folded: Sequence[Folded]) -> str:
 
 
 def describe_digest(folded: Sequence[Folded]) -> MessageContent:
-    """Return the body of a digest."""
     if any(message.alarm is None for message in folded):
         unlisted = len(folded) - MOST_LISTED
         subjects = tuple(message.subject for message in folded[:MOST_LISTED])
@@ -134,7 +133,7 @@ def urgent_statuses(folded: Sequence[Folded]) -> set[str]:
 
 @dataclass(frozen=True, slots=True)
 class _Line:
-    """One line of the summary. Its alarms have the same status and urgency."""
+    """One line of a digest's summary. It covers one or more alarms with the same status and urgency."""
 
     text: str
     alarms: tuple[FoldedAlarm, ...]
@@ -184,7 +183,7 @@ def _merge(
     key_of: Callable[[FoldedAlarm], Hashable],
     describe: Callable[[Sequence[FoldedAlarm]], str],
 ) -> list[_Line]:
-    """Merge the single alarms that share a key. An alarm whose key is false or empty stays as it is."""
+    """Merge digest lines whose single alarms share a key, if there are enough of them. A falsy key is never merged."""
     result: list[_Line] = []
     groups: dict[Hashable, list[_Line]] = defaultdict(list)
     for line in lines:
@@ -204,7 +203,7 @@ def _merge(
 
 
 def _symptom(alarm: FoldedAlarm) -> str:
-    """Return the output without the host's name and the numbers, which differ between alarms of the same kind."""
+    """Return an alarm's output with the host name and numbers masked, so that similar alarms compare equal."""
     without_host = re.sub(rf"(?<!\w){re.escape(alarm.host)}(?!\w)", "HOST", alarm.output)
     return _NUMBER.sub("N", without_host) or alarm.service or "alarm"
 

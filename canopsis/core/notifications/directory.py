@@ -18,7 +18,7 @@ from canopsis.core.rules.notifying.contact import Contact
 from canopsis.core.rules.notifying.rota import Rota
 
 KINDS = (receiver.KIND, contact.KIND, rota.KIND, notification_settings.KIND)
-"""The stored kinds that a directory is built from."""
+"""The kinds of configuration objects that are needed to resolve recipients."""
 
 SHIFT_LOOKAHEAD = 7 * 86_400.0
 """How far ahead the end of a shift is searched, in seconds. A longer shift is checked again after this time."""
@@ -27,11 +27,11 @@ _parse_address = lru_cache(maxsize=4096)(address_of)
 
 
 class Destination(NamedTuple):
-    """A place that a message can be delivered to.
+    """A receiver or a mailbox that a message can be delivered to.
 
     Attributes:
         name: The id of a receiver, or a mail address.
-        label: The name of its contact for display, or else ``name``.
+        label: The display name of its contact, or else ``name``.
         contact: The id of the contact that it belongs to, if any.
         via_rota: Whether it is responsible only because its contact is on call.
     """
@@ -44,12 +44,12 @@ class Destination(NamedTuple):
 
 @dataclass(slots=True)
 class Audience:
-    """What a list of addresses means at one time.
+    """The recipients that a list of addresses resolves to at a given time.
 
     Attributes:
         destinations: The receivers and mailboxes, by name.
-        people: The display names of the contacts behind them.
-        missing: One verdict for each address that names nobody.
+        people: The display names of the contacts that they belong to.
+        missing: The reason for each address that resolves to nobody.
         valid_until: When the next shift of one of the rotas begins.
     """
 
@@ -60,7 +60,7 @@ class Audience:
 
 
 def owners_of(alert: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the contacts that ``alarm:team``, ``alarm:owner`` and ``alarm:assignee`` stand for, as ``team:dba``."""
+    """Return an alarm's team, owner and assignee as strings such as ``team:dba``, to resolve ``alarm:`` addresses."""
     by_role = {
         "team": alert.get("team"),
         "owner": alert.get("owner"),
@@ -70,7 +70,7 @@ def owners_of(alert: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def alarm_roles(addresses: Iterable[str]) -> frozenset[str]:
-    """Return the roles that ``alarm:`` addresses refer to, such as ``team``."""
+    """Return the alarm fields that these addresses refer to, such as ``team`` for ``alarm:team``."""
     return frozenset(address.name for address in map(_parse_address, addresses) if address.kind == "alarm")
 
 
@@ -80,11 +80,9 @@ class Directory:
 
     Attributes:
         receivers: The ids of all receivers.
-        contacts: The contacts by id.
-        rotas: The rotas by id.
         fallback: The addresses that are paged when a rule reaches nobody.
-        tracking: The receivers that open an incident or a ticket for each alarm, and must get its end.
-        repeating: The receivers that keep ringing until they learn of an acknowledgement.
+        tracking: The receivers that open an incident or a ticket for each alarm, and must be sent its resolution.
+        repeating: The receivers that keep alerting until they are sent an acknowledgement.
     """
 
     receivers: Collection[str]
@@ -117,14 +115,14 @@ class Directory:
 
     @cached_property
     def contact_roles(self) -> frozenset[str]:
-        """The roles of an alarm that some contact refers to. Any rule may depend on them indirectly."""
+        """The alarm fields (team, owner, assignee) that contacts forward to. Any rule may depend on them indirectly."""
         return alarm_roles(address for person in self.contacts.values() for address in person.to)
 
     def audience(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
-        """Resolve ``addresses`` at ``now``, for an alarm with these ``owners_of``."""
+        """Resolve addresses to the recipients responsible at ``now``. ``owners`` is the result of ``owners_of``."""
         audience = Audience()
         queue: deque[tuple[str, Contact | None, bool]] = deque((text, None, False) for text in addresses)
-        # An address is followed at most twice, with and without a rota on the way. That also ends circles.
+        # Follow each address at most twice, with and without a rota on the way. This also breaks cycles.
         seen: set[tuple[str, bool]] = set()
         while queue:
             text, person, via_rota = queue.popleft()

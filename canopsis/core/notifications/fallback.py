@@ -1,7 +1,6 @@
-"""What happens when an escalation reaches nobody: the fallback recipients are paged, or the alarm is marked.
+"""Handles an escalation that reaches nobody: pages the fallback recipients, or marks the alarm "nobody notified".
 
-This looks at all the rules of an alarm together. A rule that reaches nobody is not an emergency while another rule has
-reached somebody about the same alarm.
+All rules of an alarm are considered together. If one of them has reached somebody, no fallback is needed.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from canopsis.core.notifications.situation import Situation
 
 
 def page_fallback(escalators: Sequence[Escalator], situation: Situation) -> None:
-    """Page the fallback recipients for each run that has nobody left to try."""
+    """Page the site's fallback recipients for each escalation that has nobody left to try."""
     for escalator in escalators:
         if escalator.reach is not Reach.NOBODY:
             continue
@@ -27,7 +26,7 @@ def page_fallback(escalators: Sequence[Escalator], situation: Situation) -> None
 
 
 def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> dict[str, Unnotified]:
-    """Return the mark "nobody notified" for each alarm of these runs that needs it, by alarm id."""
+    """Return a "nobody notified" marker, by alarm id, for each alarm whose escalations have failed to reach anybody."""
     marks: dict[str, Unnotified] = {}
     now = situation.now
     for escalator in escalators:
@@ -39,10 +38,10 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
 
         if run.unreached_since is None:
             run.unreached_since = now
-        # Several slow steps in a row must not put the mark off.
+        # The deadline spans all steps, so that several slow steps in a row cannot postpone the marker.
         deadline = run.unreached_since + DELIVERY_TIMEOUT
-        has_hope = not _uncovered_alarms(escalator, escalators, situation, by=(Reach.REACHED, Reach.IN_FLIGHT))
-        run.unnotified = run.unnotified or not has_hope or now >= deadline
+        may_still_reach = not _uncovered_alarms(escalator, escalators, situation, by=(Reach.REACHED, Reach.IN_FLIGHT))
+        run.unnotified = run.unnotified or not may_still_reach or now >= deadline
         if not run.unnotified:
             escalator.notice.wake_by(deadline)
             continue
@@ -56,7 +55,7 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
 
 
 def note_reached_alone(escalators: Sequence[Escalator], situation: Situation) -> None:
-    """Let the cause know that one rule has reached somebody about a follower itself, for the rules that group it."""
+    """If a rule reached somebody about a grouped alarm directly, record that for the escalation of its cause."""
     if any(each.reach is Reach.REACHED and each.rule.mode is Mode.PAGING for each in escalators):
         for notice in situation.notices:
             if notice.problem is not None:
@@ -66,7 +65,7 @@ def note_reached_alone(escalators: Sequence[Escalator], situation: Situation) ->
 def _uncovered_alarms(
     escalator: Escalator, escalators: Sequence[Escalator], situation: Situation, *, by: Sequence[Reach]
 ) -> set[str]:
-    """Return the alarms of one run for which no run, itself included, has come as far as one of ``by``."""
+    """Return the ids of an escalation's alarms for which no escalation has one of the delivery states in ``by``."""
     if escalator.reach in by:
         return set()
     alarm_ids = {problem.alarm_id for problem in escalator.unreported_problems() if not problem.reached_alone}
@@ -77,7 +76,7 @@ def _uncovered_alarms(
         if other.reach in by and can_stand_in:
             alarm_ids.difference_update(problem.alarm_id for problem in other.problems)
 
-    # If another rule pages for this alarm through its cause, the cause's run decides.
+    # If another rule pages for this alarm through its cause, the escalation of the cause decides.
     if any(each.problem is not None and each.problem.muting is Muting.NONE for each in situation.notices):
         alarm_ids.discard(situation.alarm.id)
     return alarm_ids

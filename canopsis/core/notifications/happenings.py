@@ -1,4 +1,4 @@
-"""The words for what happened to an alarm, as a rule's ``on`` and a message's ``happened`` use them."""
+"""The types of alarm change, as they appear in a notification rule's ``on`` and a message's ``happened``."""
 
 from __future__ import annotations
 
@@ -20,23 +20,22 @@ HAPPENINGS = (
     *sorted(each.name for each in EVENT_TYPES.values() if each.act and each.struct not in (Check, Regroup)),
     *(FLAPS, ENTER, LEAVE),
 )
-"""The values that ``on`` accepts: ``opened``, and the types of an alarm's steps."""
+"""The change types that a notification rule can subscribe to: ``opened``, and the types of an alarm's steps."""
 
 STATE_WORDS = frozenset({OPENED, *MOVES.values()})
-"""The words for a change of state or status."""
+"""The change types that mean a new state or status."""
 
 PROBLEM_WORDS = STATE_WORDS | {FLAPS, NO_EVENTS}
-"""A rule with one of these words in ``on`` reports problems. Any other rule reports only actions."""
+"""The change types that indicate a problem. A rule that subscribes to none of them reports only actions."""
 
 ESCALATED, REPEATED = "escalation", "reminder"
-"""The words of the messages that are sent because nobody has acknowledged."""
+"""The change types of the messages that are sent because nobody has acknowledged."""
 
 TEST = "test"
-"""The word of a test message."""
 
 
 def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the words for the steps of an alert, leaving out muted steps."""
+    """Return the change types of an alert, such as ``opened`` or ``ack``. Muted steps are omitted."""
     steps = [step for step in alert["steps"] if not step.get("muted")]
     words = [OPENED] if alert["kind"] == OPENED and (steps or not alert["steps"]) else []
     for step in steps:

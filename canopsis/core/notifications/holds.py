@@ -1,4 +1,4 @@
-"""The checks that can hold back the messages about one alarm. Each returns its reason, or None to let them pass."""
+"""The checks that can suppress or delay an alarm's notifications. Each returns its reason, or None if it passes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Alert = Mapping[str, Any]
 _OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
 
 MUTES = frozenset({"maintenance", "pending", *_OPERATOR_MARKS.values()})
-"""The reasons that a person chose, by acting on the alarm or by writing a window or a delay rule."""
+"""The reason codes for deliberate muting: an operator's action, a maintenance window or a delay rule."""
 
 
 def check_maintenance(alert: Alert) -> Verdict | None:
@@ -22,7 +22,7 @@ def check_maintenance(alert: Alert) -> Verdict | None:
 
 
 def check_handled(alert: Alert, *, ignore: Collection[str] = ()) -> Verdict | None:
-    """Hold back an alarm that is cancelled, acknowledged or snoozed. ``ignore`` names marks that do not count."""
+    """Suppress notifications for a cancelled, acknowledged or snoozed alarm, except for the actions in ``ignore``."""
     for name, reason in _OPERATOR_MARKS.items():
         mark = alert.get(name)
         if mark is not None and name not in ignore:
@@ -36,14 +36,14 @@ def check_pending(alert: Alert) -> Verdict | None:
 
 
 def check_duration(alert: Alert, due_at: float | None, now: float) -> Verdict | None:
-    """Hold back a problem until ``due_at``, which is None while the alarm is OK or does not match the rule."""
+    """Delay notifications until ``due_at``, which is None while the alarm is OK or does not match the rule."""
     if due_at is None:
         return Verdict("unmatched" if alert["state"] else "ok")
     return Verdict("young", until=due_at) if now < due_at else None
 
 
 def check_schedule(rule: ActiveRule, now: float) -> Verdict | None:
-    """Hold back a message until the rule's next period."""
+    """Delay notifications while the rule is outside its scheduled hours."""
     period = rule.schedule.next(now)
     if period is not None and period.start <= now:
         return None

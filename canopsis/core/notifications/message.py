@@ -20,7 +20,7 @@ __all__ = ["Filed", "Folded", "Message"]
 
 
 class Filed(msgspec.Struct, frozen=True):
-    """A ticket that a notifier has made. ``handle`` is its id in the system's API, where that is not its number."""
+    """A ticket that a notifier created. ``handle`` is its id in the ticket system's API, if that is not its number."""
 
     number: str
     url: str = ""
@@ -33,20 +33,19 @@ class Message:
 
     Attributes:
         id: Stays the same when the message is sent again.
-        rule: The id of the notification rule. Empty for a digest.
+        rule: The id of the notification rule. Empty for a digest, which combines several messages.
         happened: What the message reports, such as ``opened`` or ``ack``.
-        subject: One line for people to read.
         body: The result of the rule's body template, or None if the rule has none.
-        alert: The alarm as it was then, with its new steps. A cause also has ``followers``, and the first of them
-            in ``behind``. A digest has the alert of its first message.
+        alert: A snapshot of the alarm, with its new steps. If it is the cause of a group, ``followers`` summarises the
+            group and ``behind`` lists its first alarms. A digest has the alert of its first message.
         reached: The recipients who got the message in an earlier attempt.
         people: The names of the contacts that the message is for.
-        folded: The messages that a digest stands for.
-        link: The page of the alarm or the digest in the console.
+        folded: The messages that a digest combines.
+        link: The URL of the alarm or the digest in the console.
         destination: The receiver, or the rule if that has a notifier of its own.
         ticket: The ticket that an earlier message about the alarm created at this destination.
         context: Why the message is sent, and who is notified next.
-        ack_link: A page that acknowledges the alarm without a login. Only the recipient should see it.
+        ack_link: A URL that acknowledges the alarm without a login. Only the recipient should see it.
         webhook_subject: The subject in the fixed form that programs parse, or None to use ``subject``.
         zone: The time zone of the times in the text, or None for that of this host.
     """
@@ -70,7 +69,7 @@ class Message:
 
     @property
     def mark(self) -> str:
-        """A word that the messages of one alarm to one destination share: a ticket that has it can be found again."""
+        """A key shared by all messages about one alarm to one destination, used to find their ticket again."""
         return "canopsis-" + blake2b(f"{self.alert['alarm_id']} {self.destination}".encode(), digest_size=8).hexdigest()
 
     @property
@@ -80,12 +79,12 @@ class Message:
 
     @property
     def is_test(self) -> bool:
-        """Whether it only tests a rule or a receiver: its alarm does not exist, and no end will follow."""
+        """Whether this is a test message. Its alarm does not exist, so no resolution will follow."""
         return not self.folded and TEST in self.happened
 
     @property
     def needs_attention(self) -> bool:
-        """Whether the reader should act, as opposed to learning of a recovery or of what somebody did."""
+        """Whether the recipient should act on the message. False for recoveries and reports of operator actions."""
         if self.folded:
             # Nothing is known about the alarms of a digest that an older release stored.
             return self.folded[0].alarm is None or bool(urgent_statuses(self.folded))
@@ -93,14 +92,14 @@ class Message:
 
     @property
     def content(self) -> MessageContent:
-        """The body in parts, for notifiers with a layout of their own. A rule's own body is all in ``output``."""
+        """The body as structured parts, for notifiers with their own layout. A custom body goes into ``output``."""
         if self.body is not None:
             return MessageContent(output=self.body.strip(), runbook=find_runbook(self.alert))
         return self._default_content()
 
     @property
     def text(self) -> str:
-        """The rule's own body, or else the subject, the details and the link. It never contains ``ack_link``."""
+        """The plain-text body: the rule's custom body, or else subject, details and link. It omits ``ack_link``."""
         if self.body is not None:
             return self.body
         return "\n\n".join(filter(None, (self.subject, "\n".join(self.details), self.link)))

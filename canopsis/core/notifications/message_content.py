@@ -86,7 +86,6 @@ def is_web_url(value: object) -> bool:
 
 
 def find_runbook(alert: Mapping[str, Any]) -> str:
-    """Return the URL of the alarm's runbook, or an empty string."""
     candidates = (value for name in (RUNBOOK_INFO, "runbook") for value in _lookup(alert, name))
     return next(filter(is_web_url, candidates), "")
 
@@ -131,7 +130,7 @@ def _output(alert: Mapping[str, Any], subject: str) -> str:
 
 
 def _identity_facts(alert: Mapping[str, Any], subject: str) -> Iterator[Fact]:
-    """Name the alarm and its state, unless the subject does. A user's template or a worse follower can hide them."""
+    """Yield the alarm's name and state if the subject lacks them, as a custom one may, and the name of its cause."""
     title = title_of(alert)
     state = STATES[alert.get("state", 0)].upper()
     subject_has_state = state in subject or subject.startswith("Resolved")
@@ -177,7 +176,7 @@ def _owner_facts(alert: Mapping[str, Any], happened: Sequence[str]) -> Iterator[
 
 
 def _lookup(alert: Mapping[str, Any], name: str) -> list[str]:
-    """Return the values of an info of the entity, or else those of the label that the alert came with."""
+    """Return the values of an entity info such as ``site``, or else those of the alert's ``site:…`` tags."""
     info = (alert.get("infos") or {}).get(name)
     if info:
         return [str(value) for value in info] if isinstance(info, list) else [str(info)]

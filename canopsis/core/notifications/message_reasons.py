@@ -57,13 +57,13 @@ class OperatorAction:
 
 
 def find_actions(alert: Mapping[str, Any], happened: Sequence[str]) -> list[OperatorAction]:
-    """Return the actions that a message reports."""
+    """Return the operator actions that a message reports, such as acknowledgements and comments."""
     steps = {step["type"]: step for step in alert.get("steps", ())}
     actions = []
     for word in happened:
         if word not in _ACTION_VERBS:
             continue
-        # The marks `ack`, `snooze` and `cancel` have the names of their steps, and outlive them.
+        # The alarm fields `ack`, `snooze` and `cancel` are named like their steps, and are kept for longer.
         record = alert.get(word) or steps.get(word, {})
         author = record.get("author") or "Somebody"
         summary = f"{'Canopsis' if author == SYSTEM else author} {_ACTION_VERBS[word]}"

@@ -1,4 +1,4 @@
-"""How serious a message is. Subjects, colours and priorities all follow from this module."""
+"""Determines the severity label of a message, from which its subject, colour and priority are derived."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from canopsis.core.notifications.happenings import RESOLVED
 ACTIVE_STATUSES = ("critical", "unknown", "warning")
 
 STATUSES = (*ACTIVE_STATUSES, "closed", "ok", "resolved")
-"""What a message can be labelled, most serious first. A ``closed`` alarm has ended without recovering."""
+"""The severity labels of messages, most serious first. ``closed`` means that the alarm ended without recovering."""
 
 _INFORMATIVE_STEPS = frozenset(
     {"ack", "snooze", "cancel", "comment", "assign", "unassign", "declareticket", "assocticket", "pbhenter"}
@@ -26,7 +26,7 @@ def count_active_followers(alert: Mapping[str, Any]) -> int:
 
 
 def worst_state(alert: Mapping[str, Any]) -> int:
-    """Return the worst state of an alarm and its active followers."""
+    """Return the worst state among an alarm and the active alarms grouped under it."""
     states: list[int] = [alert.get("state", 0)]
     if count_active_followers(alert):
         states.append(alert["followers"]["state"])
@@ -34,7 +34,7 @@ def worst_state(alert: Mapping[str, Any]) -> int:
 
 
 def message_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
-    """Return one of ``STATUSES``. It is ``resolved`` only if the alarm and its entire group have cleared."""
+    """Return a message's severity label. It is ``resolved`` only if the alarm and its entire group have cleared."""
     state = worst_state(alert)
     if RESOLVED in happened and not count_active_followers(alert):
         return "closed" if state else "resolved"
@@ -42,7 +42,7 @@ def message_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
 
 
 def webhook_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
-    """Return the label for programs. They know no ``closed``, and an open cause has its own state."""
+    """Return the severity label for webhooks. It is never ``closed``, and for an open alarm it ignores the group."""
     if RESOLVED not in happened:
         return STATES[alert["state"]]
     return message_status(alert, happened) if count_active_followers(alert) else "resolved"
@@ -52,7 +52,7 @@ def needs_attention(alert: Mapping[str, Any], happened: Sequence[str], context: 
     """Return whether a message asks its reader to act, as opposed to reporting a recovery or what somebody did."""
     if message_status(alert, happened) not in ACTIVE_STATUSES:
         return False
-    # A cancellation also moves the status, which is no news of its own.
+    # A cancellation also changes the status, which needs no attention by itself.
     steps = set(happened) - {"statusinc", "statusdec"}
     only_informs = context.occasion == "update" and bool(steps) and steps <= _INFORMATIVE_STEPS
     return not only_informs

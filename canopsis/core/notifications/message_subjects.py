@@ -77,7 +77,7 @@ def _describe_problem(alert: Mapping[str, Any], happened: Sequence[str], context
 
 
 def _choose_note(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:
-    """Return the word that sets this message apart from the first one about the alarm."""
+    """Return a note for the subject, such as ``reminder`` or ``escalated``. A first message usually has none."""
     if context.occasion in ("handover", "fallback"):
         return context.occasion
     if context.occasion == "escalation" or ESCALATED in happened:

@@ -1,4 +1,4 @@
-"""The stored state of one notification rule for one alarm. All times are seconds since the epoch."""
+"""Notices: the stored state of one notification rule for one alarm. All times are seconds since the epoch."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from canopsis.core.notifications.verdicts import Verdict
 
 MAX_LOG_ENTRIES = 30
 FIRST_LOG_ENTRIES = 10
-"""A longer log keeps this many of its first entries, and its newest ones."""
+"""When the decision log is full, it keeps this many of its oldest entries, and fills the rest with the newest."""
 
 PRIVATE_RECEIVER = ""
-"""The destination name of the receiver that belongs to a rule with a notifier."""
+"""The destination name used for a rule that has its own notifier instead of a named receiver."""
 
 
 class Phase(StrEnum):
-    """The states of a notice. ``state_machine`` has the transitions."""
+    """The phases of a notification rule's work on one alarm. ``state_machine`` defines the transitions."""
 
     WAITING = "waiting"
     HELD = "held"
@@ -36,7 +36,7 @@ class DeliveryResult(StrEnum):
 
 
 class Muting(StrEnum):
-    """Whether a person has muted a follower, and how."""
+    """Whether a grouped alarm is muted, and whether that was done together with its cause or individually."""
 
     NONE = ""
     WITH_CAUSE = "with_cause"
@@ -44,17 +44,15 @@ class Muting(StrEnum):
 
 
 class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """An alarm that a rule is due for. A follower stores one, for the notice of its cause to read.
+    """A summary of an alarm that is due for notification. A grouped alarm stores one for its cause to read.
 
     Attributes:
-        alarm_id: The alarm.
         owners: Its team, owner and assignee, as ``directory.owners_of`` returns them.
         severity: The weight of its state.
-        due_at: When it had lasted for the rule's ``after``.
+        due_at: When the rule's delay (``after``) ran out.
         changed_at: When it joined its group or last got worse. An earlier acknowledgement does not cover it.
         muting: Whether it is acknowledged, snoozed or otherwise muted.
-        muted_at: When the sender first saw it muted.
-        reached_alone: Whether another rule, under which it keeps its own escalation, has reached somebody.
+        reached_alone: Whether another rule, which escalates this alarm separately, has reached somebody.
     """
 
     alarm_id: str
@@ -73,12 +71,11 @@ class Page(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     Attributes:
         notification_id: Its entry in the outbox.
         at: When it was queued.
-        severity: The severity that it reported.
         step: The highest escalation step that the destination has been paged for. The rule's ``to`` is step 0.
-        group_size: How many followers the alarm had.
-        result: What the outbox last reported.
+        group_size: How many alarms were grouped under the alarm.
+        result: The last known delivery result.
         shared: Whether another rule sent it, and this rule relies on it to avoid a duplicate.
-        waiting_since: When the oldest undelivered page was queued that this one has to wait for, if there is one.
+        waiting_since: When the oldest undelivered page ahead of this one was queued, if there is one.
     """
 
     notification_id: str
@@ -101,7 +98,6 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
         page: The last page that it was sent.
         delivered: The last page that it is known to have received.
         is_current: Whether these pages belong to an escalation that is still going on and still includes it.
-        reminded_at: When it was last sent a reminder.
     """
 
     name: str
@@ -114,25 +110,21 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """One pass through a rule's escalation steps, for those problems of a group that have the same owners.
+    """One pass through a rule's escalation steps, for the alarms of a group that have the same owners.
 
     Attributes:
-        owners: The owners that the rule's addresses depend on. None in a run taken over from an earlier release.
-        occasion: Why it started.
-        started_at: When it started.
-        escalates: False if its problems are acknowledged, so that one delivered message is enough.
-        muted_at: When the cause was acknowledged or snoozed, if the run is for followers in spite of that.
-        follower_muted_at: The latest mute of a follower during which it went on for other problems.
-        step: The last step that it has reached.
-        step_at: When it reached that step.
+        owners: The team, owner and assignee that decide the recipients. None if migrated from an earlier release.
+        escalates: False if its alarms are acknowledged, so that one delivered message is enough.
+        muted_at: When the cause was acknowledged or snoozed, if the run continues for alarms grouped under it.
+        step: The last escalation step reached.
+        step_at: When that step was reached.
         reminded_at: The time from which the next reminder is counted.
-        paused_at: When its last problem cleared, while none has come back.
-        audience: The destinations that were responsible when it last advanced.
-        obstacles: Why some responsible people had not been reached when it last advanced.
-        unreached_since: Since when no responsible destination has a delivered page.
-        used_fallback: Whether it has paged the site's fallback recipients.
+        paused_at: When its last alarm cleared. None while one is active.
+        audience: The destinations that were responsible when the run was last processed.
+        obstacles: Why some of the responsible people had not been reached at that time.
+        unreached_since: The time since which no responsible destination has a delivered page.
         unnotified: Whether its alarms are marked "nobody notified".
-        flapping: Whether the alarm has flapped, and has not stayed down since.
+        flapping: Whether the alarm has flapped, and has not settled in a problem state since.
     """
 
     owners: tuple[str, ...] | None
@@ -154,7 +146,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 class LogEntry(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A verdict at the time ``t``. If a message was sent, ``happened`` is what it reported."""
+    """One entry of a rule's decision log for an alarm. If a message was sent, ``happened`` is what it reported."""
 
     t: float
     verdict: Verdict
@@ -162,27 +154,24 @@ class LogEntry(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """What one rule has done about one alarm, and what it waits for.
+    """The stored state of one notification rule for one alarm: who was notified, and what is due next.
 
     Attributes:
-        phase: The state of the state machine.
         wake_at: When the next timer is due.
-        armed: Whether something has happened that the rule pages for.
-        since: When the problem began, moved forward by the length of each short break.
-        break_at: When the alarm turned OK or stopped matching, while that lasts.
+        armed: Whether the alarm has had a change that the rule pages for.
+        since: When the problem began, moved forward by the length of each short recovery.
+        break_at: When the alarm turned OK or stopped matching. None once the problem is back.
         observed_at: The time up to which ``since`` and ``break_at`` account for the alarm's changes.
         severity: The weight of the alarm's state when it was last seen.
-        worsened_at: When the alarm's state last got worse.
         regrouped: When the alarm last joined or left a group.
         under: The id of the cause's notice, while that pages on this alarm's behalf.
-        problem: What the cause's notice needs to know of this alarm.
+        problem: The summary of this alarm that the cause's notice reads.
         cause_name: The name of that cause. It is kept until the alarm has been announced on its own.
-        runs: The escalations that are going on or paused.
-        recipients: The destinations that have been sent a message.
-        announced: The owners of each run that has reached somebody.
+        runs: The active and paused escalations.
+        announced: The owners of each escalation that has reached somebody.
         addresses: The addresses of all steps reached so far. Updates go to whoever is on call for them.
-        owners: The owners of all runs so far, for resolving ``addresses``.
-        has_marks: Whether this notice has caused a "nobody notified" mark that may still be set.
+        owners: The owners of all escalations so far, for resolving ``addresses``.
+        has_marks: Whether this notice has caused a "nobody notified" marker that may still be set.
         last_state: The alarm's state in the last message.
         count: How many messages it has queued. The id of each message derives from its number.
         events: The last events that it has reported, to recognise a change that arrives twice.
@@ -232,12 +221,12 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         return recipient
 
     def wake_by(self, time: float) -> None:
-        """Make sure that the notice is looked at again no later than ``time``, which may be infinite."""
+        """Bring the wake-up timer forward to ``time``, unless it is already earlier. Infinity has no effect."""
         if time < (inf if self.wake_at is None else self.wake_at):
             self.wake_at = time
 
     def record(self, now: float, *verdicts: Verdict, happened: tuple[str, ...] = ()) -> None:
-        """Add verdicts to the log. Verdicts that repeat its end are left out, unless a message was sent."""
+        """Append verdicts to the decision log, unless they repeat its last entries and no message was sent."""
         repeats_end = [entry.verdict for entry in self.log[-len(verdicts) :]] == list(verdicts)
         if not verdicts or (repeats_end and not happened):
             return

@@ -1,4 +1,4 @@
-"""The messages that a round produces, before they become entries of the outbox."""
+"""The messages that the notification pipeline produces, before they are written to the outbox."""
 
 from __future__ import annotations
 
@@ -17,17 +17,15 @@ from canopsis.core.notifications.happenings import RESOLVED
 
 @dataclass(slots=True, kw_only=True)
 class OutgoingMessage:
-    """One message to one destination.
+    """A notification for one destination, before it is written to the outbox.
 
     Attributes:
-        id: The id of its outbox entry. A round that is repeated after a crash produces the same id.
-        notice_id: The notice that sends it.
+        id: The id of its outbox entry. Repeating the work after a crash produces the same id.
         destination: The id of a receiver, or a mail address.
-        happened: What it reports.
+        happened: The change types that it reports, such as ``opened``.
         is_page: Whether the state machine waits for the result of its delivery.
-        event_id: The event that it reports, if any.
         people: The display names of the contacts who are addressed together with this destination.
-        context: Why it is sent, and what comes next.
+        context: Why it is sent, and who is notified next.
     """
 
     id: str
@@ -40,7 +38,7 @@ class OutgoingMessage:
     context: MessageContext = NO_CONTEXT
 
     def alert(self, alarm: Alarm, now: float) -> dict[str, Any]:
-        """Return the alert for the outbox: the alarm as it is now, with one step for each word of ``happened``."""
+        """Return the snapshot of the alarm to store in the outbox, with one step for each reported change."""
         real_steps = {step.type: step for step in alarm.steps if not step.muted and self.event_id in ("", step.e)}
         steps = [
             real_steps.get(word) or Step(word, now, SYSTEM, "", alarm.state, self.event_id)

@@ -1,6 +1,6 @@
-"""Measures how long an alarm has been a problem for a rule.
+"""Measures how long an alarm has been a problem, for the delay (``after``) of a notification rule.
 
-Short breaks pause the clock and do not reset it. Otherwise a service in a crash loop would never last for ``after``.
+A short recovery pauses the timer and does not reset it. Otherwise a service in a crash loop would never notify.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ RECOVERY_TIME = 300.0
 
 
 def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
-    """Account for the alarm's changes since the last round, and for its present state."""
+    """Update how long an alarm has been a problem for a rule, from its recent changes and its current state."""
     for change in situation.changes:
         _apply_change(notice, rule, change)
 
@@ -59,7 +59,7 @@ def _arms(rule: ActiveRule, change: AlarmChange) -> bool:
 
 
 def track_queued_message(notice: Notice, change: AlarmChange) -> None:
-    """Record a message that the worker has queued for a rule with a notifier, so that its delivery is followed."""
+    """Record a message that the worker queued directly for a rule with its own notifier, to track its delivery."""
     recipient = notice.ensure_recipient(PRIVATE_RECEIVER)
     notification_id = change.queued[notice.rule]
     if recipient.page is None or (recipient.page.at <= change.at and recipient.page.notification_id != notification_id):

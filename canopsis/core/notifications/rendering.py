@@ -16,10 +16,9 @@ SUBJECT = (
     "[{{ 'resolved' if 'resolve' in happened else state_name }}] "
     "{{ component }}{% if resource %}/{{ resource }}{% endif %}: {{ happened|join(', ') }}"
 )
-"""Stored rules have this subject if their author wrote none. It selects the default wording, and is not rendered."""
+"""The subject stored in rules that have no custom one. It is never rendered, and only selects the default wording."""
 
 MOST_SUBJECT = 500
-"""The maximum number of characters in a subject."""
 
 
 def render_message(

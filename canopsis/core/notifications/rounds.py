@@ -1,4 +1,4 @@
-"""One round of the pipeline: advances the notices of the alarms that have an input, followers before their causes."""
+"""Runs one pass (round) of the notification pipeline over the alarms with a change, due timer or delivery result."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ from canopsis.core.notifications.updates import Updater
 
 
 class Records(Protocol):
-    """Read access to what is stored. A round changes the notices that it gets, so each call must return new objects."""
+    """The stored data that the notification pipeline reads. Return new objects on each call: notices get modified."""
 
     def alarms(self, alarm_ids: Collection[str]) -> Iterable[Alarm]:
-        """Return those of these alarms that exist, open or resolved."""
+        """Return the open or resolved alarms with these ids. Unknown ids are ignored."""
 
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
-        """Return all notices about these alarms."""
+        """Return the notification state of these alarms: one notice for each alarm and rule."""
 
     def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
-        """Return ``under`` and ``problem`` of each notice that is grouped under one of these notices."""
+        """Return the alarms grouped under these notices, as pairs of the cause's notice id and a ``Problem``."""
 
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
         """Return the results of these outbox entries. A message in a digest has the result of the digest."""
@@ -41,15 +41,15 @@ class Records(Protocol):
 
 @dataclass(slots=True)
 class RoundResult:
-    """What a round has decided.
+    """The output of one pass of the notification pipeline, for the caller to store.
 
     Attributes:
-        alarms: The alarms that it has read, by id.
+        alarms: The alarms that were read, by id.
         notices: The notices that have changed, by id.
-        new_notice_ids: Those among them that were not stored before.
-        cause_notice_ids: Those among them that have followers, or had some.
+        new_notice_ids: The changed notices that were not stored before.
+        cause_notice_ids: The changed notices that have, or had, alarms grouped under them.
         messages: The messages to queue, in order.
-        marks: For each alarm whose notices set or clear "nobody notified", the alarms that have the mark now.
+        marks: The current "nobody notified" markers, by the id of the alarm that sets them, then of the marked alarm.
     """
 
     alarms: dict[str, Alarm] = field(default_factory=dict)
@@ -70,7 +70,7 @@ def run_round(
     now: float,
     grouped_until: float | None = None,
 ) -> RoundResult:
-    """Advance the notices of the alarms that have ``changes``, and of those that a timer or a delivery has ``woken``.
+    """Run the notification pipeline once, for the changed alarms and those ``woken`` by a timer or a delivery result.
 
     ``grouped_until`` is the time of the oldest change that the stored groups do not reflect yet, if there is one.
     """
@@ -95,13 +95,13 @@ class _Round:
         self._result = RoundResult()
         self._changes: dict[str, list[AlarmChange]] = {}
         self._notices: dict[str, dict[str, Notice]] = {}
-        """By alarm id and rule id."""
+        """The notices of this round, by alarm id and then by rule id."""
         self._stored: dict[str, Notice] = {}
         """Copies of the notices as they were read, by id."""
         self._followers: dict[str, dict[str, Problem]] = {}
-        """By the id of the cause's notice, and the follower's alarm id."""
+        """The problems of grouped alarms, by the id of the cause's notice and then by alarm id."""
         self._messages: dict[str, list[OutgoingMessage]] = {}
-        """By alarm id."""
+        """The messages of this round, by alarm id."""
 
     def run(self, changes: Sequence[AlarmChange], woken: Collection[str]) -> RoundResult:
         for change in changes:
@@ -156,7 +156,7 @@ class _Round:
         return notices[rule_id]
 
     def _load_groups(self, alarm_ids: Collection[str]) -> None:
-        """Read these alarms, their present and former causes, and the followers of them all."""
+        """Load these alarms, their current and former causes, and the alarms grouped under any of them."""
         loaded: set[str] = set()
         wanted = set(alarm_ids)
         while wanted:
@@ -169,12 +169,12 @@ class _Round:
             if unread := wanted - self._notices.keys():
                 self._load_notices(unread)
 
-        # An alarm's own count of followers is written a moment later than theirs, so it cannot tell which have some.
+        # Query for all notices, because a cause's count of followers is updated slightly later and may be stale.
         for under, problem in self._records.followers(self._stored.keys()) if self._stored else ():
             self._followers.setdefault(under, {})[problem.alarm_id] = problem
 
     def _apply_delivery_results(self) -> None:
-        # A failed message is asked about too, because an operator can retry it.
+        # Include failed messages, because an operator can retry them.
         undelivered = [
             (recipient, recipient.page)
             for notices in self._notices.values()
@@ -193,13 +193,13 @@ class _Round:
     # Deciding
 
     def _has_no_cause(self, alarm_id: str) -> bool:
-        """The sort key that puts present and former followers first."""
+        """Sort key that puts alarms that are or were grouped under a cause before the others."""
         alarm = self._result.alarms.get(alarm_id)
         was_follower = any(notice.under for notice in self._notices[alarm_id].values())
         return not was_follower and (alarm is None or alarm.cause is None)
 
     def _advance_alarm(self, alarm_id: str) -> set[str]:
-        """Advance all notices of one alarm. Return the ids of the causes that have to be advanced after it."""
+        """Run each rule's state machine for one alarm. Return the ids of the causes that must be processed after it."""
         notices = [notice for _, notice in sorted(self._notices[alarm_id].items()) if notice.phase is not Phase.CLOSED]
         former = {notice.under for notice in notices if notice.under}
         for under in former:
@@ -228,7 +228,7 @@ class _Round:
         return {alarm_id_of(name) for name in cause_notice_ids} | self._flapping_causes(alarm)
 
     def _flapping_causes(self, alarm: Alarm | None) -> set[str]:
-        """A flapping cause is paged when its group grows, also by followers that are not due themselves."""
+        """Return the id of the alarm's cause if that is flapping, since any growth of its group can trigger a page."""
         cause = None if alarm is None or alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
         return {cause.id} if cause is not None and cause.unstable is not None else set()
 

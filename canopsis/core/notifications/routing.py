@@ -1,7 +1,7 @@
-"""The first stage of the pipeline: matches a change of an alarm against the rules. It runs in the worker.
+"""The first stage of the notification pipeline: matches a change of an alarm against the rules, in the worker.
 
-A rule with a notifier has no delay and nobody to look up, so its message is queued here, in the alarm's transaction.
-Everything else is decided by the state machine, which also follows the delivery of those messages.
+A rule with its own notifier needs no delay or recipient lookup, so its message is queued in the alarm's transaction.
+The state machine decides for all other rules, and also tracks the delivery of those messages.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
 from canopsis.core.notifications.verdicts import Verdict
 
 _SET_BY_CHECKS = frozenset({"output", "long_output", "alerts"})
-"""The fields that a check can change without adding a step."""
+"""The alarm fields that a check result can change without adding a step to the alarm's history."""
 
 
 @dataclass(slots=True)
 class Routing:
-    """What the rules do with one change.
+    """The result of matching one change of an alarm against the notification rules.
 
     Attributes:
         change: The input for the state machine.
-        send_now: The rules with a notifier whose message is queued at once.
-        triggered: The rules with ``to`` that the change concerns.
+        send_now: The rules with their own notifier, whose message is queued immediately.
+        triggered: The rules with recipients (``to``) that subscribe to this change.
         held: The rules that match, but send nothing, each with the reason.
     """
 
@@ -53,7 +53,7 @@ def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
 
 
 def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Collection[str], now: float) -> Routing:
-    """Match one change. ``notified_by`` names the rules that have sent a message about the alarm, if it ends now."""
+    """Match a change of an alarm against the rules. For a resolution, ``notified_by`` lists the rules that notified."""
     words = happened(alert)
     words_and_muted = {*words, *(step["type"] for step in alert["steps"] if step.get("muted"))}
     if alert["kind"] == OPENED:
@@ -122,5 +122,5 @@ def _sends_every_change(rule: ActiveRule, words: Sequence[str]) -> bool:
 
 
 def _is_action_on_one_alarm(event: Event) -> bool:
-    # What Canopsis does by itself, such as ending a snooze, happens to a whole group at once.
+    # Automatic actions, such as the end of a snooze, apply to a whole group at once.
     return isinstance(event, Action) and event.author != SYSTEM and not event.extra.get(WITH_CAUSE)

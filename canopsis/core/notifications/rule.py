@@ -1,4 +1,4 @@
-"""Notification rules: they choose the alarms, the changes, the notifier and the text."""
+"""Notification rules: which changes of which alarms are reported, to whom, and with what text."""
 
 from __future__ import annotations
 
@@ -34,36 +34,36 @@ Happening = Annotated[str, msgspec.Meta(extra_json_schema={"enum": [*HAPPENINGS]
 
 
 class Escalation(msgspec.Struct, forbid_unknown_fields=True):
-    """Who is told next if nobody acknowledges."""
+    """Who is notified next if nobody acknowledges."""
 
-    after: Annotated[Duration, duration("The time since the message before.")]
+    after: Annotated[Duration, duration("The delay after the previous message.")]
     to: Annotated[list[str], msgspec.Meta(description=ADDRESSES, min_length=1, max_length=MOST_ADDRESSES)]
 
 
 class NotificationRule(Rule, kw_only=True):
-    """Sends a message when one of ``on`` happens to an alarm that matches the pattern.
+    """Sends a message when an alarm that matches the pattern has one of the changes listed in ``on``.
 
-    With ``to``, the alarms of one cause are one message, which can wait, repeat and escalate. With a ``notifier`` and
-    its ``settings`` in place of ``to``, each change of each alarm is sent at once.
+    A rule with ``to`` sends one message for all alarms with the same cause, and can wait, remind and escalate. A rule
+    with ``notifier`` and ``settings`` instead sends each change of each alarm immediately.
     """
 
     on: Annotated[
         list[Happening],
         msgspec.Meta(title="Notify when", description="Any of these happens to an alarm.", min_length=1, max_length=50),
-        # A schema leaves out what a factory makes, and a form would show nothing chosen.
+        # The JSON schema omits defaults from a factory, so the console's form would have nothing selected.
         msgspec.Meta(extra_json_schema={"default": [*USUALLY_ON]}),
     ] = msgspec.field(default_factory=lambda: [*USUALLY_ON])
     to: Annotated[list[str], msgspec.Meta(description=ADDRESSES, max_length=MOST_ADDRESSES)] = msgspec.field(
         default_factory=list
     )
     after: Annotated[
-        Duration, duration("Tell only of a problem that lasts this long; meanwhile its cause is looked for.")
+        Duration, duration("Notify only if the problem lasts this long. Grouping looks for its cause meanwhile.")
     ] = GATHER
-    repeat: Annotated[Duration | None, duration("Tell again this often until somebody acknowledges.")] = None
+    repeat: Annotated[Duration | None, duration("Remind at this interval until somebody acknowledges.")] = None
     escalate: Annotated[
-        list[Escalation], msgspec.Meta(description="Who is told next if nobody acknowledges.", max_length=20)
+        list[Escalation], msgspec.Meta(description="Who is notified next if nobody acknowledges.", max_length=20)
     ] = msgspec.field(default_factory=list)
-    notifier: Annotated[str, msgspec.Meta(description="Without to: how each change is sent, at once.")] = ""
+    notifier: Annotated[str, msgspec.Meta(description="Instead of to: sends each change immediately.")] = ""
     settings: Annotated[dict[str, Any], msgspec.Meta(description="The settings of the notifier.")] = msgspec.field(
         default_factory=dict
     )
@@ -73,14 +73,13 @@ class NotificationRule(Rule, kw_only=True):
     ] = None
 
     def check(self) -> None:
-        """Validate the constraints that the type annotations cannot express."""
         super().check()
-        for place, word in enumerate(self.on):
+        for index, word in enumerate(self.on):
             if word not in HAPPENINGS:
-                raise InputError(f"on[{place}]", word, ", ".join(HAPPENINGS))
+                raise InputError(f"on[{index}]", word, ", ".join(HAPPENINGS))
         check_addresses(self.to, "to")
-        for place, step in enumerate(self.escalate):
-            check_addresses(step.to, f"escalate[{place}].to")
+        for index, step in enumerate(self.escalate):
+            check_addresses(step.to, f"escalate[{index}].to")
         if not self.to:
             self._check_direct()
         elif self.notifier or self.settings:
@@ -88,28 +87,28 @@ class NotificationRule(Rule, kw_only=True):
 
     def _check_direct(self) -> None:
         if not self.notifier:
-            raise InputError("to", self.to, f"who is told. {ADDRESSES}")
-        for name, usual in (("after", GATHER), ("repeat", None), ("escalate", [])):
-            if (given := getattr(self, name)) != usual:
+            raise InputError("to", self.to, f"at least one recipient. {ADDRESSES}")
+        for name, default in (("after", GATHER), ("repeat", None), ("escalate", [])):
+            if (given := getattr(self, name)) != default:
                 allowed = "only together with to: move notifier and settings to a receiver, and name it in to"
                 raise InputError(name, msgspec.to_builtins(given), allowed)
 
 
 class Mode(Enum):
-    """How a rule treats the alarms that match it."""
+    """How a notification rule handles the alarms that match it."""
 
     PAGING = auto()
-    """It has ``to`` and reports problems: it waits, groups, reminds and escalates."""
+    """The rule has recipients (``to``) and reports problems. It waits, groups alarms, reminds and escalates."""
 
     FORWARDING = auto()
-    """It has ``to`` and reports only actions, such as ``assign``: it sends each at once, and once for a group."""
+    """The rule has recipients (``to``) and reports only actions such as ``assign``: immediately, and once per group."""
 
     EVERY_CHANGE = auto()
-    """It has a ``notifier``: it sends each change of each alarm at once."""
+    """The rule has its own ``notifier``, and sends each change of each alarm immediately."""
 
 
 class Step(NamedTuple):
-    """One step of an escalation: the addresses, and the seconds since the step before."""
+    """One step of an escalation: the addresses to notify, and the delay in seconds after the previous step."""
 
     to: Sequence[str]
     delay: float = 0.0
@@ -122,11 +121,8 @@ class CompiledRule:
     Extensions know this class as ``Telling``, and may pass its fields by position.
 
     Attributes:
-        rule: The rule as it is stored.
-        on: The words that it reports.
-        subject: The template of the subject.
-        body: The template of the text, if it has one.
-        after: How long a problem must last.
+        on: The types of change that the rule reports.
+        after: How long a problem must last before the first notification.
         repeat: The time between reminders.
         escalate: The delay before each escalation step.
     """
@@ -141,36 +137,35 @@ class CompiledRule:
 
     @cached_property
     def mode(self) -> Mode:
-        """How the rule treats alarms."""
         if self.rule.notifier:
             return Mode.EVERY_CHANGE
         return Mode.FORWARDING if self.on.isdisjoint(PROBLEM_WORDS) else Mode.PAGING
 
     @cached_property
     def steps(self) -> tuple[Step, ...]:
-        """The rule's ``to``, followed by its escalation steps."""
+        """All notification steps: first the rule's own recipients, then each escalation step."""
         later_steps = zip(self.rule.escalate, self.escalate, strict=False)
         return (Step(self.rule.to), *(Step(escalation.to, delay) for escalation, delay in later_steps))
 
     @cached_property
     def alarm_roles(self) -> frozenset[str]:
-        """The roles of an alarm that the rule's addresses refer to, such as ``team``."""
+        """The alarm fields that the rule's recipients depend on, such as ``team`` for the address ``alarm:team``."""
         return alarm_roles(address for step in self.steps for address in step.to)
 
     @cached_property
     def private_receiver(self) -> Receiver | None:
-        """The receiver that stands for the rule's ``notifier`` and ``settings``, if it has them."""
+        """An implicit receiver built from the rule's own ``notifier`` and ``settings``, or None if it has none."""
         rule = self.rule
         return Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings) if rule.notifier else None
 
     @property
     def pages_any_match(self) -> bool:
-        """Whether the rule pages for every problem that matches its pattern, however it came to match."""
+        """Whether the rule pages whenever an active alarm matches it, and not only after particular changes."""
         return self.mode is Mode.PAGING and OPENED in self.on
 
     def message(self, notification_id: str, alert: Mapping[str, Any]) -> Message:
         """Return the message for an alert from the outbox. Raises RuleFailure if a template cannot be rendered."""
-        # The rule's templates are written for its own receivers, and may be the very reason why it reached nobody.
+        # A fallback message uses the default templates: the rule's own may be the reason why it reached nobody.
         is_fallback = alert.get(CONTEXT_KEY, {}).get("occasion") == "fallback"
         templates = DEFAULT_RULE if is_fallback else self
         return render_message(
@@ -185,7 +180,7 @@ class CompiledRule:
         )
 
     def tells(self, alert: Mapping[str, Any]) -> tuple[str, ...]:
-        """Return the words of an alert that are in ``on``, or all its words if none is, as in a reminder."""
+        """Return the alert's change types that the rule subscribes to. If none is, as in a reminder, return all."""
         words = happened(alert)
         return tuple(word for word in words if word in self.on) or words
 
@@ -217,13 +212,13 @@ def _compile(rule: NotificationRule, _tables: Tables) -> CompiledRule:
 
 
 LEAST_PAUSE = 60.0
-"""The shortest ``repeat``, in seconds."""
+"""The minimum interval between reminders, in seconds."""
 
 BY_HAND = "(by hand)"
-"""The rule id for an alarm that an operator sent to a receiver. No real rule can have this id."""
+"""The pseudo rule id for an alarm that an operator sent to a receiver manually. No real rule can have this id."""
 
 DEFAULT_RULE = _compile(NotificationRule(id=BY_HAND, pattern={}, on=["ack", "comment", *USUALLY_ON]), {})
-"""Applies to messages that were sent by hand, or whose rule has been deleted."""
+"""The rule used to render messages that were sent manually, or whose rule has been deleted."""
 
 KIND: Kind[NotificationRule, CompiledRule] = Kind(
     "notification-rule",

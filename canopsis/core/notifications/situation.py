@@ -1,4 +1,4 @@
-"""Everything that the notices of one alarm depend on in one round, and the messages that they have produced in it."""
+"""The input and the output of one pass (round) of the notification pipeline for one alarm."""
 
 from __future__ import annotations
 
@@ -20,19 +20,17 @@ from canopsis.core.notifications.verdicts import Verdict
 
 @dataclass(slots=True, kw_only=True)
 class Situation:
-    """One alarm at one time.
+    """Everything that the notification pipeline needs to process one alarm in one pass (round).
 
     Attributes:
-        alarm: The alarm as it is now.
-        alert: The same alarm in the form that patterns match.
+        alert: The alarm in the form that patterns match.
         cause: The alarm that it is grouped under, if that is known.
-        changes: What has happened to it since the last round, oldest first.
-        notices: Its notices, one for each rule.
-        directory: Who is responsible.
-        now: The time of the round.
-        grouped_until: The time of the oldest change that grouping has not caught up with, if any.
+        changes: Its changes since the last round, oldest first.
+        notices: Its notification state, one notice for each rule.
+        directory: The receivers, contacts and rotas.
+        grouped_until: The time of the oldest change that grouping has not processed yet, if any.
         messages: The messages about this alarm so far in this round.
-        taken_over: The ids of the acknowledged followers whose people know of the group, under any rule.
+        taken_over: The ids of the acknowledged alarms in its group whose recipients any rule has notified of the group.
     """
 
     alarm: Alarm
@@ -61,7 +59,7 @@ class Situation:
         event_id: str = "",
         people: Sequence[str] = (),
     ) -> OutgoingMessage:
-        """Add a message, and remember its destination as a recipient of the notice."""
+        """Queue a message, and record its destination as a recipient of this rule for this alarm."""
         notice.count += 1
         message = OutgoingMessage(
             id=notification_id(notice.id, str(notice.count), destination.name),
@@ -81,7 +79,7 @@ class Situation:
         return message
 
     def _log_message(self, notice: Notice, message: OutgoingMessage) -> None:
-        """Log a message. The same words to several destinations share one entry."""
+        """Add a message to the decision log. Simultaneous messages about the same change share one entry."""
         names = message.destination
         last = notice.log[-1] if notice.log else None
         has_same_words = last is not None and (last.t, last.happened) == (self.now, message.happened)

@@ -1,4 +1,4 @@
-"""Messages that report what happened to an alarm. Unlike pages, they are not followed up."""
+"""Sends updates about an alarm, such as an acknowledgement or its resolution. Unlike pages, updates never escalate."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from canopsis.core.notifications.verdicts import Verdict
 MAX_REMEMBERED_EVENTS = 50
 
 _TAKING_OVER = ("ack", "snooze")
-"""The actions by which a person says that nobody else needs to get up."""
+"""The actions that show that somebody is handling an alarm."""
 
 
 class Updater:
-    """Sends the updates of one notice in one round. Create it before the round's pages are sent."""
+    """Sends one rule's updates about one alarm. Create it before paging, so that it sees only earlier recipients."""
 
     def __init__(self, notice: Notice, rule: ActiveRule | None, situation: Situation) -> None:
         self._notice = notice
@@ -32,8 +32,8 @@ class Updater:
         # Those who were notified by a rule that has since been deleted still learn how the alarm ends.
         self._on = (DEFAULT_RULE if rule is None else rule.act).on
         # Somebody who is paged for the first time in this round does not need the changes that came before.
-        has_news = bool(situation.changes) or not situation.alarm.open
-        self._subscribers = self._find_subscribers() if has_news else {}
+        has_changes = bool(situation.changes) or not situation.alarm.open
+        self._subscribers = self._find_subscribers() if has_changes else {}
 
     def send_updates(self) -> None:
         """Report each new change, and the resolution if the alarm has ended."""
@@ -53,7 +53,7 @@ class Updater:
                     self._send((RESOLVED,), [destination])
 
     def _find_subscribers(self) -> dict[str, Destination]:
-        """Return who follows the alarm: the recipients so far, with today's people on call in place of earlier ones."""
+        """Return who gets updates: the earlier recipients, with whoever is on call now replacing previous shifts."""
         notice, directory = self._notice, self._situation.directory
         subscribers = {
             each.name: Destination(each.name, each.name, each.contact, each.via_rota)
@@ -92,17 +92,17 @@ class Updater:
                 self._send(tuple(own_words), [destination], event_id=change.event_id)
 
     def _must_learn_of_takeover(self, destination: Destination, change: AlarmChange) -> bool:
-        """Whether a destination is told of an acknowledgement or a snooze although the rule does not ask for that."""
+        """Whether a destination must be notified of an acknowledgement or a snooze even if the rule omits those."""
         if destination.name in self._situation.directory.repeating:
             return True
-        # In a storm, only the message about the cause says who took it.
+        # In an alarm storm, only the message about the cause reports who is handling it.
         if not change.from_message or not change.alone:
             return False
         is_personal = bool(destination.contact) or "@" in destination.name
         return not (is_personal and destination.name == change.from_message)
 
     def _forward(self, change: AlarmChange, rule: ActiveRule) -> None:
-        """Send an action at once, for a rule that is only on actions such as ``ack`` or ``assign``."""
+        """Send an action immediately, for a rule that reports only actions such as ``ack`` or ``assign``."""
         notice, situation = self._notice, self._situation
         words = tuple(word for word in change.words if word in self._on)
         if notice.rule not in change.triggered or not words or not self._remember_event(change):
@@ -130,7 +130,7 @@ class Updater:
             context = MessageContext(occasion="problem")
             destination = Destination(name, name)
             message = situation.queue(notice, destination, (OPENED,), context=context, event_id=change.event_id)
-            # With this, a rule that names the same receiver does not repeat the message straight away.
+            # Record it as a page, so that a rule with the same receiver does not repeat the message straight away.
             recipient = notice.ensure_recipient(name)
             recipient.page = Page(notification_id=message.id, at=situation.now, severity=WEIGHTS[situation.alarm.state])
             recipient.is_current = message.is_page = True
@@ -158,7 +158,7 @@ class Updater:
         return any(message.destination == name and RESOLVED in message.happened for message in self._situation.messages)
 
     def _remember_event(self, change: AlarmChange) -> bool:
-        """Return False if the change has been reported before. After a crash, a change can arrive again."""
+        """Record a change as reported. Return False if it already was, since a crash can deliver a change twice."""
         if change.event_id in self._notice.events:
             return False
         self._notice.events = [*self._notice.events, change.event_id][-MAX_REMEMBERED_EVENTS:]

@@ -1,4 +1,4 @@
-"""Verdicts: the reasons that the pipeline records for what it did, or did not do. ``canopsis why`` shows them."""
+"""Verdicts: the recorded reasons why a notification was or was not sent. ``canopsis why`` shows them."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ REASONS: dict[str, tuple[Stage, str]] = {
     "pending": ("lasts", "a delay rule holds the alarm back"),
     "unstable": ("lasts", "the alarm changes too often"),
     "young": ("lasts", "the problem has not lasted long enough yet"),
-    "recovering": ("lasts", "the alarm is OK again, and those behind it have time to clear"),
+    "recovering": ("lasts", "the alarm is OK again, and its related alarms have time to clear"),
     "off_hours": ("schedule", "the rule is not in force at this time"),
     "no_rule": ("schedule", "the rule is turned off or deleted"),
     "gap": ("who", "nobody is on call for {detail}"),
@@ -32,7 +32,7 @@ REASONS: dict[str, tuple[Stage, str]] = {
     "twice": ("folding", "another rule has just told {detail}"),
     "told": ("outbox", "told: {detail}"),
 }
-"""The stage and the English text of each reason. Programs and translations rely on the keys."""
+"""The pipeline stage and the English text for each reason code. API clients and translations rely on the codes."""
 
 
 class Verdict(msgspec.Struct, frozen=True, omit_defaults=True):

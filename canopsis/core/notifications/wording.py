@@ -1,4 +1,4 @@
-"""Small pieces of wording that messages and commands share."""
+"""Text formatting helpers that notifications and commands share."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Who is on call: the shifts of rotas, and their calendars."""
+"""Computes on-call shifts from rotas, and imports and exports them as calendars."""

@@ -11,10 +11,10 @@ from canopsis.core.calendars.writing import OURS, event_of, file_of
 from canopsis.core.on_call.shifts import Shift, between
 from canopsis.core.rules.notifying.rota import Rota
 
-BACK, AHEAD = 7, 180
-"""Days before and after today."""
+DAYS_BACK, DAYS_AHEAD = 7, 180
+"""How many days before and after today an exported calendar covers."""
 
-MOST_EVENTS = 5000
+MAX_EVENTS = 5000
 
 NOBODY = "Nobody on call"
 
@@ -22,24 +22,25 @@ _DAY = 86_400
 _TITLES = ("On call", "Second on call")
 
 _Event = tuple[float, float, str, str]
-"""Start, stop, the rota, and the title."""
+"""A calendar event: its start, stop, rota id and title."""
 
 
 def of_rota(rota: Rota, names: Mapping[str, str], now: float) -> str:
-    """Return the calendar of the first on call, with the gaps; ``names`` are those of contacts, by id."""
+    """Return an iCalendar file with a rota's primary shifts and gaps. ``names`` maps contact ids to display names."""
     events: list[_Event] = []
     for (first, is_off), shifts in groupby(_shifts(rota, now), lambda each: (each.contacts[:1], _is_off(each))):
         title = f"On call - {names.get(first[0], first[0])}" if first else NOBODY
-        events += [] if is_off else [_event(rota, list(shifts), title)]
+        if not is_off:
+            events.append(_event(rota, list(shifts), title))
     return _calendar(rota.id, events, now)
 
 
 def of_contact(contact: str, rotas: Sequence[Rota], now: float) -> str:
-    """Return the calendar of the times in which a contact is first or second on call."""
-    return _calendar(contact, merge(*(_own(contact, rota, now) for rota in rotas)), now)
+    """Return an iCalendar file with the shifts in which a contact is first or second on call."""
+    return _calendar(contact, merge(*(_contact_events(contact, rota, now) for rota in rotas)), now)
 
 
-def _own(contact: str, rota: Rota, now: float) -> Iterator[_Event]:
+def _contact_events(contact: str, rota: Rota, now: float) -> Iterator[_Event]:
     def title_in(shift: Shift) -> str:
         return dict(zip(shift.contacts, _TITLES, strict=False)).get(contact, "")
 
@@ -51,9 +52,9 @@ def _is_off(shift: Shift) -> bool:
 
 
 def _shifts(rota: Rota, now: float) -> Iterator[Shift]:
-    # Whole days: a program that asks every hour gets the same file.
+    # Round to days, so that a client that polls every hour gets the same file.
     today = now // _DAY * _DAY
-    return between(rota, today - BACK * _DAY, today + AHEAD * _DAY)
+    return between(rota, today - DAYS_BACK * _DAY, today + DAYS_AHEAD * _DAY)
 
 
 def _event(rota: Rota, shifts: Sequence[Shift], title: str) -> _Event:
@@ -69,10 +70,10 @@ def _calendar(owner: str, events: Iterable[_Event], now: float) -> str:
                 "DTSTART": datetime.fromtimestamp(start, UTC),
                 "DTEND": datetime.fromtimestamp(stop, UTC),
                 "SUMMARY": title,
-                # A week on call must not block a week of meetings.
+                # On-call shifts must not show the person as busy for meetings.
                 "TRANSP": "TRANSPARENT",
             }
         )
-        for start, stop, rota, title in islice(events, MOST_EVENTS)
+        for start, stop, rota, title in islice(events, MAX_EVENTS)
     )
     return file_of("On call", f"On call: {owner}", texts)

@@ -1,4 +1,4 @@
-"""Turns the events of an iCalendar file into overrides: one for each period of an event that names a contact."""
+"""Imports an iCalendar file into a rota: each occurrence of an event that names a contact becomes an override."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ from canopsis.core.rules.notifying.rota import MOST_OVERRIDES, Override
 from canopsis.core.schedules.schedule import Period, Schedule, with_zone
 from canopsis.errors import InputError
 
-_LONGEST_TITLE = 200
+_MAX_TITLE = 200
 _STEPS_PER_SHIFT = 10
 _LEVEL = re.compile(r"\[L([0-9]{1,3})\]")
-"""Grafana OnCall's mark of a layer: the higher wins."""
+"""Matches the layer prefix of Grafana OnCall, such as ``[L1]``. Higher layers take precedence."""
 
 _VERSIONED = re.compile(r"^(?:RRULE|RDATE|RECURRENCE-ID|SEQUENCE)[;:]", re.IGNORECASE | re.MULTILINE)
 
 
 class Found(msgspec.Struct, omit_defaults=True):
-    """What becomes of the events with one title."""
+    """The import result for all calendar events with the same title."""
 
     summary: str
     outcome: Annotated[
         Literal["matched", "skipped", "refused"],
-        Meta(description="`skipped` events are cancelled, over, too far ahead, of no length, or gaps."),
+        Meta(description="An event is `skipped` if it is cancelled, past, too far ahead, of zero length, or a gap."),
     ]
     contact: str = ""
     shifts: int = 0
@@ -47,7 +47,7 @@ class Found(msgspec.Struct, omit_defaults=True):
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """Which shifts to take, and what to make of them; ``timezone`` is for times without one."""
+    """The options for importing a calendar into a rota. ``timezone`` applies to times that have none."""
 
     period: Period
     timezone: str
@@ -56,39 +56,41 @@ class Wanted:
     by: str
 
 
-def read(content: str, wanted: Wanted) -> tuple[list[Override], list[Found]]:
-    """Return the overrides of a file, those that win last, and what became of its events. Raises InputError."""
+def read(content: str, options: Wanted) -> tuple[list[Override], list[Found]]:
+    """Convert a calendar into overrides, lowest precedence first, and a report on its events. Raises InputError."""
     ranked: list[tuple[int, Override]] = []
-    told: dict[tuple[str, ...], Found] = {}
-    for entry in entries.read(content, wanted.timezone, Reading(_id_of, _texts, ("ATTENDEE", "ORGANIZER"))).values():
-        found, made = _of_entry(entry, wanted)
-        told.setdefault((found.summary, found.outcome, found.contact, found.reason), found).shifts += len(made)
+    results: dict[tuple[str, ...], Found] = {}
+    for entry in entries.read(content, options.timezone, Reading(_id_of, _texts, ("ATTENDEE", "ORGANIZER"))).values():
+        found, overrides = _convert_entry(entry, options)
+        results.setdefault((found.summary, found.outcome, found.contact, found.reason), found).shifts += len(overrides)
         level = int(mark[1]) if (mark := _LEVEL.search(found.summary)) else 0
-        ranked += [(level, each) for each in made]
+        ranked += [(level, each) for each in overrides]
         if len(ranked) > MOST_OVERRIDES:
             raise InputError("days", "too many shifts", f"fewer days (--days): a rota holds {MOST_OVERRIDES} overrides")
-    # Within a longer shift, a shorter one is somebody standing in.
+    # A shorter shift inside a longer one is a substitution, so it must sort later and take precedence.
     ranked.sort(key=lambda each: (each[0], each[1].start, -each[1].stop.timestamp()))
-    taken = {each.summary for each in told.values() if each.outcome != "skipped"}
+    reported_titles = {each.summary for each in results.values() if each.outcome != "skipped"}
     shown = [
-        each for each in told.values() if each.outcome != "skipped" or (each.summary and each.summary not in taken)
+        each
+        for each in results.values()
+        if each.outcome != "skipped" or (each.summary and each.summary not in reported_titles)
     ]
     return [each for _, each in ranked], shown
 
 
-def _of_entry(entry: Entry, wanted: Wanted) -> tuple[Found, list[Override]]:
+def _convert_entry(entry: Entry, options: Wanted) -> tuple[Found, list[Override]]:
     title = entry.fields.get("summary", entry.title)
     if entry.problem:
         return Found(title, "refused", reason=entry.problem), []
     try:
-        periods = list(islice(_periods(entry, wanted.period), MOST_OVERRIDES + 1))
+        periods = list(islice(_periods(entry, options.period), MOST_OVERRIDES + 1))
         if not periods or title.startswith(NOBODY):
             return Found(title, "skipped", reason=entry.note if entry.note == NO_LENGTH else ""), []
-        contact = wanted.names.contact(title, entry.fields["guests"])
-        made = [_override(contact, each, wanted) for each in periods]
+        contact = options.names.contact(title, entry.fields["guests"])
+        overrides = [_override(contact, each, options) for each in periods]
     except InputError as error:
         return Found(title, "refused", reason=str(error)), []
-    return Found(title, "matched", contact), made
+    return Found(title, "matched", contact), overrides
 
 
 def _periods(entry: Entry, within: Period) -> Iterator[Period]:
@@ -102,7 +104,7 @@ def _periods(entry: Entry, within: Period) -> Iterator[Period]:
 
 
 def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
-    """Return a time of an entry; those of a series are local. Raises InputError."""
+    """Return the start or stop of a calendar entry with its time zone. Recurring ones are local. Raises InputError."""
     found = (
         datetime.fromisoformat(str(with_zone(given, field, zone, recurs=False))) if isinstance(given, str) else given
     )
@@ -111,21 +113,21 @@ def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
     return found
 
 
-def _override(contact: str, period: Period, wanted: Wanted) -> Override:
+def _override(contact: str, period: Period, options: Wanted) -> Override:
     spend(_STEPS_PER_SHIFT)
     start, stop = (datetime.fromtimestamp(each, UTC) for each in period)
-    made = Override(contact=contact, start=start, stop=stop, place=wanted.place, by=wanted.by, imported=True)
-    made.check()
-    return made
+    overrides = Override(contact=contact, start=start, stop=stop, place=options.place, by=options.by, imported=True)
+    overrides.check()
+    return overrides
 
 
 def _id_of(event: str) -> str:
-    """Name the series of an event. Shifts that share a UID, and do not say which replaces which, all count."""
+    """Return an event's series id. Events that share a UID but have no recurrence or version are separate shifts."""
     return blake2b((uid_of(event) if _VERSIONED.search(event) else event).encode(errors="replace")).hexdigest()[:32]
 
 
 def _texts(_series: str, event: Component) -> dict[str, Any]:
-    summary = " ".join(text_of(event, "SUMMARY").split())[:_LONGEST_TITLE]
+    summary = " ".join(text_of(event, "SUMMARY").split())[:_MAX_TITLE]
     return {"summary": summary, "guests": _guests_of(event)}
 
 
@@ -138,7 +140,7 @@ def _guests_of(event: Component) -> Guests:
             declined.append(_guest(line))
         elif str(line.params.get("ROLE", "")).upper() not in ("OPT-PARTICIPANT", "NON-PARTICIPANT"):
             expected.append(_guest(line))
-    # Calendars list whoever made an event among its guests. That person does not step in for one who declined.
+    # Calendars list the organiser as an attendee. The organiser must not replace an attendee who declined.
     invited = [each for each in expected if each.address not in organisers]
     return Guests(invited, declined, organisers=[] if invited or declined else expected)
 

@@ -1,4 +1,4 @@
-"""What people ask of a rota: who is on call, until when, who follows, and when nobody is."""
+"""The current status of a rota: who is on call and until when, who is next, and the next gap in coverage."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from msgspec import Meta
 from canopsis.core.on_call.shifts import Shift, between
 from canopsis.core.rules.notifying.rota import Rota
 
-AHEAD = 90 * 86_400
-"""Seconds in which a handover or a gap is looked for."""
+LOOKAHEAD = 90 * 86_400
+"""How far ahead to search for the next handover or gap in coverage, in seconds."""
 
 
 class Person(msgspec.Struct):
-    """A contact; ``name`` is its id if it has none."""
+    """A contact's id and display name. The name defaults to the id."""
 
     id: str
     name: str
 
 
 class Duty(msgspec.Struct):
-    """Who is on call in a rota. Times are seconds since the epoch; null: not within 90 days."""
+    """Who is on call in a rota, and who is next. Times are seconds since the epoch, or null if over 90 days away."""
 
     rota: str
     description: str
@@ -35,19 +35,20 @@ class Duty(msgspec.Struct):
 
 
 def duty_of(rota: Rota, now: float, names: Mapping[str, str]) -> Duty:
-    """Return who is on call at ``now``; ``names`` are those of contacts, by id."""
-    shifts = between(rota, now, now + AHEAD)
-    present = next(shifts)
-    following, gap = None, None if present.contacts else present
+    """Return the on-call status of a rota at ``now``. ``names`` maps contact ids to display names."""
+    shifts = between(rota, now, now + LOOKAHEAD)
+    current = next(shifts)
+    following = None
+    gap = None if current.contacts else current
     for shift in shifts:
-        following = following or (shift if shift.contacts[:1] != present.contacts[:1] else None)
+        following = following or (shift if shift.contacts[:1] != current.contacts[:1] else None)
         gap = gap or (None if shift.contacts else shift)
         if following and gap:
             break
-    first, second = (_person(present, place, names) for place in (0, 1))
-    until, then = (following.start, _person(following, 0, names)) if following else (None, None)
-    return Duty(rota.id, rota.description, first, second, until, then, gap)
+    first, second = (_person(current, index, names) for index in (0, 1))
+    until, next_person = (following.start, _person(following, 0, names)) if following else (None, None)
+    return Duty(rota.id, rota.description, first, second, until, next_person, gap)
 
 
-def _person(shift: Shift, place: int, names: Mapping[str, str]) -> Person | None:
-    return next((Person(each, names.get(each, each)) for each in shift.contacts[place:]), None)
+def _person(shift: Shift, index: int, names: Mapping[str, str]) -> Person | None:
+    return next((Person(each, names.get(each, each)) for each in shift.contacts[index:]), None)

@@ -1,6 +1,6 @@
-"""Finds the contact that an event of a calendar means, by its title and its guests.
+"""Identifies the on-call contact of a calendar event from its title and its attendees.
 
-A wrong match pages the wrong person, and nobody notices until then. So an event is rejected where there is doubt.
+A wrong match would go unnoticed until the wrong person is paged, so an ambiguous event is rejected.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from canopsis.errors import InputError
 
 _WORD = re.compile(r"\w+(?:[.+@-]\w+)*")
 _NAMED = re.compile(r"on call - (.+?)(?: - .*)?|(.+) \(user\) is on call .*", re.IGNORECASE)
-"""The titles of PagerDuty and Canopsis, and of Opsgenie: they name the schedule too."""
+"""Matches the event titles that PagerDuty, Canopsis and Opsgenie export. They include the schedule's name."""
 
 _END_OF_LABEL = re.compile(r":(?![0-9])")
 _END_OF_PHRASE = re.compile(r"[:/|()\[\]<>&\u2013\u2014]| - ")
@@ -31,7 +31,7 @@ _DUTY_WORDS = frozenset(
     est en et pour bereitschaft rufbereitschaft
     """.split()  # noqa: SIM905 - a list of words reads best as text
 )
-"""Words that stand beside a name in a title without being part of it."""
+"""Words that often appear next to a person's name in the title of an on-call event."""
 
 _PARTICLES = frozenset(("d", "da", "de", "del", "der", "di", "du", "la", "le", "van", "von"))
 
@@ -46,12 +46,12 @@ class Guest(NamedTuple):
 
 
 class Guests(NamedTuple):
-    """The people of an event.
+    """The attendees of a calendar event.
 
     Attributes:
-        invited: Those who are expected to take part, without the organiser.
-        declined: Those who declined, or who passed the invitation on.
-        organisers: The organiser, if that is the only guest.
+        invited: The expected attendees, except the organiser.
+        declined: The attendees who declined or delegated.
+        organisers: The organiser, if there is no other attendee.
     """
 
     invited: Sequence[Guest] = ()
@@ -61,12 +61,12 @@ class Guests(NamedTuple):
 
 @dataclass(slots=True)
 class _Mentions:
-    """Who a title names.
+    """The contacts found in the title of a calendar event.
 
     Attributes:
-        contacts: The contacts that it names.
-        doubtful: The contacts that share a word with it, but may not be meant.
-        has_stranger: Whether it has a word that looks like a name and belongs to no contact.
+        contacts: The certain matches.
+        doubtful: The contacts that share a word with the title, but may be somebody else.
+        has_stranger: Whether the title has a word that looks like a name but matches no contact.
     """
 
     contacts: set[str] = field(default_factory=set)
@@ -75,7 +75,7 @@ class _Mentions:
 
 
 class Names:
-    """Contacts by id, name and mail address. ``aliases`` are more names, each with an id; they win."""
+    """Finds contacts by id, name or mail address. ``aliases`` maps extra names to ids, and takes precedence."""
 
     def __init__(self, contacts: Iterable[Contact], aliases: Mapping[str, str]) -> None:
         self._aliases = {_words(name): {contact} for name, contact in aliases.items()}
@@ -93,7 +93,7 @@ class Names:
                 self._full_names[contact.id] = name
 
     def contact(self, title: str, guests: Guests) -> str:
-        """Return the id of the one contact that an event names. Raises InputError."""
+        """Return the id of the one contact that a calendar event refers to. Raises InputError if that is unclear."""
         mentions = self._mentions(title)
         declined = self._guests_among(self._aliases, guests.declined) | self._guests_among(self._known, guests.declined)
         found = self._by_alias(title, guests) or self._by_name(mentions, guests)
@@ -101,33 +101,33 @@ class Names:
             return (found - declined).pop()
 
         if len(found - declined) > 1:
-            wanted = f"one contact, not {' and '.join(sorted(found - declined))}"
+            expected = f"one contact, not {' and '.join(sorted(found - declined))}"
         elif declined:
-            wanted = f"a contact who has not declined, unlike {' and '.join(sorted(declined))}"
+            expected = f"a contact who has not declined, unlike {' and '.join(sorted(declined))}"
         elif mentions.doubtful:
-            wanted = (
+            expected = (
                 f"a contact's full name or mail address, as this may not be {' or '.join(sorted(mentions.doubtful))}"
             )
         else:
-            wanted = "a contact's id, name or mail address"
+            expected = "a contact's id, name or mail address"
         shown = title or " ".join(each.address for each in (*guests.invited, *guests.declined, *guests.organisers))
-        raise InputError("event", shown, f"{wanted}; say who is meant with names (--name 'NAME=CONTACT')")
+        raise InputError("event", shown, f"{expected}; say who is meant with names (--name 'NAME=CONTACT')")
 
     def _by_alias(self, title: str, guests: Guests) -> set[str]:
-        whole = _NAMED.fullmatch(title)
-        if whole:
-            titled = self._aliases.get(_words(whole[1] or whole[2]), set())
+        exported_title = _NAMED.fullmatch(title)
+        if exported_title:
+            titled = self._aliases.get(_words(exported_title[1] or exported_title[2]), set())
         else:
             titled = {each for _, _, contacts in _matches(self._aliases, _words(title)) for each in contacts}
         invited = self._guests_among(self._aliases, guests.invited or guests.organisers)
         return titled & invited or titled | invited
 
     def _by_name(self, mentions: _Mentions, guests: Guests) -> set[str]:
-        """Return those whom title and guests agree on; if there are none, all whom either names."""
+        """Return the contacts found in both the title and the attendees or, if there are none, in either."""
         invited = self._guests_among(self._known, guests.invited or guests.organisers)
         if agreed := (mentions.contacts | mentions.doubtful) & invited:
             return agreed
-        # The organiser often only plans the shift, of somebody whom the title names and Canopsis does not know.
+        # If the title names an unknown person, the organiser probably only scheduled the shift.
         if mentions.has_stranger and not guests.invited:
             return mentions.contacts
         return mentions.contacts | invited
@@ -136,22 +136,22 @@ class Names:
         found: set[str] = set()
         for guest in guests:
             name = _words(guest.name)
-            # A first name alone, with an unknown address, may be anybody's.
+            # A first name alone, with an unknown address, is too ambiguous to match.
             by_name = known.get(name, set()) if len(name) > 1 or known is self._aliases else set()
             found |= known.get(_words(guest.address)) or by_name
         return found
 
     def _mentions(self, title: str) -> _Mentions:
-        if whole := _NAMED.fullmatch(title):
-            # Where the whole name is given, Alice Jones is not the contact alice.
-            contacts = self._known.get(_words(whole[1] or whole[2]), set())
+        if exported_title := _NAMED.fullmatch(title):
+            # These titles contain the full name, so "Alice Jones" must not match the contact alice.
+            contacts = self._known.get(_words(exported_title[1] or exported_title[2]), set())
             return _Mentions(set(contacts), has_stranger=not contacts)
 
         label, *rest = _END_OF_LABEL.split(title, maxsplit=1)
         after_label = self._mentions_in("".join(rest))
         if not (after_label.contacts or after_label.doubtful or after_label.has_stranger):
             return self._mentions_in(title)
-        # In "Network on call: Alice", the label names the team. But "Alice on call: network" has it the other way.
+        # In "Network on call: Alice", the team comes first. In "Alice on call: network", the person does.
         people_in_label = self._mentions_in(label).contacts & self._full_names.keys()
         if after_label.contacts and not after_label.contacts & self._full_names.keys():
             after_label.contacts |= people_in_label
@@ -182,7 +182,7 @@ class Names:
                     (mentions.doubtful if is_namesake else by_one_word).add(contact)
                     if neighbours and not is_namesake:
                         mentions.contacts.add(contact)
-        # In "Zoe (network)", the contact network is the team of somebody unknown.
+        # In "Zoe (network)", the contact "network" is probably the team of an unknown person.
         possible_teams = by_one_word - self._full_names.keys() if mentions.has_stranger else set()
         mentions.doubtful |= possible_teams
         mentions.contacts |= by_one_word - possible_teams
@@ -194,7 +194,7 @@ class Names:
 
 
 def _matches(known: Mapping[_Words, set[str]], words: _Words) -> Iterator[tuple[int, int, set[str]]]:
-    """Yield the start, the end and the contacts of each name among ``words``; the longest name counts."""
+    """Yield the start index, end index and contact ids of each known name in ``words``, preferring longer names."""
     start = 0
     while start < len(words):
         stops = range(min(start + _MAX_WORDS, len(words)), start, -1)
@@ -217,7 +217,7 @@ def _may_be_name(word: str) -> bool:
 
 
 def _written_words(text: str) -> list[str]:
-    """Return the words of a text without accents; a mail address is one word."""
+    """Split a text into words and remove accents. A mail address counts as one word."""
     plain = "".join(each for each in unicodedata.normalize("NFKD", text) if not unicodedata.combining(each))
     return _WORD.findall(plain)
 

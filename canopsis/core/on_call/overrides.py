@@ -1,4 +1,4 @@
-"""Adds and removes overrides. Those with ``by`` are daily work; the others belong to the rota as it was declared."""
+"""Adds and removes on-call overrides. Those with ``by`` were added by a user; the rest are part of the rota itself."""
 
 from __future__ import annotations
 
@@ -11,55 +11,54 @@ from msgspec import structs
 from canopsis.core.rules.notifying.rota import MOST_OVERRIDES, Override
 from canopsis.errors import InputError
 
-KEPT = 30 * 86_400
-"""Seconds for which an override that has ended still tells who was on call."""
+RETENTION = 30 * 86_400
+"""How long an ended override is kept as a record of who was on call, in seconds."""
 
 IMPORTED = "imported"
-"""Names all imported overrides at once."""
+"""A special override id that selects all imported overrides."""
 
 
 def id_of(override: Override) -> str:
-    """Return the name of an override. It follows from the content, so that a file needs none."""
-    said = f"{override.contact} {override.start.timestamp():.0f} {override.stop.timestamp():.0f} {override.place}"
-    return blake2b(said.encode(), digest_size=4).hexdigest()
+    """Return an override's id. It is a hash of the content, so configuration files need not specify one."""
+    content = f"{override.contact} {override.start.timestamp():.0f} {override.stop.timestamp():.0f} {override.place}"
+    return blake2b(content.encode(), digest_size=4).hexdigest()
 
 
 def coming(overrides: Sequence[Override], now: float) -> list[Override]:
-    """Return the overrides that have not ended."""
     return [each for each in overrides if each.stop.timestamp() > now]
 
 
 def added(overrides: Sequence[Override], new: Override) -> list[Override]:
-    """Return ``overrides`` with one more, which wins over the others."""
+    """Append an override, which gives it the highest precedence. An identical one that a user added is replaced."""
     return [*(each for each in overrides if not each.by or id_of(each) != id_of(new)), new]
 
 
 def named(overrides: Sequence[Override], name: str, now: float) -> list[Override]:
-    """Return the overrides that an id, or ``IMPORTED``, means; none that has ended."""
+    """Return the current and future overrides with this id, or all imported ones for the id ``IMPORTED``."""
     return [each for each in coming(overrides, now) if (each.imported if name == IMPORTED else id_of(each) == name)]
 
 
-def removed(overrides: Sequence[Override], gone: Sequence[Override], now: float) -> list[Override]:
-    """Return ``overrides`` without those that are ``gone``; of one that is running, the past stays."""
-    present, doomed = datetime.fromtimestamp(int(now), UTC), set(gone)
+def removed(overrides: Sequence[Override], to_remove: Sequence[Override], now: float) -> list[Override]:
+    """Remove some overrides. One that a user added and that has already begun is ended now, to keep the history."""
+    current_time, removing = datetime.fromtimestamp(int(now), UTC), set(to_remove)
     return [
-        structs.replace(each, stop=present) if each in doomed else each
+        structs.replace(each, stop=current_time) if each in removing else each
         for each in overrides
-        if each not in doomed or (each.by and each.start < present)
+        if each not in removing or (each.by and each.start < current_time)
     ]
 
 
 def imported(overrides: Sequence[Override], new: Sequence[Override], now: float) -> list[Override]:
-    """Return ``overrides`` with ``new`` for what was imported to their place before. Those added by hand still win."""
-    places, again = {each.place for each in new}, set(map(id_of, new))
-    others = [each for each in overrides if not each.imported or id_of(each) not in again]
+    """Replace the imported overrides for the same on-call position with ``new``. Manual ones keep precedence."""
+    places, new_ids = {each.place for each in new}, set(map(id_of, new))
+    others = [each for each in overrides if not each.imported or id_of(each) not in new_ids]
     kept = removed(others, [each for each in named(others, IMPORTED, now) if each.place in places], now)
     return sorted([*kept, *new], key=lambda each: (bool(each.by), not each.imported))
 
 
 def tidied(overrides: Sequence[Override], now: float) -> list[Override]:
-    """Return ``overrides`` without the old ones that users added. Raises InputError if there are too many."""
-    for since in (now - KEPT, now):
+    """Drop the expired overrides that users added. Raises InputError if the rota still has too many."""
+    for since in (now - RETENTION, now):
         kept = [each for each in overrides if not each.by or each.stop.timestamp() > since]
         if len(kept) <= MOST_OVERRIDES:
             return kept

@@ -1,6 +1,6 @@
-"""Who is on call at a time, and from when to when.
+"""Computes the shifts of a rota from its turns, hours and overrides.
 
-A handover keeps its local time. It happens when clocks first show that time, or jump over it.
+Handovers keep their local time. If daylight saving repeats or skips that time, the earliest moment applies.
 """
 
 from __future__ import annotations
@@ -20,58 +20,60 @@ from canopsis.core.rules.notifying.rota import Override, Rota
 Reason = Literal["turn", "override", "off-hours", "gap"]
 
 _STEPS_PER_PIECE = 20
-_REASONS = "Nobody is on call in a `gap`, and in `off-hours`, which lie outside the hours of the rota."
+_REASON_DESCRIPTION = "Nobody is on call in a `gap`, and in `off-hours`, which lie outside the hours of the rota."
 
 
 class Shift(msgspec.Struct, frozen=True):
-    """A time, in seconds since the epoch, in which the same contacts are on call."""
+    """A period in which the same contacts are on call. Times are seconds since the epoch."""
 
     start: float
     stop: float
     contacts: Annotated[list[str], Meta(description="The first on call, the second, and so on.")]
-    reason: Annotated[Reason, Meta(description=_REASONS)]
+    reason: Annotated[Reason, Meta(description=_REASON_DESCRIPTION)]
 
 
 def on_call(rota: Rota, now: float) -> list[str]:
-    """Return the ids of the contacts on call: the first, the second and so on; none in a gap."""
+    """Return the ids of the contacts on call at ``now``, in escalation order. The list is empty if nobody is."""
     current = [each for each in rota.overrides if each.start.timestamp() <= now < each.stop.timestamp()]
-    return _overridden(_in_turn(rota, now).contacts, current)
+    return _apply_overrides(_regular_shift(rota, now).contacts, current)
 
 
 def between(rota: Rota, since: float, until: float) -> Iterator[Shift]:
-    """Yield the shifts and the gaps that fill a time range, in order; the first and the last are cut to it."""
-    for (contacts, reason), alike in groupby(_pieces(rota, since, until), lambda each: (each.contacts, each.reason)):
-        pieces = list(alike)
+    """Yield the shifts and gaps of a rota in a time range, in order. The first and last are clipped to the range."""
+    for (contacts, reason), group in groupby(_pieces(rota, since, until), lambda each: (each.contacts, each.reason)):
+        pieces = list(group)
         yield Shift(pieces[0].start, pieces[-1].stop, contacts, reason)
 
 
 def _pieces(rota: Rota, now: float, until: float) -> Iterator[Shift]:
-    """Yield the times between one possible change and the next."""
-    for stop, overrides in _stretches(rota.overrides, now, until):
+    """Yield a rota's shifts, split at every point where the contacts on call could change."""
+    for stop, overrides in _override_intervals(rota.overrides, now, until):
         while now < stop:
             spend(_STEPS_PER_PIECE + 2 * len(rota.hours) + len(overrides))
-            turn = _in_turn(rota, now)
-            contacts = _overridden(turn.contacts, overrides)
+            turn = _regular_shift(rota, now)
+            contacts = _apply_overrides(turn.contacts, overrides)
             end = min(turn.stop, stop)
             yield Shift(now, end, contacts, turn.reason if contacts == turn.contacts else "override")
             now = end
 
 
-def _stretches(overrides: Sequence[Override], since: float, until: float) -> Iterator[tuple[float, list[Override]]]:
-    """Yield the end of each time in which the same overrides apply, and those."""
+def _override_intervals(
+    overrides: Sequence[Override], since: float, until: float
+) -> Iterator[tuple[float, list[Override]]]:
+    """Split a time range wherever an override starts or ends. Yield each interval's end and its active overrides."""
     edges = [(at.timestamp(), number) for number, each in enumerate(overrides) for at in (each.start, each.stop)]
     spend(len(edges))
-    applying: set[int] = set()
+    active: set[int] = set()
     for at, number in sorted(each for each in edges if each[0] < until):
         if at > since:
-            spend(len(applying))
-            yield at, [overrides[each] for each in sorted(applying)]
-        applying ^= {number}
-    yield until, [overrides[each] for each in sorted(applying)]
+            spend(len(active))
+            yield at, [overrides[each] for each in sorted(active)]
+        active ^= {number}
+    yield until, [overrides[each] for each in sorted(active)]
 
 
-def _in_turn(rota: Rota, now: float) -> Shift:
-    """Return who is on call but for overrides, from ``now`` until that may change."""
+def _regular_shift(rota: Rota, now: float) -> Shift:
+    """Return the regular shift from ``now`` until its next possible change, ignoring overrides."""
     periods = [period for each in rota.schedules() if (period := each.next(now))]
     stop = max((period.stop for period in periods if period.start <= now), default=inf)
     if periods and stop == inf:
@@ -85,10 +87,10 @@ def _in_turn(rota: Rota, now: float) -> Shift:
     return Shift(now, min(handover, stop), list(members), "turn")
 
 
-def _overridden(line: list[str], overrides: Sequence[Override]) -> list[str]:
-    """Return ``line`` with those who stand in. Whoever is replaced goes last, so that an escalation finds somebody."""
+def _apply_overrides(order: list[str], overrides: Sequence[Override]) -> list[str]:
+    """Apply overrides to the on-call order. A replaced contact moves to the end, where escalations still reach."""
     for place, contact in sorted({each.place: each.contact for each in overrides}.items()):
-        if contact not in line[:place]:
-            behind = [each for each in line[place:] if each != contact]
-            line = [*line[: place - 1], contact, *behind, *line[place - 1 : place]]
-    return line
+        if contact not in order[:place]:
+            later = [each for each in order[place:] if each != contact]
+            order = [*order[: place - 1], contact, *later, *order[place - 1 : place]]
+    return order

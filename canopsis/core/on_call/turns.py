@@ -20,19 +20,19 @@ _MAX_TURNS_INSPECTED = 10_000
 
 
 def turn_at(rota: Rota, start: float, now: float) -> tuple[int, float]:
-    """Return how many turns the members have had from ``start`` until ``now``, and when the running turn ends."""
+    """Return how many turns of a rota were completed from ``start`` to ``now``, and when the current turn ends."""
     zone = zone_of(rota.timezone)
     first, wall = local(start, zone), local(now, zone)
     months = rota.turn_months()
     length: relativedelta | timedelta
     if months:
         length = relativedelta(months=months)
-        # One too few where this month's handover has passed. The loop below corrects that.
+        # This is one too low if this month's handover has passed. The loop below corrects that.
         number = max(0, ((wall.year - first.year) * 12 + wall.month - first.month - 1) // months)
     else:
         length = rota.turn()
         number = max(0, (wall - first) // length)
-    # When clocks go back, they show a time before a handover that has happened.
+    # After clocks go back, the local time can be earlier than a handover that has already happened.
     while (handover := earliest(first + (number + 1) * length, zone)) <= now:
         number += 1
 
@@ -43,10 +43,10 @@ def turn_at(rota: Rota, start: float, now: float) -> tuple[int, float]:
 
 
 def counting_of(rota: Rota) -> TurnCounting:
-    """Return which turns pass to the next member.
+    """Return whether the rotation advances on ``all`` turns, or only on turns that its hours cover (``covered``).
 
-    A rota from before the field ``turns`` counted all of them. It keeps doing so, because its members have planned
-    around the result, unless that leaves a member without any shift.
+    A rota saved before the ``turns`` field existed counted all turns. It still does, because its members have planned
+    around that, unless a member would never get a shift.
     """
     if rota.turns is not None:
         return rota.turns
@@ -56,24 +56,24 @@ def counting_of(rota: Rota) -> TurnCounting:
 
 @dataclass(frozen=True, slots=True)
 class _OffHours:
-    """The times outside a rota's hours that are long enough to hold a whole turn, an *idle* turn.
+    """The gaps in a rota's hours that are long enough for a complete turn. A turn in such a gap is called *idle*.
 
     Attributes:
         length: The length of a turn in seconds.
-        spans: Their starts and ends in seconds after the first handover, in order. They repeat every week.
+        spans: The start and end of each gap, in seconds after the first handover. They repeat every week.
     """
 
     length: int
     spans: tuple[tuple[int, int], ...]
 
     def is_idle(self, turn: int) -> bool:
-        """Return whether a turn has none of the rota's hours."""
+        """Return whether the turn with this number lies entirely outside the rota's hours."""
         start = turn * self.length % WEEK
         index = bisect_right(self.spans, start, key=lambda span: span[0]) - 1
         return index >= 0 and start + self.length <= self.spans[index][1]
 
     def idle_turns_in(self, week: int, before_turn: float = float("inf")) -> int:
-        """Return how many idle turns lie in the spans of one week, counted from the first handover."""
+        """Count the turns that lie outside the rota's hours in one week. Week 0 begins at the first handover."""
         spend(len(self.spans))
         count = 0
         for start, stop in self.spans:
@@ -84,7 +84,7 @@ class _OffHours:
 
 
 def _off_hours_of(rota: Rota) -> _OffHours | None:
-    """Return None if the rota has no idle turns."""
+    """Return the gaps in a rota's hours that can hold a complete turn, or None if there are none."""
     if not rota.hours or rota.start is None or rota.turn_months():
         return None
     first = local(rota.start.timestamp(), zone_of(rota.timezone))
@@ -104,7 +104,7 @@ def _off_hours(hours: Sequence[str], first: datetime, length: int) -> _OffHours 
     covered_until = covered[0][1]
     for start, stop in covered:
         if start - covered_until >= length and start > 0 and covered_until < WEEK:
-            # Each week takes the turns that begin in it, and the last of those may end in the next.
+            # A turn belongs to the week in which it begins, so the last one may end in the next week.
             spans.append((max(covered_until, 0), min(start, WEEK + length - 1)))
         covered_until = max(covered_until, stop)
     return _OffHours(length, tuple(spans)) if spans else None
@@ -126,7 +126,7 @@ def _idle_turns_in_weeks(off_hours: _OffHours, weeks: int) -> int:
 
 @lru_cache(maxsize=1000)
 def _leaves_out_member(off_hours: _OffHours, members: Sequence[str]) -> bool:
-    """Return whether some member has only idle turns when all turns count."""
+    """Return whether a member would never be on call if turns outside the rota's hours counted too."""
     turns_per_cycle = WEEK // gcd(off_hours.length, WEEK)
     inspected = min(lcm(turns_per_cycle, len(members)), _MAX_TURNS_INSPECTED)
     spend(inspected)

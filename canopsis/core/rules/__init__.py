@@ -1,1 +1,1 @@
-"""Rules: one module per kind, and the parts that all kinds share."""
+"""The rules that users configure: one module for each kind of rule, and the code that all kinds share."""

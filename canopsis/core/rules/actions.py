@@ -13,63 +13,60 @@ from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, RuleFailure, shorten
 
-Do = Callable[[EventDraft], None]
-"""Changes a draft; raises RuleFailure."""
+CompiledAction = Callable[[EventDraft], None]
+"""A compiled action. It modifies an event draft, and may raise RuleFailure."""
 
-_SOURCES = "the path of a field, such as output or extra.name"
+_SOURCE_HINT = "the path of a field, such as output or extra.name"
 
-Written = Annotated[
+TargetField = Annotated[
     str, msgspec.Meta(description="The field to write: output, state, tags, a name of your own, or infos.NAME.")
 ]
-Source = Annotated[str, msgspec.Meta(description="The field to read, such as output or extra.name.")]
-Text = Annotated[str, msgspec.Meta(description="A template, such as {{ component|upper }}.")]
+SourceField = Annotated[str, msgspec.Meta(description="The field to read, such as output or extra.name.")]
+TemplateText = Annotated[str, msgspec.Meta(description="A template, such as {{ component|upper }}.")]
 Pairs = dict[str, str]
 
 
 class _Action(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True, tag_field="type"):
-    """An action: its fields, and ``ready``.
+    """Base class of the actions of an ``enrich`` rule.
 
-    ``ready`` returns what it does, and raises InputError for what cannot be, naming what stands under ``where``.
+    Each subclass compiles itself in ``ready``. That method raises InputError, with ``where`` as the path of the action.
     """
 
 
 class Set(_Action, tag="set"):
     """Sets ``field`` to ``value``."""
 
-    field: Written
+    field: TargetField
     value: Annotated[Any, msgspec.Meta(description="Its new value.")]
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         target, value = Target(self.field, f"{where}.field"), self.value
         return lambda draft: draft.write(target, value)
 
 
 class Append(_Action, tag="append"):
-    """Adds ``value`` to the list ``field``, unless the list has it."""
+    """Appends ``value`` to the list in ``field``, unless the list already contains it."""
 
-    field: Written
+    field: TargetField
     value: Annotated[Any, msgspec.Meta(description="The value to add to the list.")]
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         target, value = Target(self.field, f"{where}.field"), self.value
 
-        def do(draft: EventDraft) -> None:
+        def apply(draft: EventDraft) -> None:
             found = _list_at(draft, target)
             draft.write(target, found if value in found else [*found, value])
 
-        return do
+        return apply
 
 
 class Remove(_Action, tag="remove"):
-    """Removes ``field``, or only ``value`` from that list; a missing one is ignored."""
+    """Removes a field or, if ``value`` is given, one item from a list field. A missing field or item is ignored."""
 
-    field: Written
+    field: TargetField
     value: Annotated[Any, msgspec.Meta(description="The value to remove from the list; empty: the whole field.")] = None
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         target, value = Target(self.field, f"{where}.field"), self.value
         if value is None:
             return lambda draft: draft.remove(target)
@@ -89,37 +86,35 @@ def _list_at(draft: EventDraft, target: Target) -> list[Any]:
 class Copy(_Action, tag="copy", rename={"source": "from"}):
     """Copies the field ``from`` to ``field``."""
 
-    source: Source
-    field: Written
+    source: SourceField
+    field: TargetField
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
-        source, target = _source(self.source, where), Target(self.field, f"{where}.field")
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
+        source, target = _check_source(self.source, where), Target(self.field, f"{where}.field")
         return lambda draft: draft.write(target, draft.read(source))
 
 
-def _source(path: str, where: str) -> str:
+def _check_source(path: str, where: str) -> str:
     if not all(path.split(".")):
-        raise InputError(f"{where}.from", path, _SOURCES)
+        raise InputError(f"{where}.from", path, _SOURCE_HINT)
     return path
 
 
 class Fill(_Action, tag="template"):
     """Sets ``field`` to the result of ``template``."""
 
-    field: Written
-    template: Text
+    field: TargetField
+    template: TemplateText
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         target, template = Target(self.field, f"{where}.field"), Template(self.template, f"{where}.template")
         return lambda draft: draft.write(target, template.render(draft.values()))
 
 
 class Search(_Action, tag="regex", rename={"source": "from"}):
-    """Searches ``from`` with ``regex``; each named group sets the field of its name, or the one in ``fields``."""
+    """Matches a regular expression against a field, and writes each named group to a field of the event."""
 
-    source: Source
+    source: SourceField
     regex: Annotated[
         str, msgspec.Meta(description="A regular expression with named groups, such as on (?P<disk>/[a-z/]+).")
     ]
@@ -128,19 +123,18 @@ class Search(_Action, tag="regex", rename={"source": "from"}):
         msgspec.Meta(description="The field for each group, such as disk: resource_disk; empty: the group's name."),
     ] = {}
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
-        source, compiled = _source(self.source, where), regex.compile(self.regex, f"{where}.regex")
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
+        source, compiled = _check_source(self.source, where), regex.compile(self.regex, f"{where}.regex")
         if not compiled.names:
             raise InputError(f"{where}.regex", self.regex, "at least one named group, (?P<name>…)")
         unknown = sorted(self.fields.keys() - set(compiled.names))
         if unknown:
             raise InputError(f"{where}.fields", unknown[0], f"names of groups: {', '.join(compiled.names)}")
         targets = {name: Target(self.fields.get(name, name), f"{where}.fields.{name}") for name in compiled.names}
-        return lambda draft: _keep_groups(draft, source, compiled, targets)
+        return lambda draft: _write_groups(draft, source, compiled, targets)
 
 
-def _keep_groups(draft: EventDraft, source: str, compiled: regex.Regex, targets: dict[str, Target]) -> None:
+def _write_groups(draft: EventDraft, source: str, compiled: regex.Regex, targets: dict[str, Target]) -> None:
     value = draft.read(source)
     groups = compiled.groups(value) if isinstance(value, str) else None
     if groups is None:
@@ -150,30 +144,29 @@ def _keep_groups(draft: EventDraft, source: str, compiled: regex.Regex, targets:
 
 
 class Tags(_Action, tag="tags"):
-    """Adds and removes tags; an added tag is a template."""
+    """Adds and removes tags. The tags to add can be templates."""
 
     add: Annotated[list[str], msgspec.Meta(description="Tags to add, one per line; templates.", max_length=100)] = []
     remove: Annotated[list[str], msgspec.Meta(description="Tags to remove, one per line.", max_length=100)] = []
 
-    def ready(self, where: str, tables: Tables) -> Do:  # noqa: ARG002 - the declaration's
-        """Return what it does."""
+    def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         if not self.add and not self.remove:
             raise InputError(where, "neither", "add or remove, or both")
-        added = [Template(text, f"{where}.add[{place}]") for place, text in enumerate(self.add)]
-        target, gone = Target("tags", where), list(self.remove)
+        added = [Template(text, f"{where}.add[{index}]") for index, text in enumerate(self.add)]
+        target, removed = Target("tags", where), list(self.remove)
 
-        def do(draft: EventDraft) -> None:
+        def apply(draft: EventDraft) -> None:
             values = draft.values()
-            kept = [tag for tag in _list_at(draft, target) if tag not in gone]
+            kept = [tag for tag in _list_at(draft, target) if tag not in removed]
             draft.write(target, [*kept, *(template.render(values) for template in added)])
 
-        return do
+        return apply
 
 
 class Lookup(_Action, tag="lookup"):
-    """Finds the row of ``table`` for the template ``key``, and copies its columns to ``fields`` (column: field).
+    """Looks up a row in a table, and copies some of its columns to fields of the event.
 
-    Without such a row, or column, the rule fails, unless it is ``optional``.
+    A missing row or column makes the rule fail, unless ``optional`` is set.
     """
 
     table: Annotated[str, msgspec.Meta(description="The id of the table.")]
@@ -184,24 +177,24 @@ class Lookup(_Action, tag="lookup"):
     ]
     optional: Annotated[bool, msgspec.Meta(description="Do not fail if the table has no such row.")] = False
 
-    def ready(self, where: str, tables: Tables) -> Do:
-        """Return what it does. A table that is not there yet fails when the rule is used."""
+    def ready(self, where: str, tables: Tables) -> CompiledAction:
+        """Compile the action. A missing table is not an error until the rule runs on an event."""
         key = Template(self.key, f"{where}.key")
         targets = {column: Target(field, f"{where}.fields.{column}") for column, field in self.fields.items()}
         rows = tables.get(self.table)
 
-        def do(draft: EventDraft) -> None:
+        def apply(draft: EventDraft) -> None:
             if rows is None:
                 raise RuleFailure(f"there is no table {self.table}")
-            wanted = key.render(draft.values())
-            row = rows.get(wanted, {})
+            row_key = key.render(draft.values())
+            row = rows.get(row_key, {})
             for column, target in targets.items():
                 if column in row:
                     draft.write(target, row[column])
                 elif not self.optional:
-                    raise RuleFailure(f"table {self.table} has no {column} for {shorten(wanted)}")
+                    raise RuleFailure(f"table {self.table} has no {column} for {shorten(row_key)}")
 
-        return do
+        return apply
 
 
 Action = Set | Append | Remove | Copy | Fill | Search | Tags | Lookup

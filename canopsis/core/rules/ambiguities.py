@@ -1,7 +1,6 @@
 """Finds values in a rule that are valid, but probably do not mean what their author intended.
 
-A rule with such a value is rejected when it is saved. One that an earlier release stored stays in force, and is
-reported.
+Saving a rule with such a value fails. A rule that an earlier release stored stays active, and is only reported.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ _COMPARISONS = ("$eq", "$ne", "$in", "$nin", "$all", "$gt", "$gte", "$lt", "$lte
 def first_ambiguity(kind: DeclaredKind[Any], rule: Declared) -> InputError | None:
     """Return the error for the first ambiguous value of a valid rule, or None."""
     found = list(_in_durations(rule, ""))
-    # The pattern of a mapper is about another tool's payload, whose types are unknown.
+    # A mapper's pattern matches another tool's payload, whose field types are unknown.
     if isinstance(rule, Rule) and kind.tried_on != "payload":
         found += _in_pattern(rule.pattern, "pattern")
     return next(iter(found), None)
@@ -57,7 +56,7 @@ def _is_duration(annotation: inspect.Type) -> bool:
 
 
 def _in_pattern(pattern: Mapping[str, Any], path: str) -> Iterator[InputError]:
-    """Yield an error for each comparison of a number with a text, which is never true."""
+    """Yield an error for each condition that compares a number with a string, and so can never match."""
     for key, condition in pattern.items():
         here = f"{path}.{key}"
         if key == "$not":

@@ -1,4 +1,4 @@
-"""The event filter: rules that drop events, let them through, enrich them, or give them another entity."""
+"""The event filter: rules that drop, accept or enrich incoming events, or assign them to another entity."""
 
 from __future__ import annotations
 
@@ -20,78 +20,77 @@ from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, RuleFailure, bounded
 
-Next = Literal["pass", "break", "drop"]
-"""What becomes of the event after a rule: on to the next rule, through at once, or out."""
+Outcome = Literal["pass", "break", "drop"]
+"""What happens to an event after a rule: it goes to the next rule, skips the remaining rules, or is dropped."""
 
-MOST_ACTIONS = 50
-Actions = Annotated[list[Action], msgspec.Meta(max_length=MOST_ACTIONS)]
-_ENRICHING = ("actions",)
-_CHANGING = tuple(sorted(NAMES))
-_GOING_ON = ("on_success", "on_failure")
-_OWN = {
+MAX_ACTIONS = 50
+Actions = Annotated[list[Action], msgspec.Meta(max_length=MAX_ACTIONS)]
+_ENRICH_FIELDS = ("actions",)
+_NAME_FIELDS = tuple(sorted(NAMES))
+_OUTCOME_FIELDS = ("on_success", "on_failure")
+_FIELDS_BY_TYPE = {
     "drop": frozenset[str](),
     "break": frozenset[str](),
-    "enrich": frozenset(_ENRICHING + _GOING_ON),
-    "change_entity": frozenset(_CHANGING + _GOING_ON),
+    "enrich": frozenset(_ENRICH_FIELDS + _OUTCOME_FIELDS),
+    "change_entity": frozenset(_NAME_FIELDS + _OUTCOME_FIELDS),
 }
-_TYPES = (
+_TYPE_DESCRIPTION = (
     "drop discards the event. break accepts it at once: no other rule sees it. enrich changes its fields. "
     "change_entity assigns it to another host or service."
 )
-_AFTER = "pass hands it to the next rule, break accepts it at once, drop discards it."
+_OUTCOMES = "pass hands it to the next rule, break accepts it at once, drop discards it."
 
 
-def _of_type(field: str, text: str) -> msgspec.Meta:
-    """Return the meaning of a field that only rules of some types have; the schema names them."""
-    types = [name for name, own in _OWN.items() if field in own]
+def _field_meta(field: str, text: str) -> msgspec.Meta:
+    """Return the schema metadata of a field: its description, and the rule types that have the field."""
+    types = [name for name, fields in _FIELDS_BY_TYPE.items() if field in fields]
     return msgspec.Meta(description=text, extra_json_schema={"x-when": {"type": types}})
 
 
-def _renamed(field: str) -> msgspec.Meta:
-    return _of_type(field, "The new name, a template such as {{ component }}; empty: unchanged.")
+def _name_field_meta(field: str) -> msgspec.Meta:
+    return _field_meta(field, "The new name, a template such as {{ component }}; empty: unchanged.")
 
 
 class FilterRule(Rule, kw_only=True):
     """A rule of the event filter; which fields it has depends on ``type``."""
 
-    type: Annotated[Literal["drop", "break", "enrich", "change_entity"], msgspec.Meta(description=_TYPES)]
-    actions: Annotated[Actions, _of_type("actions", "The changes to make to the event, in this order.")] = (
+    type: Annotated[Literal["drop", "break", "enrich", "change_entity"], msgspec.Meta(description=_TYPE_DESCRIPTION)]
+    actions: Annotated[Actions, _field_meta("actions", "The changes to make to the event, in this order.")] = (
         msgspec.field(default_factory=list)
     )
-    connector: Annotated[str | None, _renamed("connector")] = None
-    connector_name: Annotated[str | None, _renamed("connector_name")] = None
-    component: Annotated[str | None, _renamed("component")] = None
+    connector: Annotated[str | None, _name_field_meta("connector")] = None
+    connector_name: Annotated[str | None, _name_field_meta("connector_name")] = None
+    component: Annotated[str | None, _name_field_meta("component")] = None
     resource: Annotated[
-        str | None, _of_type("resource", 'The new name, a template; empty: unchanged; "" removes the resource.')
+        str | None, _field_meta("resource", 'The new name, a template; empty: unchanged; "" removes the resource.')
     ] = None
-    on_success: Annotated[Next, _of_type("on_success", f"The next step for the event: {_AFTER}")] = "pass"
-    on_failure: Annotated[Next, _of_type("on_failure", f"The next step if the rule fails: {_AFTER}")] = "pass"
+    on_success: Annotated[Outcome, _field_meta("on_success", f"The next step for the event: {_OUTCOMES}")] = "pass"
+    on_failure: Annotated[Outcome, _field_meta("on_failure", f"The next step if the rule fails: {_OUTCOMES}")] = "pass"
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         defaults = {"actions": [], "on_success": "pass", "on_failure": "pass"}
-        for name in (*_ENRICHING, *_CHANGING, *_GOING_ON):
+        for name in (*_ENRICH_FIELDS, *_NAME_FIELDS, *_OUTCOME_FIELDS):
             value = getattr(self, name)
-            if value != defaults.get(name) and name not in _OWN[self.type]:
+            if value != defaults.get(name) and name not in _FIELDS_BY_TYPE[self.type]:
                 raise InputError(name, value, f"nothing, as type is {self.type}")
         if self.type == "enrich" and not self.actions:
             raise InputError("actions", [], "at least one action, as type is enrich")
         if self.type == "change_entity" and not self.changes():
-            raise InputError("component", None, f"at least one of {', '.join(_CHANGING)}, as type is change_entity")
+            raise InputError("component", None, f"at least one of {', '.join(_NAME_FIELDS)}, as type is change_entity")
 
     def changes(self) -> dict[str, str]:
-        """Return the templates of the names that ``change_entity`` sets."""
-        return {name: value for name in _CHANGING if (value := getattr(self, name)) is not None}
+        """Return the templates of a ``change_entity`` rule, keyed by the field that each one sets."""
+        return {name: value for name in _NAME_FIELDS if (value := getattr(self, name)) is not None}
 
 
-Act = Callable[[Event, float], Event]
-"""Returns the event that becomes of an event at a time; raises RuleFailure. ``drop`` and ``break`` change nothing."""
+CompiledFilter = Callable[[Event, float], Event]
+"""A compiled filter rule. It takes an event and the current time, and returns the new event. Raises RuleFailure."""
 
 
-def _ready(rule: FilterRule, tables: Tables) -> Act:
+def _compile(rule: FilterRule, tables: Tables) -> CompiledFilter:
     if rule.type == "enrich":
-        steps = [action.ready(f"actions[{place}]", tables) for place, action in enumerate(rule.actions)]
+        steps = [action.ready(f"actions[{index}]", tables) for index, action in enumerate(rule.actions)]
 
         def enriched(event: Event, now: float) -> Event:
             draft = EventDraft(event)
@@ -101,11 +100,11 @@ def _ready(rule: FilterRule, tables: Tables) -> Act:
 
         return enriched
     if rule.type == "change_entity":
-        return _changing(rule)
+        return _compile_change_entity(rule)
     return lambda event, _now: event
 
 
-def _changing(rule: FilterRule) -> Act:
+def _compile_change_entity(rule: FilterRule) -> CompiledFilter:
     changes = rule.changes().items()
     writes = [(Target(name, name, identity=True), Template(text, name)) for name, text in changes]
 
@@ -119,39 +118,39 @@ def _changing(rule: FilterRule) -> Act:
     return changed
 
 
-KIND: Kind[FilterRule, Act] = Kind(
-    "event-filter", FilterRule, _ready, noun="rule of the event filter", columns=("type",), tried_on="event"
+KIND: Kind[FilterRule, CompiledFilter] = Kind(
+    "event-filter", FilterRule, _compile, noun="rule of the event filter", columns=("type",), tried_on="event"
 )
 
-Filters = RuleSet[FilterRule, Act]
+Filters = RuleSet[FilterRule, CompiledFilter]
 
 
 @dataclass(slots=True)
-class Did:
-    """What one rule did with an event that it matched, and the event as it left it."""
+class RuleResult:
+    """The result of applying one filter rule, including the event as it was after that rule."""
 
     rule: str
     type: str
-    outcome: Next
+    outcome: Outcome
     event: Event
     failure: str = ""
 
 
 @dataclass(slots=True)
 class Verdict:
-    """What became of an event, and by which rules, in order. ``reason`` is why it is dropped."""
+    """The result of filtering an event: the final event, each rule's result, and the reason if it was dropped."""
 
     event: Event
-    trail: list[Did]
+    trail: list[RuleResult]
     dropped: bool = False
     reason: str = ""
 
 
 def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> Verdict | None:
-    """Have ``event`` meet the rules that it matches, in order; None when it matches none.
+    """Apply the matching filter rules to an event, in order. Return None if no rule applies.
 
-    A rule sees the event as the rules before it left it, with what is ``known`` of the entity that it came for. What
-    moved here from another partition has met them already, and what an engine says to itself is nobody's to drop.
+    Each rule sees the changes of earlier rules, and the ``known`` facts about the event's original entity. Internal
+    events are never filtered. Events moved from another partition are skipped, because they were filtered there.
     """
     matching = filters.matching(with_facts(event, known), now)
     rule = next(matching, None)
@@ -160,60 +159,61 @@ def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNO
     verdict = Verdict(event, [])
     while rule is not None:
         before = verdict.event
-        did = _apply(rule, before, now)
-        verdict.trail.append(did)
-        verdict.event = did.event
-        if did.outcome != "pass":
-            verdict.dropped = did.outcome == "drop"
-            verdict.reason = (did.failure or rule.rule.description or f"type {did.type}") if verdict.dropped else ""
+        result = _apply(rule, before, now)
+        verdict.trail.append(result)
+        verdict.event = result.event
+        if result.outcome != "pass":
+            verdict.dropped = result.outcome == "drop"
+            if verdict.dropped:
+                verdict.reason = result.failure or rule.rule.description or f"type {result.type}"
             return verdict
-        if did.event is not before:
-            matching = filters.matching(with_facts(did.event, known), now, rule.place)
+        if result.event is not before:
+            matching = filters.matching(with_facts(result.event, known), now, rule.place)
         rule = next(matching, None)
     return verdict
 
 
 def with_facts(event: Event, known: KnownEntity) -> Event:
-    """Return an event as patterns see it; what it says itself wins."""
+    """Return the event with its entity's facts added, for pattern matching. The event's own values take precedence."""
     if known is UNKNOWN:
         return event
     extra = fields_of(known)
     if event.extra:
-        said = event.extra.get(INFOS)
-        extra |= event.extra | ({INFOS: known.infos | said} if isinstance(said, dict) else {})
+        event_infos = event.extra.get(INFOS)
+        extra |= event.extra | ({INFOS: known.infos | event_infos} if isinstance(event_infos, dict) else {})
     return msgspec.structs.replace(event, tags=event.tags + extra["tags"], extra=extra)
 
 
-def _apply(ready: Ready[FilterRule, Act], event: Event, now: float) -> Did:
+def _apply(ready: Ready[FilterRule, CompiledFilter], event: Event, now: float) -> RuleResult:
     rule = ready.rule
-    if rule.type == "drop" or rule.type == "break":  # noqa: PLR1714 - mypy narrows by this
-        return Did(rule.id, rule.type, rule.type, event)
+    if rule.type == "drop" or rule.type == "break":  # noqa: PLR1714 - mypy needs == to narrow
+        return RuleResult(rule.id, rule.type, rule.type, event)
     try:
-        return Did(rule.id, rule.type, rule.on_success, ready.act(event, now))
+        return RuleResult(rule.id, rule.type, rule.on_success, ready.act(event, now))
     except RuleFailure as error:
-        return Did(rule.id, rule.type, rule.on_failure, event, bounded(str(error)))
+        return RuleResult(rule.id, rule.type, rule.on_failure, event, bounded(str(error)))
 
 
 def explain(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> dict[str, Any]:
-    """Return what the rules would do with ``event``, as JSON: what becomes of it, and what each rule did."""
+    """Dry-run the filter on an event. Return a JSON report of the outcome and of each rule's changes."""
     verdict = judge(filters, event, now, known) or Verdict(event, [])
     trail, before = [], event
-    for did in verdict.trail:
-        step: dict[str, Any] = {"rule": did.rule, "type": did.type, "outcome": did.outcome}
-        if did.failure:
-            step["failure"] = did.failure
-        if changes := _changes(before, did.event):
+    for result in verdict.trail:
+        step: dict[str, Any] = {"rule": result.rule, "type": result.type, "outcome": result.outcome}
+        if result.failure:
+            step["failure"] = result.failure
+        if changes := _changes(before, result.event):
             step["changes"] = changes
         trail.append(step)
-        before = did.event
-    left = verdict.event
-    outcome = "dropped" if verdict.dropped else "forwarded" if left.entity_id == event.entity_id else "moved"
-    found: dict[str, Any] = {"outcome": outcome, "event": to_document(left), "trail": trail}
+        before = result.event
+    final_event = verdict.event
+    outcome = "dropped" if verdict.dropped else "forwarded" if final_event.entity_id == event.entity_id else "moved"
+    found: dict[str, Any] = {"outcome": outcome, "event": to_document(final_event), "trail": trail}
     return found | ({"reason": verdict.reason} if verdict.reason else {})
 
 
 def _changes(before: Event, after: Event) -> dict[str, Any]:
-    """Return what differs, by field: ``{"from": …, "to": …}``."""
+    """Return the fields that differ between two events, each as ``{"from": …, "to": …}``."""
     if after is before:
         return {}
     old, new = to_document(before), to_document(after)

@@ -1,4 +1,4 @@
-"""Grouping rules: which alarms have one cause, beyond what hosts and parents say."""
+"""Grouping rules: they group alarms with a common cause that host and parent relations do not reveal."""
 
 from __future__ import annotations
 
@@ -18,64 +18,63 @@ from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.errors import InputError
 
 WITHIN = 300.0
-"""Seconds by which a problem may begin before its cause does: tools check at different times."""
+"""How many seconds before its cause an alarm may begin, since monitoring tools check at different times."""
 
-_BY = (
+_BY_DESCRIPTION = (
     "cause: the alarms follow one that meets cause. field: alarms that share the fields in same are one group. "
     "host: such an alarm means that its host is down. never: the alarms follow no other."
 )
 
 
-def _only(*ways: str) -> Meta:
-    """Say with which values of ``by`` a form asks for a field."""
-    return Meta(extra_json_schema={"x-when": {"by": ways}})
+def _shown_when_by(*values: str) -> Meta:
+    """Return schema metadata that makes the console show a field only for these values of ``by``."""
+    return Meta(extra_json_schema={"x-when": {"by": values}})
 
 
 class GroupingRule(Rule, kw_only=True):
     """Groups the alarms that match the pattern, or keeps them out of groups."""
 
-    by: Annotated[Literal["cause", "field", "host", "never"], Meta(description=_BY)]
+    by: Annotated[Literal["cause", "field", "host", "never"], Meta(description=_BY_DESCRIPTION)]
     cause: Annotated[
         dict[str, Any],
         Meta(description="The conditions that the cause meets.", extra_json_schema={"format": "x-pattern"}),
-        _only("cause"),
+        _shown_when_by("cause"),
     ] = msgspec.field(default_factory=dict)
     same: Annotated[
         list[str],
         Meta(description="Fields that the alarms share, such as component, infos.site or tags.", max_length=10),
-        _only("cause", "field"),
+        _shown_when_by("cause", "field"),
     ] = msgspec.field(default_factory=list)
     within: Annotated[
         Duration,
         duration("The alarms begin within this time; with by cause, at most this long before the cause."),
-        _only("cause", "field"),
+        _shown_when_by("cause", "field"),
     ] = "5m"
-    at_least: Annotated[int, Meta(description="Fewer alarms are no group.", ge=2, le=100_000), _only("field")] = 2
+    at_least: Annotated[int, Meta(description="The minimum group size.", ge=2, le=100_000), _shown_when_by("field")] = 2
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         if bool(self.cause) != (self.by == "cause"):
-            raise InputError("cause", self.cause, "conditions with by cause, such as {component: db1}; else none")
+            raise InputError("cause", self.cause, "conditions such as {component: db1} if by is cause, otherwise none")
         if self.same and self.by not in ("cause", "field"):
             raise InputError("same", self.same, "fields only with by cause or by field")
-        for place, name in enumerate(self.same):
-            if name.partition(".")[0] not in SHARED:
-                raise InputError(f"same[{place}]", name, f"{', '.join(SHARED[:-1])} or infos.NAME")
+        for index, name in enumerate(self.same):
+            if name.partition(".")[0] not in SHAREABLE_FIELDS:
+                raise InputError(f"same[{index}]", name, f"{', '.join(SHAREABLE_FIELDS[:-1])} or infos.NAME")
 
 
-SHARED = (
+SHAREABLE_FIELDS = (
     *("connector", "connector_name", "component", "resource", "output"),
     *("tags", "team", "owner", "parents", "infos"),
 )
 
-MOST_KEYS = 20
-"""Values of a list, such as tags, by which one rule looks for a group of an alarm."""
+MAX_KEYS = 20
+"""The maximum number of grouping keys for one alarm and rule. A list field such as tags gives one key per item."""
 
 
 @dataclass(frozen=True, slots=True)
 class Grouper:
-    """A rule made ready. ``within`` is in seconds; ``fields`` are those that it reads beside its pattern."""
+    """A compiled grouping rule. ``within`` is in seconds. ``fields`` are the fields that ``cause`` and ``same`` use."""
 
     within: float
     is_cause: Matcher | None
@@ -83,20 +82,20 @@ class Grouper:
     fields: frozenset[str]
 
     def keys(self, alarm: object) -> list[tuple[Hashable, ...]]:
-        """Return the values that ``alarm`` can share: one set for each item of a list, none where a field is empty."""
+        """Return each combination of an alarm's values in the ``same`` fields. An empty field gives no keys."""
         found: list[tuple[Hashable, ...]] = [()]
         for read in self.readers:
             value = read(alarm)
-            items = [each for each in (value if isinstance(value, list) else [value]) if _is_shared(each)]
-            found = [(*key, item) for key in found for item in items][:MOST_KEYS]
+            items = [each for each in (value if isinstance(value, list) else [value]) if _is_key_value(each)]
+            found = [(*key, item) for key in found for item in items][:MAX_KEYS]
         return found
 
 
-def _is_shared(value: object) -> bool:
+def _is_key_value(value: object) -> bool:
     return isinstance(value, str | int) and value != ""
 
 
-def _ready(rule: GroupingRule, _tables: Tables) -> Grouper:
+def _compile(rule: GroupingRule, _tables: Tables) -> Grouper:
     try:
         is_cause = patterns.compile(rule.cause) if rule.cause else None
     except InputError as error:
@@ -107,5 +106,5 @@ def _ready(rule: GroupingRule, _tables: Tables) -> Grouper:
 
 
 KIND: Kind[GroupingRule, Grouper] = Kind(
-    "grouping-rule", GroupingRule, _ready, noun="grouping rule", columns=("by", "same"), uses_tables=False
+    "grouping-rule", GroupingRule, _compile, noun="grouping rule", columns=("by", "same"), uses_tables=False
 )

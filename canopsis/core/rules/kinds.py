@@ -1,4 +1,4 @@
-"""Finds the kinds of rules: the ``KIND`` of each module of this package."""
+"""Discovers the kinds of rules by collecting the ``KIND`` constant of each module in this package."""
 
 from __future__ import annotations
 
@@ -11,5 +11,5 @@ from canopsis.core.rules.rule import DeclaredKind
 
 @cache
 def kinds() -> dict[str, DeclaredKind[Any]]:
-    """Return the kinds by name."""
+    """Return all kinds of rules and other configuration objects, by name."""
     return {each.name: each for each in extensions.in_package("canopsis.core.rules", "KIND", DeclaredKind)}

@@ -1,4 +1,4 @@
-"""Mail servers of the site: set once, used by every notification rule that names no host of its own."""
+"""SMTP servers that are configured once, and used by every mail notification that does not set its own host."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from canopsis.core.rules.rule import Declared, DeclaredKind
 from canopsis.errors import InputError
 
 DEFAULT = "default"
-"""The id of the server for rules that name none."""
+"""The id of the mail server that is used when a rule does not choose one."""
 
 ADDRESS = re.compile(r"[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]{1,64}@[A-Za-z0-9.-]{1,253}")
 _HOST = re.compile(r"[A-Za-z0-9.:_-]{1,253}")
@@ -58,7 +58,6 @@ class MailServer(Declared, kw_only=True):
     oauth_scope: OAuthScope = ""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         if not _HOST.fullmatch(self.host):
             raise InputError("host", self.host, "a name or an address of a host")
@@ -83,7 +82,6 @@ class MailServer(Declared, kw_only=True):
 
 
 def check_sender(sender: str) -> None:
-    """Raise InputError unless mail can come from ``sender``."""
     if not ADDRESS.fullmatch(parseaddr(sender)[1]) or not sender.isprintable():
         raise InputError("sender", sender, "an address such as ops@example.org, or Ops <ops@example.org>")
 

@@ -19,25 +19,26 @@ from canopsis.core.rules.rule_set import Kind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.errors import InputError, InvalidEvent, RuleFailure, bounded, shorten
 
-MOST_TESTS = 100
+MAX_TESTS = 100
 MOST_NAMED = 20
-"""Mappers that an error names."""
+"""The maximum number of mappers that an error message lists."""
 
-TESTED_AT = 4_102_444_800.0
-"""When tests take place, in seconds since the epoch: 2100, so that no time of a payload is ahead of it."""
+TEST_TIME = 4_102_444_800.0
+"""The current time during a mapper's tests: the year 2100, so that no timestamp in a payload is in the future."""
 
-TESTED = {"connector": "generic", "connector_name": "test"}
-"""Whose events they are in tests."""
+TEST_SOURCE = {"connector": "generic", "connector_name": "test"}
+"""The source fields given to the events of a mapper's tests."""
 
-Raw = dict[str, Any]
+RawEvent = dict[str, Any]
 
-_NO_TESTS = "at least one test: a payload, and the events that it becomes or the field that is refused"
+_NO_TESTS = "at least one test: a payload, with the expected events or the field that must be rejected"
 
 
 class MapperTest(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A payload and its expected result: ``events``, each with the fields to compare, and ``refused``.
+    """A test of a mapper: a sample payload and the expected result.
 
-    ``refused`` is the field that the first refusal names; empty: nothing is refused.
+    ``events`` lists the expected events, each with only the fields to compare. ``refused`` is the field that the first
+    validation error must name, or empty if no error is expected.
     """
 
     payload: Any
@@ -47,19 +48,14 @@ class MapperTest(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_
 
 
 class Mapper(Rule, kw_only=True):
-    """Converts the payloads that match ``pattern`` into events.
-
-    ``sources`` are the names of the addresses that it is for; without any it is for all. ``decode`` are paths of texts
-    that hold JSON. ``each`` is the path of a list: each of its items becomes an event; without it the payload does.
-    ``fields`` are of the event, by name.
-    """
+    """Converts the JSON payloads of another tool into events, if they match the pattern."""
 
     sources: Annotated[
         list[str],
         msgspec.Meta(description="Only for /api/v1/sources/generic/NAME with these names, one per line; empty: all."),
     ] = msgspec.field(default_factory=list)
     decode: Annotated[
-        list[str], msgspec.Meta(description="Paths of texts that hold JSON themselves, one per line.")
+        list[str], msgspec.Meta(description="Paths of strings that contain embedded JSON, one per line.")
     ] = msgspec.field(default_factory=list)
     each: Annotated[
         str, msgspec.Meta(description="The path of a list of which each item becomes an event; empty: one event.")
@@ -70,37 +66,37 @@ class Mapper(Rule, kw_only=True):
     ]
     tests: Annotated[
         list[MapperTest],
-        msgspec.Meta(description="Sample payloads with the events that they must become.", max_length=MOST_TESTS),
+        msgspec.Meta(description="Sample payloads with the events that they must become.", max_length=MAX_TESTS),
     ] = msgspec.field(default_factory=list)
 
     def is_for(self, source: str) -> bool:
-        """Tell whether it is for what is sent to the address that ends with ``source``; empty: to any."""
+        """Return whether the mapper handles the source name at the end of the webhook URL. An empty name matches."""
         return not source or not self.sources or source in self.sources
 
 
-Act = Callable[[object], Iterator[Raw | InvalidEvent]]
-"""Returns what becomes of a payload: events as a source would send them, or why there is none."""
+CompiledMapper = Callable[[object], Iterator[RawEvent | InvalidEvent]]
+"""A compiled mapper. It yields a raw event, or an InvalidEvent error, for each item of a payload."""
 
 
 @dataclass(frozen=True, slots=True)
-class Mapped:
-    """What became of one item of a payload, and by which mapper (none: no one matches)."""
+class MappedItem:
+    """The raw event or the error for one item of a payload, and the id of the mapper (empty if none matched)."""
 
     mapper: str
-    found: Raw | InvalidEvent
+    found: RawEvent | InvalidEvent
 
 
-def _ready(rule: Mapper, _tables: Tables) -> Act:
-    decode = [Path(text, f"decode[{place}]") for place, text in enumerate(rule.decode)]
+def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
+    decode = [Path(text, f"decode[{index}]") for index, text in enumerate(rule.decode)]
     each = Path(rule.each, "each") if rule.each else None
     writes = writes_of(rule.fields)
 
-    def act(payload: object) -> Iterator[Raw | InvalidEvent]:
+    def act(payload: object) -> Iterator[RawEvent | InvalidEvent]:
         for path in decode:
-            payload = path.replaced(payload, _decoded)
+            payload = path.replaced(payload, _decode_json)
         items = [payload] if each is None else each.find(payload, payload)
         if isinstance(items, list):
-            yield from (_event_of(Subject(payload, item), writes) for item in items)
+            yield from (_build_event(Subject(payload, item), writes) for item in items)
         else:
             yield InvalidEvent(
                 rule.each, None if items is ABSENT else items, "a list, because the mapper's each points here"
@@ -109,16 +105,16 @@ def _ready(rule: Mapper, _tables: Tables) -> Act:
     return act
 
 
-def _decoded(value: object) -> object:
-    """Return what a text holds as JSON; what is none stays what it is."""
+def _decode_json(value: object) -> object:
+    """Parse a string as JSON. Return the value unchanged if it is not a string or not valid JSON."""
     try:
         return loads(value.encode("utf-8", "surrogateescape")) if isinstance(value, str) else value
     except (InvalidEvent, UnicodeEncodeError):
         return value
 
 
-def _event_of(subject: Subject, writes: list[tuple[str, Write]]) -> Raw | InvalidEvent:
-    raw: Raw = {}
+def _build_event(subject: Subject, writes: list[tuple[str, Write]]) -> RawEvent | InvalidEvent:
+    raw: RawEvent = {}
     for name, write in writes:
         try:
             write(raw, subject)
@@ -127,84 +123,88 @@ def _event_of(subject: Subject, writes: list[tuple[str, Write]]) -> Raw | Invali
     return raw
 
 
-def _prove(mapper: Mapper, act: Act) -> None:
-    """Raise InputError where a test of ``mapper`` fails, or there is none."""
+def _run_tests(mapper: Mapper, act: CompiledMapper) -> None:
+    """Run the mapper's tests. Raises InputError if one fails, or if there are none."""
     if not mapper.tests:
         raise InputError("tests", [], _NO_TESTS)
     matches = patterns.compile(mapper.pattern)
-    for place, test in enumerate(mapper.tests):
-        trial = _Trial(f"tests[{place}]", f"the test {test.name!r}" if test.name else "the test")
-        events, refused = _outcome(test.payload, matches, act)
-        trial.demand("refused", refused.field if refused else "", test.refused, str(refused or ""))
-        trial.demand("events", len(events), len(test.events))
-        for number, (event, wanted) in enumerate(zip(events, test.events, strict=True)):
-            for name, value in wanted.items():
+    for index, test in enumerate(mapper.tests):
+        checker = _TestChecker(f"tests[{index}]", f"the test {test.name!r}" if test.name else "the test")
+        events, refused = _map_sample(test.payload, matches, act)
+        checker.assert_equal("refused", refused.field if refused else "", test.refused, str(refused or ""))
+        checker.assert_equal("events", len(events), len(test.events))
+        for number, (event, expected) in enumerate(zip(events, test.events, strict=True)):
+            for name, value in expected.items():
                 found = patterns.reader(name)(event)
                 found = None if found is ABSENT else msgspec.to_builtins(found)
-                trial.demand(f"events[{number}].{name}", found, value)
+                checker.assert_equal(f"events[{number}].{name}", found, value)
 
 
 @dataclass(frozen=True, slots=True)
-class _Trial:
-    """A test that is run: where it stands, and what it is called in an error."""
+class _TestChecker:
+    """Compares the results of one mapper test. ``where`` is its field path and ``name`` its label in errors."""
 
     where: str
     name: str
 
-    def demand(self, field: str, found: object, wanted: object, why: str = "") -> None:
-        """Raise InputError where another value is ``found`` than the test wants."""
-        if found == wanted and isinstance(found, bool) == isinstance(wanted, bool):
+    def assert_equal(self, field: str, found: object, expected: object, why: str = "") -> None:
+        if found == expected and isinstance(found, bool) == isinstance(expected, bool):
             return
         path = f"{self.where}.{field}"
-        told = f"{path}: {self.name} expects {shorten(wanted)} and found {shorten(found)}"
-        raise InputError(path, found, f"{shorten(wanted)}, as {self.name} expects", f"{told} ({why})" if why else told)
+        message = f"{path}: {self.name} expects {shorten(expected)} and found {shorten(found)}"
+        allowed = f"{shorten(expected)}, as {self.name} expects"
+        raise InputError(path, found, allowed, f"{message} ({why})" if why else message)
 
 
-def _outcome(payload: object, matches: patterns.Matcher, act: Act) -> tuple[list[Event], InvalidEvent | None]:
-    """Return the events of a payload, and the first refusal."""
+def _map_sample(
+    payload: object, matches: patterns.Matcher, act: CompiledMapper
+) -> tuple[list[Event], InvalidEvent | None]:
+    """Map and validate a test payload. Return the resulting events and the first error, if any."""
     events: list[Event] = []
     refused: list[InvalidEvent] = []
-    for where, document in _documents(payload):
+    for where, document in _split_payload(payload):
         outcomes = act(document) if matches(document) else iter([InvalidEvent(where, document, "a match of pattern")])
         for found in outcomes:
             try:
                 if isinstance(found, InvalidEvent):
                     raise found
-                events.append(normalise(found | TESTED, TESTED_AT))
+                events.append(normalise(found | TEST_SOURCE, TEST_TIME))
             except InvalidEvent as error:
                 refused.append(error)
     return events, refused[0] if refused else None
 
 
-KIND: Kind[Mapper, Act] = Kind("mapper", Mapper, _ready, prove=_prove, columns=("sources", "tests"), tried_on="payload")
+KIND: Kind[Mapper, CompiledMapper] = Kind(
+    "mapper", Mapper, _compile, prove=_run_tests, columns=("sources", "tests"), tried_on="payload"
+)
 
-Mappers = RuleSet[Mapper, Act]
+Mappers = RuleSet[Mapper, CompiledMapper]
 
 
-def mapped(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[Mapped]:
-    """Yield what becomes of a payload that came to the address of ``source``: of each item of a list, in order.
+def mapped(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[MappedItem]:
+    """Convert a webhook payload with the first mapper that matches, and yield each event or error.
 
-    The first mapper that matches takes it.
+    If the payload is a list, each item is converted separately.
     """
-    for where, document in _documents(payload):
+    for where, document in _split_payload(payload):
         try:
             ready = next((each for each in mappers.matching(document, now) if each.rule.is_for(source)), None)
             if ready is None:
-                yield Mapped("", InvalidEvent(where, document, _matching(mappers, source)))
+                yield MappedItem("", InvalidEvent(where, document, _describe_expected_payload(mappers, source)))
             else:
-                yield from (Mapped(ready.rule.id, found) for found in ready.act(document))
+                yield from (MappedItem(ready.rule.id, found) for found in ready.act(document))
         except RecursionError:
-            yield Mapped("", InvalidEvent(where, document, "lists and objects that are nested less deeply"))
+            yield MappedItem("", InvalidEvent(where, document, "lists and objects that are nested less deeply"))
 
 
-def _documents(payload: object) -> list[tuple[str, object]]:
-    """Return the payloads that one is, each with its name in errors."""
+def _split_payload(payload: object) -> list[tuple[str, object]]:
+    """Split a payload that is a list into its items. Each document comes with its name for error messages."""
     if isinstance(payload, list):
-        return [(f"[{place}]", each) for place, each in enumerate(payload)]
+        return [(f"[{index}]", each) for index, each in enumerate(payload)]
     return [("payload", payload)]
 
 
-def _matching(mappers: Mappers, source: str) -> str:
+def _describe_expected_payload(mappers: Mappers, source: str) -> str:
     names = [ready.rule.id for ready in mappers.rules if ready.rule.is_for(source)]
     if not names:
         return f"nothing: there is no mapper for {shorten(source)}; PUT one to /api/v1/mappers/ID"
@@ -213,22 +213,21 @@ def _matching(mappers: Mappers, source: str) -> str:
 
 
 def explain(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[dict[str, Any]]:
-    """Yield what would become of a payload, as JSON: an event or the reason why there is none, and by which mapper."""
+    """Dry-run the mappers on a payload. Yield a JSON report for each item: the mapper, and the event or the error."""
     for each in mapped(mappers, payload, source, now):
         raw = {} if isinstance(each.found, InvalidEvent) else each.found
-        told: dict[str, Any] = {}
+        report: dict[str, Any] = {}
         try:
             if isinstance(each.found, InvalidEvent):
                 raise each.found
-            event = normalise(raw | TESTED | ({"connector_name": source} if source else {}), now)
-            told |= {"outcome": "accepted", "event": to_document(event), "reason": "; ".join(event.warnings)}
+            event = normalise(raw | TEST_SOURCE | ({"connector_name": source} if source else {}), now)
+            report |= {"outcome": "accepted", "event": to_document(event), "reason": "; ".join(event.warnings)}
         except InvalidEvent as error:
-            told |= {"outcome": "refused", "event": {}, "reason": str(error)}
-        changes = {name: {"from": None, "to": _shown(value)} for name, value in raw.items() if value is not None}
-        step = {"rule": each.mapper, "type": "mapper", "outcome": told["outcome"], "changes": changes}
-        yield told | {"trail": [step] if each.mapper else []}
+            report |= {"outcome": "refused", "event": {}, "reason": str(error)}
+        changes = {name: {"from": None, "to": _for_display(value)} for name, value in raw.items() if value is not None}
+        step = {"rule": each.mapper, "type": "mapper", "outcome": report["outcome"], "changes": changes}
+        yield report | {"trail": [step] if each.mapper else []}
 
 
-def _shown(value: object) -> object:
-    """Return a value as it is shown: a deep or long one as a short text."""
+def _for_display(value: object) -> object:
     return value if isinstance(value, (int, float)) else bounded(value) if isinstance(value, str) else shorten(value)

@@ -17,47 +17,50 @@ from canopsis.core.structs import prepare, refusal
 from canopsis.errors import InputError, RuleFailure, shorten
 
 MAX_DEPTH = 10
-"""Of lists and objects in one another that a field is made of."""
+"""The maximum nesting of lists and objects in the definition of one field."""
 
 MAX_NAME = 255
 
-_MADE = COMPUTED | {"late", "outcome"}
-"""What we alone say of an event."""
+_COMPUTED_FIELDS = COMPUTED | {"late", "outcome"}
+"""The event fields that Canopsis computes. A mapper may not set them."""
 
-_NAMES = "a field of an event, such as component, state, output or extra.name"
+_FIELD_HINT = "a field of an event, such as component, state, output or extra.name"
 _NUMBER = re.compile(r"\s*[-+]?[0-9]{1,18}(\.[0-9]{1,18})?\s*")
-_IN_MILLISECONDS = 1e11
-"""Seconds since the epoch are below it until the year 5138, milliseconds above it since 1973."""
+_MIN_MILLISECOND_TIMESTAMP = 1e11
+"""Larger timestamps are read as milliseconds. This is the year 5138 in seconds, and 1973 in milliseconds."""
 
 
 class Subject:
-    """What an event is made of: the ``whole`` payload, and the ``part`` that the event is about."""
+    """The input for building one event: the complete payload, and the item of it that the event describes."""
 
-    __slots__ = ("_values", "part", "whole")
+    __slots__ = ("_values", "item", "payload")
 
-    def __init__(self, whole: object, part: object) -> None:
-        self.whole = whole
-        self.part = part
+    def __init__(self, payload: object, item: object) -> None:
+        self.payload = payload
+        self.item = item
         self._values: Mapping[str, Any] | None = None
 
     @property
     def values(self) -> Mapping[str, Any]:
-        """What templates see: the fields of the part, and both as ``item`` and ``payload``."""
+        """The template variables: the fields of the current item, plus ``item`` and ``payload``."""
         if self._values is None:
-            own = self.part if isinstance(self.part, dict) else {}
-            self._values = own | {"item": self.part, "payload": self.whole}
+            item_fields = self.item if isinstance(self.item, dict) else {}
+            self._values = item_fields | {"item": self.item, "payload": self.payload}
         return self._values
 
 
-Get = Callable[[Subject], object]
-"""Returns a value, ``ABSENT`` where there is none; raises RuleFailure."""
+Getter = Callable[[Subject], object]
+"""Computes a field's value from a payload, or returns ``ABSENT``. Raises RuleFailure."""
 
 Write = Callable[[dict[str, Any], Subject], None]
-"""Sets a field of an event; raises RuleFailure."""
+"""Computes one field from a payload and sets it in a raw event. Raises RuleFailure."""
 
 
 class Lookup(msgspec.Struct, forbid_unknown_fields=True, rename={"source": "from", "kind": "as"}):
-    """Takes the first existing ``from`` through ``map``, or else ``default``; ``as`` converts to a time or a number."""
+    """Reads the first non-empty value among ``from``, converts it (``as``) and translates it with ``map``.
+
+    ``default`` is used if there is no value, or if the conversion or the translation fails.
+    """
 
     source: str | Annotated[list[str], msgspec.Meta(min_length=1)]
     map: dict[str, Any] | None = None
@@ -69,64 +72,69 @@ prepare(Lookup)
 
 
 def writes_of(fields: Mapping[str, object]) -> list[tuple[str, Write]]:
-    """Return what sets each of ``fields``, with its name. Raises InputError naming the field and what is in it."""
-    return [(name, _write(_steps(name), getter(made_of, f"fields.{name}"))) for name, made_of in fields.items()]
+    """Compile a mapper's field definitions into pairs of field name and setter. Raises InputError."""
+    return [
+        (name, _compile_setter(_split_field_name(name), compile_getter(definition, f"fields.{name}")))
+        for name, definition in fields.items()
+    ]
 
 
-def _steps(name: str) -> list[str]:
+def _split_field_name(name: str) -> list[str]:
     steps = name.split(".")
     if len(name) > MAX_NAME or not all(steps) or any(step[0] == "$" or "\0" in step for step in steps):
-        raise InputError("fields", name, _NAMES)
+        raise InputError("fields", name, _FIELD_HINT)
     if steps[0] in SOURCE_NAMES:
-        raise InputError("fields", name, f"{_NAMES}; the URL sets {' and '.join(SOURCE_NAMES)}")
-    if steps[0] in _MADE:
-        raise InputError("fields", name, f"{_NAMES}; not {', '.join(sorted(_MADE))}")
+        raise InputError("fields", name, f"{_FIELD_HINT}; the URL sets {' and '.join(SOURCE_NAMES)}")
+    if steps[0] in _COMPUTED_FIELDS:
+        raise InputError("fields", name, f"{_FIELD_HINT}; not {', '.join(sorted(_COMPUTED_FIELDS))}")
     return steps
 
 
-def _write(steps: list[str], get: Get) -> Write:
+def _compile_setter(steps: list[str], get: Getter) -> Write:
     *parents, last = steps
 
     def write(raw: dict[str, Any], subject: Subject) -> None:
         value = get(subject)
         if value is ABSENT:
             return
-        home = raw
+        parent = raw
         for step in parents:
-            inner = home.get(step, {})
+            inner = parent.get(step, {})
             if not isinstance(inner, dict):
                 raise RuleFailure(f"{step} is not an object")
-            # A copy: it may be a part of the payload, which other fields are made of.
-            home[step] = home = inner.copy()
-        home[last] = value
+            # Copy the object, because it may belong to the payload, which other fields still read.
+            parent[step] = parent = inner.copy()
+        parent[last] = value
 
     return write
 
 
-def getter(made_of: object, where: str, depth: int = 0) -> Get:
-    """Return what makes a value. Raises InputError, which names ``where``."""
+def compile_getter(definition: object, where: str, depth: int = 0) -> Getter:
+    """Compile a field definition into a function that computes its value. Raises InputError for the field ``where``."""
     if depth > MAX_DEPTH:
-        raise InputError(where, made_of, f"lists and objects at most {MAX_DEPTH} deep")
-    if isinstance(made_of, str):
-        return _of_text(made_of, where)
-    if isinstance(made_of, list):
-        return _listed([getter(each, f"{where}[{place}]", depth + 1) for place, each in enumerate(made_of)])
-    if isinstance(made_of, dict):
-        if "from" in made_of:
-            return _of_lookup(made_of, where)
-        return _object({name: getter(each, f"{where}.{name}", depth + 1) for name, each in made_of.items()})
-    return lambda _subject: made_of
+        raise InputError(where, definition, f"lists and objects at most {MAX_DEPTH} deep")
+    if isinstance(definition, str):
+        return _text_getter(definition, where)
+    if isinstance(definition, list):
+        items = [compile_getter(each, f"{where}[{index}]", depth + 1) for index, each in enumerate(definition)]
+        return _list_getter(items)
+    if isinstance(definition, dict):
+        if "from" in definition:
+            return _lookup_getter(definition, where)
+        members = {name: compile_getter(each, f"{where}.{name}", depth + 1) for name, each in definition.items()}
+        return _object_getter(members)
+    return lambda _subject: definition
 
 
-def _of_text(text: str, where: str) -> Get:
+def _text_getter(text: str, where: str) -> Getter:
     if is_path(text):
         path = Path(text, where)
-        return lambda subject: path.find(subject.whole, subject.part)
+        return lambda subject: path.find(subject.payload, subject.item)
     template = Template(text, where)
     return lambda subject: template.value(subject.values)
 
 
-def _listed(items: list[Get]) -> Get:
+def _list_getter(items: list[Getter]) -> Getter:
     def get(subject: Subject) -> object:
         found = (item(subject) for item in items)
         return [each for each in found if each is not ABSENT and each is not None]
@@ -134,7 +142,7 @@ def _listed(items: list[Get]) -> Get:
     return get
 
 
-def _object(members: dict[str, Get]) -> Get:
+def _object_getter(members: dict[str, Getter]) -> Getter:
     def get(subject: Subject) -> object:
         found = {name: member(subject) for name, member in members.items()}
         return {name: value for name, value in found.items() if value is not ABSENT}
@@ -142,19 +150,19 @@ def _object(members: dict[str, Get]) -> Get:
     return get
 
 
-def _of_lookup(made_of: Mapping[str, Any], where: str) -> Get:
+def _lookup_getter(definition: Mapping[str, Any], where: str) -> Getter:
     try:
-        lookup = msgspec.convert(made_of, Lookup)
+        lookup = msgspec.convert(definition, Lookup)
     except msgspec.ValidationError as error:
-        field, value, allowed = refusal(error, made_of, Lookup)
+        field, value, allowed = refusal(error, definition, Lookup)
         raise InputError(f"{where}.{field}", value, allowed) from None
     texts = [lookup.source] if isinstance(lookup.source, str) else lookup.source
-    found = _first([_of_text(text, f"{where}.from") for text in texts])
+    found = _first_non_empty([_text_getter(text, f"{where}.from") for text in texts])
 
     def get(subject: Subject) -> object:
         try:
             value = found(subject)
-            return value if value is ABSENT else _looked_up(lookup, value)
+            return value if value is ABSENT else _convert_and_map(lookup, value)
         except RuleFailure:
             if lookup.default is ABSENT:
                 raise
@@ -165,14 +173,14 @@ def _of_lookup(made_of: Mapping[str, Any], where: str) -> Get:
     return lambda subject: lookup.default if (value := get(subject)) is ABSENT else value
 
 
-def _first(ways: list[Get]) -> Get:
-    """Return what gets the first value that is there: not null, and no empty text."""
+def _first_non_empty(getters: list[Getter]) -> Getter:
+    """Combine getters into one that returns the first value that is not missing, null or an empty string."""
 
     def get(subject: Subject) -> object:
         failure: RuleFailure | None = None
-        for way in ways:
+        for get_value in getters:
             try:
-                value = way(subject)
+                value = get_value(subject)
             except RuleFailure as error:
                 failure = failure or error
                 continue
@@ -185,21 +193,21 @@ def _first(ways: list[Get]) -> Get:
     return get
 
 
-def _looked_up(lookup: Lookup, value: object) -> object:
+def _convert_and_map(lookup: Lookup, value: object) -> object:
     if lookup.kind == "time":
-        value = _time(value)
+        value = _to_timestamp(value)
     elif lookup.kind == "number":
-        value = _number(value)
+        value = _to_number(value)
     if lookup.map is None:
         return value
-    key = _key(value)
+    key = _map_key(value)
     if key not in lookup.map:
         raise RuleFailure(f"{shorten(value)} is not in map, which has {shorten(sorted(lookup.map))}, and no default")
     return lookup.map[key]
 
 
-def _key(value: object) -> str:
-    """Return what a value is called in ``map``: a text itself, true and false and numbers as in JSON; 2.0 is 2."""
+def _map_key(value: object) -> str:
+    """Convert a value to a key of ``map``. Booleans and numbers are written as in JSON, and 2.0 becomes ``2``."""
     if isinstance(value, float) and value.is_integer():
         value = int(value)
     if isinstance(value, (bool, int, float)):
@@ -207,18 +215,18 @@ def _key(value: object) -> str:
     return value if isinstance(value, str) else ""
 
 
-def _time(value: object) -> object:
-    """Return a time in seconds since the epoch; what is none stays what it is, and the event says so."""
+def _to_timestamp(value: object) -> object:
+    """Convert a time to seconds since the epoch. Any other value is left for event validation to report."""
     found = moment_of(value)
     if found is not None:
         return found
     if isinstance(value, str) and _NUMBER.fullmatch(value):
         value = float(value)
-    is_late = isinstance(value, (int, float)) and value >= _IN_MILLISECONDS
-    return value / 1000 if is_late else value  # type: ignore[operator]
+    is_milliseconds = isinstance(value, (int, float)) and value >= _MIN_MILLISECOND_TIMESTAMP
+    return value / 1000 if is_milliseconds else value  # type: ignore[operator]
 
 
-def _number(value: object) -> object:
+def _to_number(value: object) -> object:
     if isinstance(value, str) and _NUMBER.fullmatch(value):
         return float(value) if "." in value else int(value)
     if isinstance(value, (int, float)) and not isinstance(value, bool):

@@ -1,4 +1,4 @@
-"""The notification rule kind, and the names that extensions import from here. The code is in ``core/notifications``."""
+"""Re-exports the notification rule kind and the public names for extensions from ``core/notifications``."""
 
 from canopsis.core.notifications.happenings import (
     ESCALATED,

@@ -15,28 +15,28 @@ from canopsis.errors import InputError
 Verb = Literal["read", "create", "update", "delete", "act"]
 
 Shipped = Literal["reader", "operator", "admin"]
-"""The roles that every site has; each may do what the ones before it may, with every entity."""
+"""The built-in roles. Each includes the rights of the previous one, and applies to all entities."""
 
 SHIPPED: tuple[Shipped, ...] = get_args(Shipped)
 
-MOST_RIGHTS = 200
-MOST_FACTS = 20
-"""Entries of ``facts``: the members of each are looked up every few seconds."""
+MAX_RIGHTS = 200
+MAX_FACTS = 20
+"""The maximum number of searches in a role's ``facts``. Each one is evaluated again every few seconds."""
 
 _RIGHT = re.compile(rf"([a-z_]+|\*):({'|'.join(get_args(Verb))}|\*)")
-_RIGHTS = f"RESOURCE:VERB, as in alarms:act or *:read; the verbs are {', '.join(get_args(Verb))}"
+_RIGHT_HINT = f"RESOURCE:VERB, as in alarms:act or *:read; the verbs are {', '.join(get_args(Verb))}"
 
 
 class Role(Declared, kw_only=True):
-    """A custom role. ``rights`` are ``RESOURCE:VERB``, ``*`` for any.
+    """A custom role: a list of rights of the form ``RESOURCE:VERB``, where ``*`` is a wildcard.
 
-    Its scope is what one of the entries of ``perimeter`` or ``facts`` names; without entries, everything.
+    It is limited to the entities that match an entry of ``perimeter`` or ``facts``, unless both are empty.
     """
 
     rights: Annotated[
         list[str],
         msgspec.Meta(
-            description="One per line: RESOURCE:VERB, as in alarms:act or *:read.", min_length=1, max_length=MOST_RIGHTS
+            description="One per line: RESOURCE:VERB, as in alarms:act or *:read.", min_length=1, max_length=MAX_RIGHTS
         ),
     ]
     perimeter: Annotated[
@@ -49,28 +49,27 @@ class Role(Declared, kw_only=True):
         list[str],
         msgspec.Meta(
             description="The scope by facts, one search per line, as in team:network infos.site:paris.",
-            max_length=MOST_FACTS,
+            max_length=MAX_FACTS,
         ),
     ] = msgspec.field(default_factory=list)
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         if self.id in SHIPPED:
             raise InputError("id", self.id, f"a name other than those of the built-in roles: {', '.join(SHIPPED)}")
-        for place, right in enumerate(self.rights):
+        for index, right in enumerate(self.rights):
             if not _RIGHT.fullmatch(right):
-                raise InputError(f"rights[{place}]", right, _RIGHTS)
+                raise InputError(f"rights[{index}]", right, _RIGHT_HINT)
         scope.check(self.perimeter, "perimeter")
         self.scope()
 
     def scope(self) -> Scope | None:
         """Return the entities that the role is limited to; None for all. Raises InputError."""
-        selections = [selection.read(each, f"facts[{place}]") for place, each in enumerate(self.facts)]
+        selections = [selection.read(each, f"facts[{index}]") for index, each in enumerate(self.facts)]
         return Scope((frozenset((*self.perimeter, *selections)),)) if self.perimeter or selections else None
 
     def may(self, right: str) -> bool:
-        """Tell whether the role has a right."""
+        """Return whether the role grants a right such as ``alarms:act``, directly or through a wildcard."""
         resource, _, verb = right.partition(":")
         return not {right, f"{resource}:*", f"*:{verb}", "*:*"}.isdisjoint(self.rights)
 

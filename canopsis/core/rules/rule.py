@@ -19,26 +19,26 @@ from canopsis.errors import InputError, InvalidRule
 MAX_DESCRIPTION = 1000
 MOST_PRIORITY = 1_000_000
 MAX_DEPTH = 40
-"""Of lists and objects in one another: a document of the database has 100 levels."""
+"""The maximum nesting of lists and objects in a rule. MongoDB allows 100 levels in a document."""
 
-MOST_INTEGER = (1 << 63) - 1
+MAX_INTEGER = (1 << 63) - 1
 
 ADDED = (
     *("rev", "author", "created", "updated", "counts", "unusable", "ambiguous"),
     *("last_call", "overdue", "active", "next"),
 )
-"""What is added to a rule where it is stored and shown."""
+"""The fields that the store and the API add to a rule document. Users do not set them."""
 
 ID = re.compile(r"[A-Za-z0-9_.-]{1,64}")
-_IDS = "1 to 64 letters, digits or any of _ . -"
-_PERIOD = "a time in RFC 3339, with the year first, such as 2026-05-01T22:00:00Z, or a local time and a timezone"
-_TIMES = {"start", "stop"}
+_ID_HINT = "1 to 64 letters, digits or any of _ . -"
+_TIME_HINT = "a time in RFC 3339, with the year first, such as 2026-05-01T22:00:00Z, or a local time and a timezone"
+_TIME_FIELDS = {"start", "stop"}
 
 Time = Annotated[datetime, msgspec.Meta(tz=True)]
 
 
 class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """What is stored under an id and tried before it is: a rule, or a table that rules look into."""
+    """Base class of the configuration objects that users save under an id, such as rules, tables and contacts."""
 
     id: Annotated[str, msgspec.Meta(description="A name of your choice: 1 to 64 letters, digits or any of _ . -")]
     description: Annotated[
@@ -47,20 +47,20 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
-        """Return a document that names its zone with that zone's offset in local times. Raises InputError."""
+        """Return the document with the UTC offset of ``zone`` added to its local times. Raises InputError."""
         return zoned(document, zone, recurs=bool(document.get("rrule")))
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell. The base checks the id."""
+        """Validate the constraints that the type annotations cannot express. Raises InputError."""
         if not ID.fullmatch(self.id):
-            raise InputError("id", self.id, _IDS)
+            raise InputError("id", self.id, _ID_HINT)
 
 
 class Rule(Declared, kw_only=True):
-    """A rule: on what ``pattern`` matches, in order of ``priority``, then of ``id``; the lower comes first.
+    """Base class of rules. A rule applies to whatever its pattern matches.
 
-    It is in force while it is ``enabled``, from ``start`` and until ``stop``, where they are given. With an ``rrule``
-    that period recurs.
+    Rules run in ascending order of priority, then of id. A rule is active if it is enabled and the current time is
+    between its optional start and stop. An ``rrule`` repeats that period.
     """
 
     pattern: Annotated[
@@ -88,22 +88,21 @@ class Rule(Declared, kw_only=True):
     ] = msgspec.field(default_factory=list)
 
     def selector(self) -> dict[str, Any]:
-        """Return the pattern of all that the rule applies to; a kind may add to ``pattern``."""
+        """Return the pattern used for matching. Subclasses may add conditions to the user's ``pattern``."""
         return self.pattern
 
     def schedule(self) -> Schedule:
-        """Return when the rule applies. Raises InputError."""
+        """Return the schedule of the periods in which the rule is active. Raises InputError."""
         return Schedule(self.start, self.stop, self.rrule, self.timezone, self.exceptions)
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         if not self.selector():
             raise InputError(
                 "pattern", self.pattern, 'at least one condition; {"connector": {"$exists": true}} matches everything'
             )
         if self.start is not None and self.stop is not None and self.stop <= self.start:
-            raise InputError("stop", self.stop.isoformat(), f"{_PERIOD}, after start")
+            raise InputError("stop", self.stop.isoformat(), f"{_TIME_HINT}, after start")
         patterns.compile(self.pattern)
         self.schedule()
 
@@ -113,12 +112,16 @@ D = TypeVar("D", bound=Declared)
 
 @dataclass(frozen=True, slots=True)
 class DeclaredKind(Generic[D]):
-    """What is stored in documents of one form. ``name`` stands in files, and what ``struct`` is called in texts.
+    """Describes one kind of configuration object, such as contacts, to the API, the commands and the store.
 
-    ``columns`` are the fields that a list of them shows beside those that all have; ``tried_on`` is what they can be
-    tried on before they are saved, such as ``event``. The site fills in the ``filled`` fields where they are left out.
-    Those of a kind that ``expires`` pile up: engines do not load them after their last period. ``secrets`` are the
-    fields that may hold one: there, a file may refer to a variable or to another file.
+    Attributes:
+        name: The name of the kind in configuration files.
+        noun: Its name in messages to users.
+        columns: The fields that a listing shows in addition to the common ones.
+        tried_on: The input of a dry run, such as ``event``.
+        filled: The fields that the server fills in if they are omitted.
+        expires: Whether engines stop loading an object after its last period, because old ones accumulate.
+        secrets: The fields that may hold a secret. In a file, they can refer to a variable or another file.
     """
 
     name: str
@@ -135,15 +138,15 @@ class DeclaredKind(Generic[D]):
 
     @property
     def path(self) -> str:
-        """What the API calls a list of them."""
+        """The plural name of the kind, as used in API URLs."""
         return self.name if self.name.endswith("s") else f"{self.name}s"
 
     def demand_good(self, rule: D, *, proven: bool = True) -> None:
-        """Raise InvalidRule for what cannot be used though it could be read; if ``proven``, or not be saved so."""
+        """Hook for validation after parsing. Raises InvalidRule. ``proven`` adds the checks that run only on saving."""
 
 
 def parse(struct: type[D], document: object, where: str = "") -> D:
-    """Return the rule that ``document`` is, checked. Raises InvalidRule; ``where`` names one that has no id."""
+    """Parse and validate a rule document. Raises InvalidRule, which uses ``where`` as the name if there is no id."""
     name = _name_of(document, where)
     try:
         rule = convert_leniently(_in_zone(struct, document), struct)
@@ -151,7 +154,7 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
     except msgspec.ValidationError as error:
         field, value, allowed = refusal(error, document, struct)
         raise InvalidRule(
-            name, field or "rule", value, _PERIOD if field.rpartition(".")[2] in _TIMES else allowed
+            name, field or "rule", value, _TIME_HINT if field.rpartition(".")[2] in _TIME_FIELDS else allowed
         ) from None
     except InputError as error:
         raise InvalidRule.of(name, error) from None
@@ -165,19 +168,19 @@ def _in_zone(struct: type[Declared], document: object) -> object:
 
 
 def zoned(period: Mapping[str, Any], zone: str, *, recurs: bool) -> dict[str, Any]:
-    """Return ``period`` with the offset of a zone in a local ``start`` and ``stop``. Raises InputError."""
-    times = {name: with_zone(as_iso(period[name]), name, zone, recurs=recurs) for name in period.keys() & _TIMES}
+    """Return ``period`` with the zone's UTC offset added to a local ``start`` and ``stop``. Raises InputError."""
+    times = {name: with_zone(as_iso(period[name]), name, zone, recurs=recurs) for name in period.keys() & _TIME_FIELDS}
     return {**period, **times}
 
 
 def document_of(rule: Declared) -> dict[str, Any]:
-    """Return ``rule`` as it is stored and shown; ``parse`` makes the same of it."""
+    """Convert a rule to the dict that is stored and shown. This is the inverse of ``parse``."""
     document: dict[str, Any] = msgspec.to_builtins(rule, builtin_types=(datetime,))
     return document
 
 
 def demand_storable(value: object, path: str, depth: int = 0) -> None:
-    """Raise InputError, which names ``path`` or what is inside, for what the database cannot hold."""
+    """Raise InputError if MongoDB cannot store a value: it is nested too deeply, or has a NUL key or a huge integer."""
     if depth > MAX_DEPTH:
         raise InputError(path, value, f"lists and objects at most {MAX_DEPTH} deep")
     if isinstance(value, dict):
@@ -186,9 +189,9 @@ def demand_storable(value: object, path: str, depth: int = 0) -> None:
                 raise InputError(path, name, "names without NUL")
             demand_storable(inner, f"{path}.{name}", depth + 1)
     elif isinstance(value, list):
-        for place, inner in enumerate(value):
-            demand_storable(inner, f"{path}[{place}]", depth + 1)
-    elif isinstance(value, int) and not -MOST_INTEGER - 1 <= value <= MOST_INTEGER:
+        for index, inner in enumerate(value):
+            demand_storable(inner, f"{path}[{index}]", depth + 1)
+    elif isinstance(value, int) and not -MAX_INTEGER - 1 <= value <= MAX_INTEGER:
         raise InputError(path, value, "whole numbers of at most 64 bits")
 
 

@@ -1,6 +1,6 @@
-"""Compiles rules of any kind, indexes them, and yields the active ones that match, in order.
+"""Compiles and indexes rules of any kind, and finds the active rules that match an event or an alarm.
 
-A kind of rule is a ``Kind``: its struct and what makes one ready to act. Everything else is here and in the store.
+A new kind of rule only has to declare a ``Kind``, with its struct and a function that compiles it.
 """
 
 from __future__ import annotations
@@ -23,10 +23,11 @@ A = TypeVar("A")
 
 @dataclass(frozen=True, slots=True)
 class Kind(DeclaredKind[R], Generic[R, A]):
-    """A kind of rule. ``ready`` returns what a match does, given the tables; it raises InputError.
+    """Describes one kind of rule, such as event filters, and how to compile it.
 
-    ``prove`` raises InputError where a rule does not do what it says of itself: asked before the rule is saved, and
-    not when it is read, so that one that worked stays in force.
+    Attributes:
+        ready: Compiles a rule and the lookup tables into the action to run on a match. Raises InputError.
+        prove: Runs the rule's own tests. Raises InputError. Loading skips it, so that a stored rule stays active.
     """
 
     ready: Callable[[R, Tables], A]
@@ -34,7 +35,7 @@ class Kind(DeclaredKind[R], Generic[R, A]):
     uses_tables: bool = field(default=True, kw_only=True)
 
     def demand_good(self, rule: R, *, proven: bool = True) -> None:
-        """Raise InvalidRule for what cannot be made ready; if ``proven``, for what does not prove itself too."""
+        """Raise InvalidRule if the rule does not compile or, with ``proven``, if its own tests fail."""
         act = ready(self, rule, {})
         if proven and self.prove is not None:
             try:
@@ -45,7 +46,7 @@ class Kind(DeclaredKind[R], Generic[R, A]):
 
 @dataclass(frozen=True, slots=True)
 class Ready(Generic[R, A]):
-    """A rule made ready: ``act`` is what its kind does on a match."""
+    """A rule with its compiled action (``act``), pattern and schedule, and its index in the rule set (``place``)."""
 
     rule: R
     act: A
@@ -55,29 +56,28 @@ class Ready(Generic[R, A]):
     document: object
 
     def is_active(self, now: float) -> bool:
-        """Tell whether the rule is in force at ``now``."""
         return self.schedule.at(now) is not None
 
 
 @dataclass(frozen=True, slots=True)
 class RuleSet(Generic[R, A]):
-    """The rules of one kind that are enabled, ready, in order. ``refused`` are those that cannot be used."""
+    """The enabled rules of one kind, compiled and sorted by priority. ``refused`` has the errors of invalid rules."""
 
     rules: tuple[Ready[R, A], ...] = ()
     refused: tuple[InvalidRule, ...] = ()
     _index: Index = field(default_factory=lambda: Index(()))
     fields: frozenset[str] = frozenset()
-    """The fields that their patterns name, each up to its first dot."""
+    """The top-level fields that the patterns of the rules refer to."""
 
     def matching(self, subject: object, now: float, after: int = -1) -> Iterator[Ready[R, A]]:
-        """Yield the rules in force at ``now`` that ``subject`` matches, in order, behind the place ``after``."""
+        """Yield the active rules that match ``subject``, in order. Rules up to the index ``after`` are skipped."""
         for place in self._index.places(subject) if self.rules else ():
             rule = self.rules[place]
             if place > after and rule.is_active(now) and rule.matches(subject):
                 yield rule
 
     def matching_ever(self, subject: object) -> Iterator[Ready[R, A]]:
-        """Yield the rules that ``subject`` matches, in order, whether they are in force now or not."""
+        """Yield the rules that match ``subject``, in order, ignoring their schedules."""
         for place in self._index.places(subject) if self.rules else ():
             if self.rules[place].matches(subject):
                 yield self.rules[place]
@@ -86,26 +86,30 @@ class RuleSet(Generic[R, A]):
 def make(
     kind: Kind[R, A], documents: Sequence[object], tables: Tables, before: RuleSet[R, A] | None = None
 ) -> RuleSet[R, A]:
-    """Return the rules of ``documents``: those enabled, ready; one that cannot be used is among ``refused``.
+    """Compile the enabled rules among ``documents``. Errors of invalid rules are collected, not raised.
 
-    Rules that are the same as ``before``, which had the same tables, are not compiled again.
+    Unchanged rules are reused from ``before``, which must have been built with the same lookup tables.
     """
-    known = {each.rule.id: each for each in before.rules} if before is not None else {}
-    good: list[Ready[R, A]] = []
+    previous_by_id = {each.rule.id: each for each in before.rules} if before is not None else {}
+    compiled: list[Ready[R, A]] = []
     refused: list[InvalidRule] = []
     for place, document in enumerate(documents):
-        old = known.get(document.get("id", "")) if known and isinstance(document, dict) else None
+        old = previous_by_id.get(document.get("id", "")) if previous_by_id and isinstance(document, dict) else None
         try:
-            good += [old] if old is not None and old.document == document else _compiled(kind, document, tables, place)
+            compiled += (
+                [old]
+                if old is not None and old.document == document
+                else _compile_if_enabled(kind, document, tables, place)
+            )
         except InvalidRule as error:
             refused.append(error)
-    good.sort(key=lambda each: (each.rule.priority, each.rule.id))
-    rules = tuple(each if each.place == place else replace(each, place=place) for place, each in enumerate(good))
+    compiled.sort(key=lambda each: (each.rule.priority, each.rule.id))
+    rules = tuple(each if each.place == place else replace(each, place=place) for place, each in enumerate(compiled))
     selectors = [each.rule.selector() for each in rules]
     return RuleSet(rules, tuple(refused), Index(selectors), frozenset().union(*map(patterns.fields_in, selectors)))
 
 
-def _compiled(kind: Kind[R, A], document: object, tables: Tables, place: int) -> list[Ready[R, A]]:
+def _compile_if_enabled(kind: Kind[R, A], document: object, tables: Tables, place: int) -> list[Ready[R, A]]:
     rule = parse(kind.struct, document, f"[{place}]")
     if not rule.enabled:
         return []
@@ -113,7 +117,7 @@ def _compiled(kind: Kind[R, A], document: object, tables: Tables, place: int) ->
 
 
 def ready(kind: Kind[R, A], rule: R, tables: Tables) -> A:
-    """Return what a match of ``rule`` does. Raises InvalidRule."""
+    """Compile the action that a rule runs when it matches. Raises InvalidRule."""
     try:
         return kind.ready(rule, tables)
     except InputError as error:

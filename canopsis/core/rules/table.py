@@ -11,13 +11,13 @@ from canopsis.core.rules.rule import Declared, DeclaredKind, parse
 from canopsis.errors import InvalidRule
 
 Rows = Mapping[str, Mapping[str, Any]]
-"""What rules look into: a row, a field and its value each, by key."""
+"""The rows of a lookup table by key. Each row maps column names to values."""
 
 Tables = Mapping[str, Rows]
 
 
 class Table(Declared, kw_only=True):
-    """A lookup table for rules: ``rows`` by key."""
+    """A lookup table that event filter rules use to enrich events."""
 
     rows: Annotated[
         dict[str, dict[str, Any]],
@@ -29,7 +29,7 @@ KIND: DeclaredKind[Table] = DeclaredKind("table", Table, columns=("rows",))
 
 
 def tables_of(documents: Sequence[object]) -> dict[str, Rows]:
-    """Return the rows of the tables among ``documents`` that can be read, by id of the table."""
+    """Parse lookup table documents and return their rows by table id. Invalid documents are skipped."""
     found: dict[str, Rows] = {}
     for document in documents:
         try:

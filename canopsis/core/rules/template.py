@@ -12,21 +12,20 @@ from minijinja import Environment, TemplateError
 from canopsis.errors import InputError, RuleFailure, shorten
 
 MAX_TEMPLATE = 4000
-"""Characters of a template."""
 
 FUEL = 20_000
-"""Instructions that one rendering may take."""
+"""The maximum number of instructions for rendering one template."""
 
 _ALLOWED = f"a template of at most {MAX_TEMPLATE} characters"
-_TAKEN = "self"
-"""A name that no value can have: it is the method's own."""
+_RESERVED_NAME = "self"
+"""The one variable name that cannot be passed, because it clashes with the ``self`` of minijinja's methods."""
 
-_SIGNS = ("{{", "{%", "{#")
+_JINJA_DELIMITERS = ("{{", "{%", "{#")
 _ONE_EXPRESSION = re.compile(r"\s*\{\{-?([^{}]+?)-?\}\}\s*")
 
 
 def _environment() -> Environment:
-    # pycompat and format would take a width: a gigabyte for one short text, whatever the fuel.
+    # pycompat and format accept a field width, so a short template could allocate a gigabyte despite the fuel limit.
     environment = Environment(fuel=FUEL, undefined_behavior="strict", debug=False, pycompat=False)
     environment.remove_filter("format")
     return environment
@@ -36,16 +35,16 @@ _ENVIRONMENT = _environment()
 
 
 class Template:
-    """A text with places to fill; one without any is itself."""
+    """A validated Jinja template. A string without Jinja syntax renders as itself."""
 
-    __slots__ = ("_expression", "_fixed", "_text")
+    __slots__ = ("_expression", "_is_plain_text", "_text")
 
     def __init__(self, text: object, path: str) -> None:
-        """Raise InputError, which names ``path``, for what is no template."""
+        """Check the template's syntax and length. Raises InputError for the field ``path``."""
         if type(text) is not str or len(text) > MAX_TEMPLATE:
             raise InputError(path, text, _ALLOWED)
         self._text = text
-        self._fixed = not any(sign in text for sign in _SIGNS)
+        self._is_plain_text = not any(delimiter in text for delimiter in _JINJA_DELIMITERS)
         found = _ONE_EXPRESSION.fullmatch(text)
         self._expression = "" if found is None else found[1]
         try:
@@ -54,26 +53,25 @@ class Template:
             raise InputError(path, text, f"{_ALLOWED} ({_first_line(error)})") from None
 
     def value(self, values: Mapping[str, Any]) -> str | list[Any]:
-        """Return the list that a template of one expression comes to, else the text. Raises RuleFailure."""
+        """Render the template, but return a list if it is one expression whose value is a list. Raises RuleFailure."""
         if self._expression:
             with suppress(TemplateError):
-                found = _ENVIRONMENT.eval_expr(self._expression, **_given(values))
+                found = _ENVIRONMENT.eval_expr(self._expression, **_variables(values))
                 if isinstance(found, list):
                     return found
         return self.render(values)
 
     def render(self, values: Mapping[str, Any]) -> str:
-        """Return the text with ``values`` filled in. Raises RuleFailure."""
-        if self._fixed:
+        if self._is_plain_text:
             return self._text
         try:
-            return _ENVIRONMENT.render_str(self._text, **_given(values))
+            return _ENVIRONMENT.render_str(self._text, **_variables(values))
         except TemplateError as error:
             raise RuleFailure(f"template {shorten(self._text)}: {_first_line(error)}") from None
 
 
-def _given(values: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: values[name] for name in values if name != _TAKEN}
+def _variables(values: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: values[name] for name in values if name != _RESERVED_NAME}
 
 
 def _first_line(error: Exception) -> str:

@@ -1,1 +1,1 @@
-"""When something applies: durations, time zones and recurrences."""
+"""Time handling for rules: durations, dates, time zones and recurring schedules."""

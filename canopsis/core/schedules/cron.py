@@ -1,4 +1,4 @@
-"""Cron schedules. ``cronsim`` evaluates them as Debian's cron does, also on the days of a clock change."""
+"""Cron schedules. ``cronsim`` evaluates them as Debian's cron does, including daylight saving changes."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ _SHORTHANDS = {
 
 
 def next_run(expression: str, timezone: str, after: float) -> float:
-    """Return the first run of a valid schedule that is later than ``after``; infinite if there is none."""
+    """Return the next run of a valid cron expression after the timestamp ``after``, or infinity if there is none."""
     runs = CronSim(_expanded(expression), datetime.fromtimestamp(after, zone_of(timezone)))
     # When daylight saving time ends, an hour repeats, and CronSim can return a run that has already passed.
     return next((run.timestamp() for run in runs if run.timestamp() > after), inf)
 
 
 def check_cron(expression: str, timezone: str) -> None:
-    """Raise InputError unless the schedule is valid and has runs."""
+    """Raise InputError unless the cron expression is valid and runs at least once."""
     if len(_expanded(expression).split()) != _FIELD_COUNT:
         raise InputError("cron", expression, _ALLOWED)
     try:

@@ -24,7 +24,7 @@ _END_OF_DAY = 24
 
 
 def parse_date(text: str) -> datetime:
-    """Return a date with its time, which is naive unless the text has an offset. Raises ValueError.
+    """Parse a date with an optional time. The result is naive unless the text has an offset. Raises ValueError.
 
     A date alone means the start of that day, and ``24:00`` means its end.
     """
@@ -48,7 +48,7 @@ def parse_date(text: str) -> datetime:
 
 
 def as_iso(value: object) -> object:
-    """Return a date in the form of RFC 3339, and any other value unchanged, for validation to reject."""
+    """Normalise a date string to RFC 3339. Any other value is returned unchanged, for later validation to reject."""
     if not isinstance(value, str):
         return value
     try:

@@ -14,7 +14,7 @@ from msgspec import Meta
 from canopsis.errors import InputError
 
 Duration = str | float
-"""Seconds, or a text with units."""
+"""A number of seconds, or a string with units such as ``15m``."""
 
 LONGEST = 366 * 86_400
 
@@ -34,22 +34,22 @@ _PARTS = re.compile(rf"(?:{_NUMBER} ?(?:{_UNIT}) ?){{1,5}}")
 _LEADING_CAPITAL_M = re.compile(rf"({_NUMBER}) ?M(?![A-Za-z])")
 
 PATTERN_WITH_UNITS = f"(?:{_NUMBER}[wdhms]){{1,5}}"
-"""The short forms, as a regular expression for JSON schemas."""
+"""A regular expression for JSON schemas that matches durations with one-letter units, such as ``1h30m``."""
 
 
 class AmbiguousDurationError(ValueError):
-    """A duration such as ``1M``. The message says what to write instead."""
+    """Raised for a duration such as ``1M``, which could be a minute or a month. The message suggests what to write."""
 
 
 def duration(description: str, examples: str = "90s, 15m, 1h30m or 2d") -> Meta:
-    """Return the meaning of a field that is a ``Duration``."""
+    """Return the schema metadata of a duration field: its description with examples, and its format."""
     return Meta(description=f"{description} Such as {examples}.", extra_json_schema={"format": FORMAT})
 
 
 def parse_duration(text: str, longest: float = inf) -> float:
-    """Return the seconds of a duration that a user gives. Raises ValueError, or its subclass AmbiguousDurationError.
+    """Parse a duration from user input into seconds. Raises ValueError, or its subclass AmbiguousDurationError.
 
-    ``longest`` is the limit of the field. The caller enforces it; here it only decides whether ``M`` can be months.
+    ``longest`` is the field's maximum. It is not enforced here, and only decides whether ``M`` could mean months.
     """
     seconds = _seconds_in(text)
     if seconds is None:
@@ -60,7 +60,7 @@ def parse_duration(text: str, longest: float = inf) -> float:
 
 
 def read_duration(text: str, field: str, *, shortest: float = 0.0, longest: float = LONGEST) -> float:
-    """Return the seconds of a duration that a user gives, within limits. Raises InputError naming ``field``."""
+    """Parse a duration from user input into seconds, and check its limits. Raises InputError for ``field``."""
     try:
         seconds = parse_duration(text, longest)
     except AmbiguousDurationError as error:
@@ -85,7 +85,7 @@ def seconds_of(value: Duration, field: str, least: float = 0.0) -> float:
 
 
 def ambiguity_of(text: str, longest: float = LONGEST) -> str:
-    """Return what to write instead of a duration whose ``M`` can mean months, or an empty string for any other.
+    """Return advice for a duration whose ``M`` could mean minutes or months, or an empty string if it is unambiguous.
 
     ``1H30M`` cannot mean months. Neither can ``30M`` in a field that is limited to a year.
     """
@@ -121,7 +121,7 @@ def _allowed(shortest: float, longest: float) -> str:
 
 
 def text_of(seconds: float) -> str:
-    """Return a duration as ``seconds_of`` reads it, in its two largest units."""
+    """Format seconds as a duration with at most two units, such as ``1h30m``."""
     left = round(seconds)
     parts: list[str] = []
     for unit in "dhms":

@@ -1,4 +1,4 @@
-"""Hours of the week as people write them: ``Mon-Fri 18:00-09:00``."""
+"""Parses weekly hours such as ``Mon-Fri 18:00-09:00``."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ _ALLOWED = "days, times or both, such as Sat,Sun or 08:00-18:00 or Mon-Fri 18:00
 
 
 def weekly(text: str, timezone: str, field: str) -> Schedule:
-    """Return the periods that begin on the days of ``text``; one may end on the next day. Raises InputError."""
+    """Parse hours such as ``Mon-Fri 18:00-09:00`` into a schedule. Periods may cross midnight. Raises InputError."""
     return _schedule(*_parse(text, field), timezone)
 
 
 def weekly_spans(text: str) -> list[tuple[int, int]]:
-    """Return the start and the end of each period, in seconds after Monday 00:00. Raises InputError."""
+    """Parse weekly hours into the start and end of each period, in seconds after Monday 00:00. Raises InputError."""
     days, start, stop = _parse(text, "hours")
     midnights = (_DAYS.index(day) * _SECONDS_PER_DAY for day in days)
     return [(midnight + start, midnight + stop) for midnight in midnights]
@@ -35,7 +35,7 @@ def weekly_spans(text: str) -> list[tuple[int, int]]:
 
 @lru_cache(1000)
 def _parse(text: str, field: str) -> tuple[tuple[str, ...], int, int]:
-    """Return the days, and the start and the end in seconds after their midnight."""
+    """Parse weekly hours into the weekdays, and the start and end in seconds after midnight."""
     found = _HOURS.fullmatch(text.replace(" ", "").lower())
     if found is None or not found[0]:
         raise InputError(field, text, _ALLOWED)

@@ -1,8 +1,8 @@
 """Recurrence rules (RRULE, RFC 5545) in local time.
 
-``dateutil`` cannot be interrupted while it searches for the next date, and a rare date keeps it busy for seconds.
-So it is only asked which days of one year match, and its answers are cached. This module walks through the years,
-applies INTERVAL, BYSETPOS and the end of the rule, and counts that work against the budget of the request.
+``dateutil`` cannot be interrupted while it searches for the next date, and a rare date keeps it busy for seconds. So it
+only computes the matching days of one year at a time, and the results are cached. This module iterates over the years,
+applies INTERVAL, BYSETPOS, COUNT and UNTIL, and charges that work to the request's CPU budget.
 """
 
 from __future__ import annotations
@@ -22,16 +22,16 @@ from canopsis.core.budget import spend
 from canopsis.core.schedules.zones import local
 from canopsis.errors import InputError
 
-MOST_COUNT = 2000
+MAX_COUNT = 2000
 
 WEEKDAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 
 DAY_PARTS = ("BYDAY", "BYMONTHDAY", "BYYEARDAY", "BYWEEKNO")
-"""The parts that select days. A rule without any of them takes its day from its start."""
+"""The RRULE parts that select days. A rule without any of them takes its day from its start date."""
 
 _LAST_YEAR = 3000
 _YEARS_TO_FIRST_MATCH = 60
-"""More than two cycles of 28 years, after which dates fall on the same weekdays again."""
+"""How many years to search for a first occurrence. Dates and weekdays repeat every 28 years, so this is enough."""
 
 _STEPS_PER_YEAR = 30
 _STEPS_PER_UNCACHED_YEAR = 400
@@ -48,7 +48,7 @@ _NUMBERS = _listed("[+-]?[1-9][0-9]{0,2}")
 _PARTS = {
     "FREQ": ("HOURLY|DAILY|WEEKLY|MONTHLY|YEARLY", "HOURLY, DAILY, WEEKLY, MONTHLY or YEARLY"),
     "INTERVAL": ("[1-9][0-9]{0,2}", "1 to 999"),
-    "COUNT": ("[1-9][0-9]{0,2}|1[0-9]{3}|2000", f"1 to {MOST_COUNT}"),
+    "COUNT": ("[1-9][0-9]{0,2}|1[0-9]{3}|2000", f"1 to {MAX_COUNT}"),
     "UNTIL": ("[12][0-9]{7}(?:T[0-9]{6}Z?)?", "a day or a time, such as 20270131 or 20270131T220000Z"),
     "WKST": (_DAY, "a day, such as MO"),
     "BYDAY": (_listed(f"(?:[+-]?[1-9][0-9]?)?{_DAY}"), "days, such as SA,SU or 2TU or -1FR"),
@@ -65,7 +65,7 @@ _EXAMPLE = "such as FREQ=WEEKLY;BYDAY=SU"
 
 
 class Recurrence:
-    """The local times of a rule, from ``first`` on. Raises InputError naming ``rrule``."""
+    """The occurrences of an RRULE in local time, starting at ``first``. Raises InputError if the rule is invalid."""
 
     def __init__(self, text: str, first: datetime, zone: ZoneInfo) -> None:
         parts = parts_of(text)
@@ -86,7 +86,7 @@ class Recurrence:
         return self._count is not None
 
     def since(self, wall: datetime) -> Iterator[datetime]:
-        """Yield the local times from ``wall`` on."""
+        """Yield the occurrences at or after the local time ``wall``."""
         begin = self._first if self.is_counted else max(wall, self._first)
         last_year = _LAST_YEAR if self._until is None else min(self._until.year, _LAST_YEAR)
         if begin.year > last_year:
@@ -98,7 +98,7 @@ class Recurrence:
                 yield start
 
     def last(self) -> datetime | None:
-        """Return a local time after which nothing begins; None if the rule never ends."""
+        """Return a local time after which there are no more occurrences, or None if the rule never ends."""
         return max(self.since(self._first), default=self._first) if self.is_counted else self._until
 
 
@@ -116,11 +116,11 @@ class _Pattern:
         self._first_period = self._period_number(first.date())
 
     def has_match(self) -> bool:
-        """Return whether there is a start in the first decades. Raises ValueError, IndexError."""
+        """Return whether the rule has an occurrence in its first 60 years. Raises ValueError, IndexError."""
         return any(self.starts(self._first.year + _YEARS_TO_FIRST_MATCH, self._first.date()))
 
     def starts(self, last_year: int, begin: date) -> Iterator[datetime]:
-        """Yield at least the starts from the day ``begin`` to the end of ``last_year``, in order."""
+        """Yield the occurrences from the day ``begin`` through ``last_year``, and possibly some outside that range."""
         starts = self._at_positions(last_year, begin) if self._positions else self._at_all_times(last_year, begin)
         return (start for start in starts if start >= self._first)
 
@@ -159,7 +159,7 @@ class _Pattern:
                     yield day
 
     def _period_number(self, day: date) -> int:
-        """Number the years, months, weeks or days. An hourly rule applies its interval to the hours instead."""
+        """Return the ordinal of the year, month, week or day that contains ``day``. Hourly rules get 0."""
         match self._frequency:
             case "YEARLY":
                 return day.year
@@ -187,7 +187,7 @@ class _Pattern:
 
 
 def parts_of(text: str) -> dict[str, str]:
-    """Return the parts of a rule by name, in upper case. Raises InputError naming ``rrule``."""
+    """Parse and validate an RRULE into a dict such as ``{"FREQ": "WEEKLY"}``. Raises InputError."""
     parts: dict[str, str] = {}
     for part in filter(None, text.replace(" ", "").upper().removeprefix("RRULE:").split(";")):
         name, _, value = part.partition("=")
@@ -204,7 +204,7 @@ def parts_of(text: str) -> dict[str, str]:
 
 
 def text_of_parts(parts: Mapping[str, str]) -> str:
-    """Return the rule that has these parts."""
+    """Join a dict of RRULE parts into the text of the rule."""
     return ";".join(f"{name}={value}" for name, value in parts.items())
 
 
@@ -214,9 +214,10 @@ def _until(text: str, zone: ZoneInfo) -> datetime:
 
 
 def _in_reference_year(first: datetime) -> datetime:
-    """Return the same day and weekday in a year from 1944 to 1971.
+    """Move a date to a year from 1944 to 1971 in which it falls on the same weekday.
 
-    Earlier releases looked for a match from such a year. The few rules that only match from there must still load.
+    Earlier releases validated recurrence rules from such a year. The few rules that only match from there must still
+    load.
     """
     calendar = _calendar(first.year)[:2]
     return first.replace(year=next(year for year in range(1944, 1972) if _calendar(year)[:2] == calendar))

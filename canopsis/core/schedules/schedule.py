@@ -1,8 +1,8 @@
-"""The periods in which a rule or a maintenance window applies: once, or again and again in a named zone.
+"""The periods in which a rule or a maintenance window is active: once, or recurring in a named time zone.
 
-A recurring period follows the clocks on the wall: 22:00 to 06:00 lasts seven hours in spring and nine in autumn.
-Where a local time occurs twice, the period takes the longer reading. One that the clocks skip entirely begins when
-they jump, and keeps its length.
+Recurring periods use wall-clock time, so 22:00 to 06:00 lasts seven or nine hours across a daylight saving change. An
+ambiguous local time is resolved so that the period is longer. A period that falls entirely in the skipped hour begins
+at the clock change, and keeps its length.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ from canopsis.errors import InputError
 
 YEARS = range(1970, 2200)
 _HORIZON = 32_503_680_000.0
-"""The year 3000: nothing recurs after it."""
+"""The year 3000 as a timestamp. Recurrences are not computed beyond it."""
 
 _MARGIN = timedelta(hours=3)
-"""More than clocks change by."""
+"""A margin that is larger than any daylight saving shift."""
 
-_LONGEST_ID = 64
+_MAX_ID_LENGTH = 64
 _STEPS_PER_PERIOD = 10
 _STEPS_PER_EXCEPTION = 2
 
-_EXCEPTIONS = "a day (2026-12-25), days (2026-12-24/2027-01-02) or the local start of a period (2026-12-25T22:00)"
+_EXCEPTION_HINT = "a day (2026-12-25), days (2026-12-24/2027-01-02) or the local start of a period (2026-12-25T22:00)"
 
 
 class Period(NamedTuple):
@@ -41,7 +41,7 @@ class Period(NamedTuple):
 
 
 class Schedule:
-    """``start`` and ``stop`` bound the first period. Raises InputError naming the field. Any thread may ask."""
+    """A one-off or recurring schedule, whose first period is ``start`` to ``stop``. Thread-safe. Raises InputError."""
 
     def __init__(
         self,
@@ -53,10 +53,10 @@ class Schedule:
     ) -> None:
         self._zone = zone = zone_of(timezone)
         self._once = Period(start.timestamp() if start else -inf, stop.timestamp() if stop else inf)
-        self._known: tuple[float, Period | None] = (inf, None)
+        self._last_lookup: tuple[float, Period | None] = (inf, None)
         self._recurrence: Recurrence | None = None
         if exceptions and not rrule:
-            raise InputError("exceptions", exceptions, "none without an rrule")
+            raise InputError("exceptions", exceptions, "no exceptions without an rrule")
         if not rrule:
             return
         for name, given in (("start", start), ("stop", stop)):
@@ -68,42 +68,42 @@ class Schedule:
         self._recurrence = Recurrence(rrule, first, zone)
         spend(_STEPS_PER_EXCEPTION * len(exceptions))
         self._skipped = _merged(
-            skipped_starts(each, f"exceptions[{place}]", zone) for place, each in enumerate(exceptions)
+            skipped_starts(each, f"exceptions[{index}]", zone) for index, each in enumerate(exceptions)
         )
 
     def at(self, now: float) -> Period | None:
-        """Return the period that ``now`` is in."""
+        """Return the period that contains ``now``, or None."""
         found = self.next(now)
         return found if found is not None and found.start <= now else None
 
     def next(self, now: float) -> Period | None:
-        """Return the period that ``now`` is in, or else the one that follows."""
+        """Return the period that contains ``now``, or else the next one, or None."""
         if self._recurrence is None:
             return self._once if now < self._once.stop else None
-        asked, found = self._known
-        if now < asked or (found is not None and found.stop <= now):
+        looked_up_at, found = self._last_lookup
+        if now < looked_up_at or (found is not None and found.stop <= now):
             found = next(self.periods(now), None)
-            self._known = now, found
+            self._last_lookup = now, found
         return found
 
     def periods(self, since: float) -> Iterator[Period]:
-        """Yield the periods that end after ``since``, in order; there may be no end to them."""
+        """Yield the periods that end after ``since``, in order. The sequence may be infinite."""
         if self._recurrence is None:
             yield from [self._once] if since < self._once.stop else ()
         elif since < _HORIZON:
             begin = local(max(since, self._once.start), self._zone) - self._length - _MARGIN
-            walls = self._starts(self._recurrence, begin)
-            yield from (period for period in map(self._period, walls) if period.stop > since)
+            local_starts = self._starts(self._recurrence, begin)
+            yield from (period for period in map(self._period, local_starts) if period.stop > since)
 
     def end(self) -> float:
-        """Return a time from which no period applies any more; infinite if there is none."""
+        """Return a timestamp after which the schedule is never active, or infinity."""
         if self._recurrence is None:
             return self._once.stop
         last = self._recurrence.last()
         return inf if last is None or last.year >= 3000 else self._period(last).stop
 
     def _starts(self, recurrence: Recurrence, begin: datetime) -> Iterator[datetime]:
-        """Yield the local starts from ``begin`` on that no exception skips."""
+        """Yield the local start times from ``begin`` on, omitting those that an exception excludes."""
         starts = recurrence.since(begin)
         while (wall := next(starts, None)) is not None:
             skipped_until = self._skipped_until(wall)
@@ -114,7 +114,7 @@ class Schedule:
                 starts = recurrence.since(skipped_until)
 
     def _skipped_until(self, wall: datetime) -> datetime | None:
-        """Return the end of the exception that skips a local start, if there is one."""
+        """Return the end of the excluded date range that contains a local time, or None."""
         index = bisect_right(self._skipped, (wall, datetime.max)) - 1
         if index >= 0 and wall <= self._skipped[index][1]:
             return self._skipped[index][1]
@@ -124,12 +124,11 @@ class Schedule:
         spend(_STEPS_PER_PERIOD)
         start = earliest(wall, self._zone)
         stop = latest(wall + self._length, self._zone)
-        is_swallowed = is_skipped(wall, self._zone) and earliest(wall + self._length, self._zone) <= start
-        return Period(start, start + self._length.total_seconds() if is_swallowed else stop)
+        is_entirely_skipped = is_skipped(wall, self._zone) and earliest(wall + self._length, self._zone) <= start
+        return Period(start, start + self._length.total_seconds() if is_entirely_skipped else stop)
 
 
 def _merged(ranges: Iterable[tuple[datetime, datetime]]) -> list[tuple[datetime, datetime]]:
-    """Return ranges in order, with those that overlap joined."""
     merged: list[tuple[datetime, datetime]] = []
     for first, last in sorted(ranges):
         if merged and first <= merged[-1][1]:
@@ -140,17 +139,16 @@ def _merged(ranges: Iterable[tuple[datetime, datetime]]) -> list[tuple[datetime,
 
 
 def once(rule: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the fields of a rule without its recurrence."""
     return {name: value for name, value in rule.items() if name not in ("rrule", "exceptions")}
 
 
 def derived_id(rule_id: str, suffix: str) -> str:
-    """Return the id of a rule that stands for one period of another."""
-    return rule_id[: _LONGEST_ID - len(suffix)] + suffix
+    """Append a suffix to a rule id, truncating the id to fit. Used for a rule split off from a recurring one."""
+    return rule_id[: _MAX_ID_LENGTH - len(suffix)] + suffix
 
 
 def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, datetime]:
-    """Return the first and the last local start that an exception leaves out. Raises InputError."""
+    """Parse a schedule exception into the first and last local start time that it excludes. Raises InputError."""
     try:
         if ":" in text:
             given = datetime.fromisoformat(text)
@@ -159,14 +157,14 @@ def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, dat
         first, _, last = (each.strip() for each in text.partition("/"))
         days = date.fromisoformat(first), date.fromisoformat(last or first)
     except (ValueError, OverflowError):
-        raise InputError(field, text, _EXCEPTIONS) from None
+        raise InputError(field, text, _EXCEPTION_HINT) from None
     if days[1] < days[0]:
         raise InputError(field, text, "the earlier day first")
     return datetime.combine(days[0], time.min), datetime.combine(days[1], time.max)
 
 
 def with_zone(text: object, field: str, timezone: str, *, recurs: bool) -> object:
-    """Return the ``start`` or ``stop`` of a rule, where it is a local time, as one of RFC 3339. Raises InputError."""
+    """Add the zone's UTC offset to a local ``start`` or ``stop``. Other values are unchanged. Raises InputError."""
     zone = zone_of(timezone)
     try:
         wall = datetime.fromisoformat(text) if isinstance(text, str) else None

@@ -1,4 +1,4 @@
-"""Time zones, and local times on the two days of a clock change."""
+"""Converts between timestamps and local times, including those that daylight saving skips or repeats."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from canopsis.errors import InputError
 
 
 def zone_of(name: str, field: str = "timezone") -> ZoneInfo:
-    """Return a zone by its name. Raises InputError naming ``field``."""
+    """Return the time zone with this IANA name. Raises InputError for ``field`` if it is unknown."""
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
@@ -18,19 +18,19 @@ def zone_of(name: str, field: str = "timezone") -> ZoneInfo:
 
 
 def local(seconds: float, zone: ZoneInfo) -> datetime:
-    """Return what the clocks of a zone show at a time."""
+    """Convert a timestamp to a naive local time in a zone."""
     return datetime.fromtimestamp(seconds, zone).replace(tzinfo=None, fold=0)
 
 
 def is_skipped(wall: datetime, zone: ZoneInfo) -> bool:
-    """Tell whether clocks jump over a local time."""
-    before, after = _readings(wall, zone)
+    """Return whether a local time does not exist, because a daylight saving change skips it."""
+    before, after = _timestamps(wall, zone)
     return before > after
 
 
 def earliest(wall: datetime, zone: ZoneInfo) -> float:
-    """Return when clocks first show a local time, or jump over it."""
-    before, after = _readings(wall, zone)
+    """Convert a local time to a timestamp: the earlier one if it occurs twice, or the clock change if it is skipped."""
+    before, after = _timestamps(wall, zone)
     if before <= after:
         return before
     seconds = range(int(after), int(before) + 1)
@@ -38,10 +38,10 @@ def earliest(wall: datetime, zone: ZoneInfo) -> float:
 
 
 def latest(wall: datetime, zone: ZoneInfo) -> float:
-    """Return when clocks last show a local time; if they jump over it, when they would have shown it."""
-    return max(_readings(wall, zone))
+    """Convert a local time to a timestamp: the later one if it occurs twice. A skipped time uses the old UTC offset."""
+    return max(_timestamps(wall, zone))
 
 
-def _readings(wall: datetime, zone: ZoneInfo) -> tuple[float, float]:
-    """Return a local time by the offset before a clock change, and by the one after it."""
+def _timestamps(wall: datetime, zone: ZoneInfo) -> tuple[float, float]:
+    """Return the two timestamps of a local time: with the UTC offset before a clock change, and with the one after."""
     return wall.replace(tzinfo=zone, fold=0).timestamp(), wall.replace(tzinfo=zone, fold=1).timestamp()

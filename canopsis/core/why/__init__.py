@@ -1,1 +1,1 @@
-"""What an alarm has led to, and what it would lead to: for people who ask why."""
+"""Explains past and future notifications about an alarm, for ``canopsis why`` and for dry runs of rules."""

@@ -1,4 +1,4 @@
-"""The answer to "why": who was told of an alarm, who was not, who is next, and which rules it met."""
+"""The response types of ``canopsis why``: who was notified of an alarm, who was not, and who is next."""
 
 from __future__ import annotations
 
@@ -13,11 +13,15 @@ from canopsis.core.why.findings import Finding
 
 
 class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """A message in the outbox, in its ``state`` since ``t``; times are seconds since the epoch.
+    """The delivery status of one notification. Times are seconds since the epoch.
 
-    ``answer`` is the receiver's, or why the last attempt failed. A message that went in a ``digest`` has the outcome of
-    that. It is about the alarm's cause if it is ``through`` the name of that. Without a ``receiver``, its rule has a
-    notifier of its own. A message about the cause is ``earlier`` if it was written before this alarm opened.
+    Attributes:
+        t: When the message entered its current ``state``.
+        receiver: Empty if the rule has its own notifier.
+        answer: The receiver's response, or the error of the last attempt.
+        digest: The digest that included the message. The status is then that of the digest.
+        through: The name of the alarm's cause, if the message is about the cause.
+        earlier: Whether that message about the cause was created before this alarm opened.
     """
 
     notification_id: str
@@ -37,7 +41,10 @@ class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 class EventTrail(msgspec.Struct):
-    """An event, the types of the ``steps`` that it made, and what was decided about it; null if it is not logged."""
+    """An event that changed the alarm, with the types of the steps that it added.
+
+    ``trail`` lists the decisions made while processing the event. It is null if the event is not in the log.
+    """
 
     event_id: str
     t: float
@@ -46,9 +53,10 @@ class EventTrail(msgspec.Struct):
 
 
 class RuleMet(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A maintenance window, or a delay, flapping or silence rule.
+    """A maintenance window, or a delay, flapping or silence rule, that concerns the alarm.
 
-    It ``marks`` the alarm ``until`` a time or a change, has ``ended``, or only ``matches`` it.
+    ``effect`` is ``marks`` if it affects the alarm now, ``ended`` if it did earlier, and ``matches`` if it only
+    matches. ``until`` is when the effect ends, if that is known.
     """
 
     kind: str
@@ -58,14 +66,14 @@ class RuleMet(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class RuleMissed(msgspec.Struct):
-    """A notification rule, and the ``fields`` whose conditions the alarm does not meet."""
+    """A notification rule that does not match the alarm, and the fields whose conditions fail."""
 
     rule: str
     fields: list[str]
 
 
 class Why(msgspec.Struct, kw_only=True):
-    """What an alarm has led to. ``told``, ``held`` and ``next`` sum it up."""
+    """Explains the notifications about an alarm: who was notified, who was not and why, and who is next."""
 
     alarm_id: str
     display_name: str
@@ -74,10 +82,10 @@ class Why(msgspec.Struct, kw_only=True):
     open: bool
     created: float
     told: Annotated[list[Delivery], Meta(description="The first and the latest message to each receiver.")]
-    held: Annotated[list[Finding], Meta(description="Why a rule has not told somebody, or tells no more.")]
-    next: Annotated[list[Finding], Meta(description="Who will be told when, if nobody acknowledges.")]
+    held: Annotated[list[Finding], Meta(description="Why a rule skipped a recipient, or stopped notifying.")]
+    next: Annotated[list[Finding], Meta(description="Who will be notified when, if nobody acknowledges.")]
     matching: Annotated[list[str], Meta(description="The notification rules that match the alarm, or did.")]
-    unmatched: Annotated[list[RuleMissed], Meta(description="The first enabled notification rules that do not.")]
+    unmatched: Annotated[list[RuleMissed], Meta(description="The first enabled rules that do not match.")]
     unmatched_total: int
     timing: list[RuleMet]
     cause: Cause | None
@@ -88,5 +96,5 @@ class Why(msgspec.Struct, kw_only=True):
     messages: list[Delivery]
     incomplete: Annotated[bool, Meta(description="Messages may have expired, or are too many to show.")]
     withheld: Annotated[
-        list[Literal["cause", "events", "rules"]], Meta(description="What your rights or your scope leave out.")
+        list[Literal["cause", "events", "rules"]], Meta(description="The parts that your rights or scope hide.")
     ]

@@ -1,4 +1,4 @@
-"""Findings: verdicts as people and programs get them, with their rule, their time and their words."""
+"""Converts the decisions of the notification pipeline into findings, the form that the API and commands show."""
 
 from __future__ import annotations
 
@@ -8,18 +8,22 @@ from canopsis.core.notifications.notice import LogEntry, Notice
 from canopsis.core.notifications.verdicts import REASONS, Verdict
 
 SILENCES = {
-    "idle": "nothing that the rule tells of has happened while it was in force",
-    "unseen": "the notification sender has not taken the alarm up yet",
+    "idle": "nothing that the rule reports has happened while it was active",
+    "unseen": "the notification sender has not processed the alarm yet",
 }
-"""Why a rule that matches has no verdict at all."""
+"""The explanations for a notification rule that matches an alarm but has recorded no decision."""
 
 
 class Finding(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What a ``rule`` has done, or will do, at the time ``t``; times are seconds since the epoch.
+    """A past or predicted decision of a notification rule. Times are seconds since the epoch.
 
-    ``reason`` is a fixed word, ``text`` says it in English, and ``detail`` is what it names. It holds ``until`` a time,
-    or else until a change. Who is ``told`` hears of what ``happened``; ``people`` are the contacts behind them.
-    It is about the alarm's cause if it is ``through`` the name of that.
+    Attributes:
+        reason: A stable code for the decision. ``text`` is the same in English.
+        detail: The person, window, address or alarm that the reason refers to.
+        until: When the decision expires. Null if only a change to the alarm can end it.
+        happened: What the message reports, if one is sent.
+        people: The contacts that the message is for.
+        through: The name of the alarm's cause, if the decision is about the cause.
     """
 
     rule: str
@@ -34,21 +38,22 @@ class Finding(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def stage(self) -> str:
-        """The stage that says so; empty if none does."""
+        """The pipeline stage that made the decision, or an empty string."""
         return REASONS[self.reason][0] if self.reason in REASONS else ""
 
 
 def finding(rule: str, entry: LogEntry, people: tuple[str, ...] = (), through: str = "") -> Finding:
-    """Return an entry of the log of a notice."""
-    said = entry.verdict
-    return Finding(rule, entry.t, said.reason, said.text, said.detail, said.until, entry.happened, people, through)
+    verdict = entry.verdict
+    return Finding(
+        rule, entry.t, verdict.reason, verdict.text, verdict.detail, verdict.until, entry.happened, people, through
+    )
 
 
 def verdict_at(rule: str, now: float, verdict: Verdict) -> Finding:
-    """Return what a stage says of a rule at ``now``."""
+    """Convert a verdict of the notification pipeline into a finding with the time ``now``."""
     return finding(rule, LogEntry(now, verdict))
 
 
 def log_of(notice: Notice, through: str = "") -> list[Finding]:
-    """Return the log of a notice."""
+    """Return the decision log of one rule for one alarm, as findings."""
     return [finding(notice.rule, each, through=through) for each in notice.log]

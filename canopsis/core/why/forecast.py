@@ -1,4 +1,4 @@
-"""Predicts who is notified when, if an alarm stays as it is, by running the pipeline ahead of the clock."""
+"""Predicts who will be notified and when if an alarm stays as it is, by simulating the notification pipeline."""
 
 from __future__ import annotations
 
@@ -16,19 +16,18 @@ from canopsis.core.notifications.rounds import RoundResult, run_round
 from canopsis.core.notifications.rule import ActiveRule
 from canopsis.core.why.findings import Finding, finding
 
-MOST_ROUNDS = 100
+MAX_ROUNDS = 100
 
 
 @dataclass(slots=True)
 class Scenario:
-    """The stored state that a forecast starts from.
+    """The stored state from which a forecast of notifications starts.
 
     Attributes:
-        rules: The enabled rules by id.
-        directory: Who is responsible.
-        alarms: The alarm and its cause, as far as the reader may see them.
-        notices: The notices about these alarms.
-        followers: ``under`` and ``problem`` of the notices that are grouped under them.
+        directory: The receivers, contacts and rotas.
+        alarms: The alarm and its cause, if the user may see them.
+        notices: The notification state of these alarms.
+        followers: The alarms grouped under them, each as the id of the cause's notice and the alarm's problem.
     """
 
     rules: Mapping[str, ActiveRule]
@@ -40,7 +39,7 @@ class Scenario:
 
 @dataclass(slots=True)
 class _ForecastRecords:
-    """Serves a scenario to the rounds. Mutes end on time, and every delivery that has not failed yet succeeds."""
+    """An in-memory store for the simulation. It assumes that mutes end on time and pending deliveries succeed."""
 
     scenario: Scenario
     now: float
@@ -65,7 +64,7 @@ class _ForecastRecords:
 
 
 def _mute_ends(alarm: Alarm) -> dict[str, float | None]:
-    """Return when the mutes of an alarm end by themselves, by the name of their field."""
+    """Return the end times of an alarm's snooze, maintenance and delay, by field name."""
     return {
         "snooze": alarm.snooze.until if alarm.snooze else None,
         "maintenance": alarm.maintenance.until if alarm.maintenance else None,
@@ -79,16 +78,16 @@ def as_at(alarm: Alarm, now: float) -> Alarm:
 
 
 def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[AlarmChange] = ()) -> list[Finding]:
-    """Return what the notices about ``alarm`` and its cause will log from ``now`` on.
+    """Predict the notification decisions about an alarm and its cause from ``now`` on.
 
-    The first findings say what holds each notice back now. Of a rule's reminders, only the next one is included.
+    The first findings show what currently holds each rule back. Only the next reminder of each rule is included.
     """
     rules = dict(scenario.rules)
     records = _ForecastRecords(
         scenario, now, {notice.id: structs.replace(notice, log=[]) for notice in scenario.notices}
     )
     findings: list[Finding] = []
-    for _ in range(MOST_ROUNDS):
+    for _ in range(MAX_ROUNDS):
         logged_before = {name: len(notice.log) for name, notice in records.stored.items()}
         result = run_round(
             records,
@@ -105,7 +104,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
             findings += new_findings
             if any(REPEATED in each.happened for each in new_findings):
                 rules[notice.rule] = replace(rules[notice.rule], act=replace(rules[notice.rule].act, repeat=None))
-        # The log is capped, so only its last entry is kept: enough to leave out a verdict that has not changed.
+        # The log has a size limit, so keep only its last entry. That is enough to detect a repeated verdict.
         for notice in records.stored.values():
             del notice.log[:-1]
 
@@ -121,7 +120,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
 
 
 def _notices_for(alarm: Alarm, stored: Mapping[str, Notice]) -> Iterator[Notice]:
-    """Yield the alarm's own notices, and those of its cause that page for it."""
+    """Yield the alarm's own notices (its state per rule), and those of the cause that notifies on its behalf."""
     for notice in stored.values():
         if notice.alarm_id == alarm.id:
             yield notice
@@ -136,7 +135,7 @@ def _new_findings(notice: Notice, skipped: int, alarm: Alarm, result: RoundResul
 
 
 def _next_times(notice: Notice, rules: Mapping[str, ActiveRule]) -> Iterator[float]:
-    """Yield when a notice may do something next. After its last step, the endless handovers are left out."""
+    """Yield when a rule may next act on the alarm. Handovers after the last escalation step are ignored."""
     if notice.phase is not Phase.NOTIFYING:
         if notice.log and notice.log[-1].verdict.until is not None:
             yield notice.log[-1].verdict.until

@@ -1,4 +1,4 @@
-"""Which rules an alarm has met, and which conditions of the others it fails."""
+"""Finds the rules that applied to an alarm, and the conditions that kept other rules from matching."""
 
 from __future__ import annotations
 
@@ -17,49 +17,49 @@ from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.timing import delay, flapping, maintenance_window, silence
 from canopsis.core.why.explanation import EventTrail, RuleMet, RuleMissed
 
-MOST_EVENTS = 20
+MAX_EVENTS = 20
 
 
 def alerts_of(alarm: Alarm) -> list[dict[str, Any]]:
-    """Return an alarm as it is now and, if it is over, as it was in each state of its problem, the latest last."""
+    """Return an alarm as a dict for matching and, if it has cleared, a copy for each past state, oldest first."""
     alert = standing_alert(alarm)
     if alarm.open and alarm.state:
         return [alert]
     states = [step.value for step in alarm.steps if step.type in (MOVES["state", True], MOVES["state", False])]
-    burning = reversed(dict.fromkeys(filter(None, reversed(states))))
-    return [alert, *(alert | {"state": state, "status": ONGOING, "open": True} for state in burning)]
+    problem_states = reversed(dict.fromkeys(filter(None, reversed(states))))
+    return [alert, *(alert | {"state": state, "status": ONGOING, "open": True} for state in problem_states)]
 
 
 def missed(rule: Rule, alert: Mapping[str, Any]) -> RuleMissed:
-    """Return which conditions of a rule an alert fails."""
-    failed = [name for name, wanted in rule.selector().items() if not pattern.compile({name: wanted})(alert)]
+    """Return the fields of a rule's pattern that an alert does not match."""
+    failed = [name for name, condition in rule.selector().items() if not pattern.compile({name: condition})(alert)]
     return RuleMissed(rule.id, failed)
 
 
 def events_of(alarm: Alarm) -> list[EventTrail]:
-    """Return the first and the newest events behind the steps of an alarm, without their trails."""
+    """Return the first and the most recent events that changed an alarm. Their processing trails are not loaded."""
     found: dict[str, EventTrail] = {}
     for step in alarm.steps:
         if step.e:
             found.setdefault(step.e, EventTrail(step.e, step.t, [], None)).steps.append(step.type)
     events = [*found.values()]
-    return [*events[:1], *events[1:][1 - MOST_EVENTS :]]
+    return [*events[:1], *events[1:][1 - MAX_EVENTS :]]
 
 
 def with_trails(events: Sequence[EventTrail], trails: Mapping[str, list[Decision]]) -> list[EventTrail]:
-    """Return events with the trails that the event log has."""
+    """Attach to each event its processing trail from the event log, if there is one."""
     return [EventTrail(each.event_id, each.t, each.steps, trails.get(each.event_id)) for each in events]
 
 
 def timing_of(alarm: Alarm, rules: TimingRules, now: float) -> list[RuleMet]:
-    """Return the windows and timing rules that mark an alarm, have marked it or match it."""
+    """Return the maintenance windows and the delay, flapping and silence rules that affect or affected an alarm."""
     found: dict[tuple[str, str], RuleMet] = {}
-    for each in (*_marks(alarm), *_others(alarm, rules, now)):
+    for each in (*_current_rules(alarm), *_past_and_matching_rules(alarm, rules, now)):
         found.setdefault((each.kind, each.rule), each)
     return [*found.values()]
 
 
-def _marks(alarm: Alarm) -> Iterator[RuleMet]:
+def _current_rules(alarm: Alarm) -> Iterator[RuleMet]:
     if alarm.maintenance is not None:
         yield RuleMet(maintenance_window.KIND.name, alarm.maintenance.window, "marks", alarm.maintenance.until)
     if alarm.unstable is not None:
@@ -68,14 +68,14 @@ def _marks(alarm: Alarm) -> Iterator[RuleMet]:
         yield RuleMet(silence.KIND.name, alarm.silence.rule, "marks")
 
 
-def _others(alarm: Alarm, rules: TimingRules, now: float) -> Iterator[RuleMet]:
+def _past_and_matching_rules(alarm: Alarm, rules: TimingRules, now: float) -> Iterator[RuleMet]:
     for step in alarm.steps:
         if step.type == ENTER:
             yield RuleMet(maintenance_window.KIND.name, step.message.partition(": ")[0], "ended")
-    # An alarm does not name the rule that delays it: that is the first one with a delay for problems.
+    # An alarm does not record which rule delays it. It is the first matching rule that has a problem delay.
     until = alarm.pending_until
     for each in rules.delays.matching(alarm, now):
-        own, until = (None, until) if each.act.problem is None else (until, None)
-        yield RuleMet(delay.KIND.name, each.rule.id, "matches" if own is None else "marks", own)
+        delayed_until, until = (None, until) if each.act.problem is None else (until, None)
+        yield RuleMet(delay.KIND.name, each.rule.id, "matches" if delayed_until is None else "marks", delayed_until)
     if (first := next(rules.flapping.matching(alarm, now), None)) is not None:
         yield RuleMet(flapping.KIND.name, first.rule.id, "matches")

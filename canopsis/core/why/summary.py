@@ -1,4 +1,4 @@
-"""Sums up what is on record about an alarm: who was told, who was not and why, and who is next."""
+"""Summarises the stored data about an alarm: who was notified, who was not and why, and who is next."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from canopsis.core.why.explanation import Delivery, EventTrail
 from canopsis.core.why.findings import SILENCES, Finding, log_of, verdict_at
 
 ENGINE = "notification"
-"""Whose decisions in a trail are about notification rules."""
+"""The engine name under which decisions about notification rules appear in an event's trail."""
 
-_MISSING = ("gap", "unknown", "twice")
-"""Somebody was left out, though others may have been told."""
+_SKIPPED_RECIPIENT_REASONS = ("gap", "unknown", "twice")
+"""The reason codes for a skipped recipient. Other recipients may still have been notified."""
 
 _SHOWN_AS_MESSAGES = ("told", "failed", "delayed")
-"""The list of messages has these, with their present result."""
+"""The reason codes that are not repeated as findings, because the message list already shows their latest result."""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """What is stored about an ``alarm``, and what is ``foreseen`` from ``now`` on.
+    """The stored notification data of one alarm, and the forecast of its notifications (``foreseen``).
 
-    ``rules`` are those that match it, and ``notices`` its own, both by the id of the rule.
+    ``rules`` holds the matching notification rules, and ``notices`` their state for this alarm. Both are by rule id.
     """
 
     alarm: Alarm
@@ -42,7 +42,7 @@ class Record:
     foreseen: Sequence[Finding]
 
     def matching(self) -> list[str]:
-        """Return the rules that match the alarm, or have done something about it."""
+        """Return the ids of the notification rules that match the alarm now, or acted on it earlier."""
         decided = (each.rule for _, each in self._decisions())
         return sorted({*self.rules, *self.notices, *decided, *(each.rule for each in self.messages)})
 
@@ -55,54 +55,55 @@ class Record:
         return [each for each in self.messages if each.notification_id in chosen]
 
     def next(self) -> list[Finding]:
-        """Return the messages to come, and the gaps that they will fall into."""
-        coming = (each for each in self.foreseen if each.t > self.now or each.reason == "told")
-        return [each for each in coming if each.stage in ("who", "outbox")]
+        """Return the predicted notifications, including those that will find no recipient."""
+        upcoming = (each for each in self.foreseen if each.t > self.now or each.reason == "told")
+        return [each for each in upcoming if each.stage in ("who", "outbox")]
 
     def held(self) -> list[Finding]:
-        """Return why each rule has left somebody out, has told nobody, or tells no more."""
+        """Return, for each rule, why it skipped a recipient, notified nobody or stopped notifying."""
         findings: list[Finding] = []
         for rule in self.matching():
             notice = self.notices.get(rule)
-            # The worker decides for a rule with a notifier, and its notice only follows the deliveries.
+            # For a rule with its own notifier, the worker decides what to send. The notice only tracks delivery.
             if notice is None or notice.find_recipient(PRIVATE_RECEIVER) is not None:
-                findings += self._without(rule)
+                findings += self._explain_from_events(rule)
             if notice is not None:
-                findings += self._of_notice(notice)
+                findings += self._explain_from_notice(notice)
         return findings
 
-    def _of_notice(self, notice: Notice) -> list[Finding]:
+    def _explain_from_notice(self, notice: Notice) -> list[Finding]:
         log = log_of(notice)
         present = [each for each in self.foreseen if each.rule == notice.rule and each.t == self.now]
-        found = [*(each for each in log if each.reason in _MISSING), *(present or log[-1:])]
-        is_told = notice.recipients or any(each.rule == notice.rule for each in self.messages)
-        # That a problem is over needs no saying where people were told of it.
-        hidden = (*_SHOWN_AS_MESSAGES, "ok") if is_told else _SHOWN_AS_MESSAGES
+        found = [*(each for each in log if each.reason in _SKIPPED_RECIPIENT_REASONS), *(present or log[-1:])]
+        has_notified = notice.recipients or any(each.rule == notice.rule for each in self.messages)
+        # If people were notified, the end of the problem needs no explanation.
+        hidden = (*_SHOWN_AS_MESSAGES, "ok") if has_notified else _SHOWN_AS_MESSAGES
         found = [each for each in found if each.reason not in hidden]
         return [*{(each.reason, each.detail, each.through): each for each in found}.values()]
 
-    def _without(self, rule: str) -> list[Finding]:
-        """Return why a rule that has no notice is silent: it has a notifier of its own, or all was muted."""
+    def _explain_from_events(self, rule: str) -> list[Finding]:
+        """Explain why a rule sent nothing, using the event log. The pipeline keeps no decision log for some rules."""
         sent = max((each.created for each in self.messages if each.rule == rule), default=None)
         t, last = next(((t, each) for t, each in self._decisions()[::-1] if each.rule == rule), (0.0, None))
-        present = self._present(rule)
+        present = self._current_hold(rule)
         if last is None:
-            return [] if sent is not None else [present or self._silence(rule, "idle")]
+            return [] if sent is not None else [present or self._silence_finding(rule, "idle")]
         if last.what == "met":
-            return [self._silence(rule, "unseen")] if self.alarm.open else []
-        if last.what != "held" or (sent is not None and present is None and sent >= t):
+            return [self._silence_finding(rule, "unseen")] if self.alarm.open else []
+        has_sent_since_hold = sent is not None and present is None and sent >= t
+        if last.what != "held" or has_sent_since_hold:
             return []
         if present is not None and present.reason == last.code:
             return [structs.replace(present, t=t)]
         return [Finding(rule, t, last.code, last.reason, last.detail)]
 
-    def _present(self, rule: str) -> Finding | None:
+    def _current_hold(self, rule: str) -> Finding | None:
         if rule not in self.rules or not self.alarm.open:
             return None
         verdict = explain_silence(self.rules[rule], standing_alert(self.alarm), self.now)
         return None if verdict is None else verdict_at(rule, self.now, verdict)
 
-    def _silence(self, rule: str, reason: str) -> Finding:
+    def _silence_finding(self, rule: str, reason: str) -> Finding:
         return Finding(rule, self.now, reason, SILENCES[reason])
 
     def _decisions(self) -> list[tuple[float, Decision]]:
@@ -110,11 +111,11 @@ class Record:
 
 
 def through_cause(messages: Iterable[Delivery], alarm: Alarm) -> list[Delivery]:
-    """Return the messages about an alarm's cause as the alarm's explanation shows them."""
+    """Label the messages about an alarm's cause with the cause's name, and with whether they predate the alarm."""
     name = "" if alarm.cause is None else alarm.cause.name
     return [structs.replace(each, through=name, earlier=each.created < alarm.created) for each in messages]
 
 
 def folded_by(notices: Sequence[Notice]) -> Iterator[str]:
-    """Yield the rules that have made an alarm part of the message about its cause."""
+    """Yield the ids of the rules that reported an alarm only as part of the message about its cause."""
     return (each.rule for each in notices if any(entry.verdict.reason == "folded" for entry in each.log))

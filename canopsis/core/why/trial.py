@@ -1,4 +1,4 @@
-"""The trial of notification rules on an alarm: every stage, and who would be told when."""
+"""Dry-runs notification rules on an alarm, to show the result of each stage and who would be notified when."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from canopsis.errors import RuleFailure
 
 
 class StageResult(msgspec.Struct):
-    """Whether a stage lets the alarm through, whatever those before it do; the outbox is passed if a message leaves."""
+    """Whether the alarm passes one notification stage, regardless of the others. ``outbox`` passes if it is sent."""
 
     stage: Stage
     passed: bool
@@ -36,9 +36,9 @@ class StageResult(msgspec.Struct):
 
 
 class Told(msgspec.Struct, omit_defaults=True, kw_only=True):
-    """The message that a rule would send when one of ``on`` happens, or the ``failure`` that prevents it.
+    """The result of a dry run of one notification rule: the message that it would send, or why rendering fails.
 
-    A rule that is not in force has neither.
+    Both are empty if the rule is not active now.
     """
 
     alarm_id: str
@@ -48,12 +48,12 @@ class Told(msgspec.Struct, omit_defaults=True, kw_only=True):
     body: str = ""
     failure: str = ""
     stages: list[StageResult]
-    plan: Annotated[list[Finding], msgspec.Meta(description="Who would be told when, if nobody acknowledges.")]
+    plan: Annotated[list[Finding], msgspec.Meta(description="Who would be notified when, if nobody acknowledges.")]
 
 
 @dataclass(frozen=True, slots=True)
 class Hearing:
-    """An ``alarm`` and its ``cause``, as they are at ``now``. Its problem has lasted ``since`` a time."""
+    """The input for a dry run of notification rules. ``since`` is when the alarm's problem began."""
 
     alarm: Alarm
     cause: Alarm | None
@@ -63,62 +63,61 @@ class Hearing:
 
 
 def began(alarm: Alarm) -> float:
-    """Return when an alarm last turned from OK to a problem, as far as its newest steps tell."""
+    """Return when an alarm last changed from OK to a problem, or its creation time if its steps show no such change."""
     moves = [step for step in alarm.steps if step.type in (MOVES["state", True], MOVES["state", False])]
     return max((step.t for before, step in pairwise(moves) if not before.value), default=alarm.created)
 
 
-def tried(rules: Sequence[ActiveRule], hearing: Hearing) -> Iterator[Told]:
-    """Yield what each of ``rules``, which match, would do with an alarm of which nobody has been told yet."""
-    staged = {each.rule.id: each for each in rules if each.rule.to}
-    scenario = Scenario(
-        staged, hearing.directory, [each for each in (hearing.alarm, hearing.cause) if each is not None]
-    )
-    foreseen = forecast(scenario, hearing.alarm, hearing.now, _news(staged.values(), hearing))
-    alert = standing_alert(hearing.alarm)
+def tried(rules: Sequence[ActiveRule], inputs: Hearing) -> Iterator[Told]:
+    """Dry-run each of the matching ``rules`` on an alarm, assuming that nobody has been notified yet."""
+    with_recipients = {each.rule.id: each for each in rules if each.rule.to}
+    alarms = [each for each in (inputs.alarm, inputs.cause) if each is not None]
+    scenario = Scenario(with_recipients, inputs.directory, alarms)
+    predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
+    alert = standing_alert(inputs.alarm)
     for each in rules:
-        yield _Trying(each, hearing, alert, [found for found in foreseen if found.rule == each.rule.id]).told()
+        yield _DryRun(each, inputs, alert, [found for found in predicted if found.rule == each.rule.id]).run()
 
 
-def _passes_on(rule: ActiveRule) -> bool:
-    """Tell whether a rule with ``to`` is on actions alone: it tells of them at once, handled or not."""
+def _is_forwarding(rule: ActiveRule) -> bool:
+    """Return whether a rule only forwards actions such as ``ack``. It sends them at once, even for a handled alarm."""
     return rule.act.mode is Mode.FORWARDING
 
 
-def _tells_alone(rule: ActiveRule) -> bool:
-    """Tell whether a rule is on an action that an operator can do to one follower: that is not folded."""
-    return _passes_on(rule) and not rule.act.on <= {RESOLVED, JOIN, LEAVE}
+def _forwards_single_actions(rule: ActiveRule) -> bool:
+    """Return whether a rule forwards an operator action on a single alarm, which grouping does not suppress."""
+    return _is_forwarding(rule) and not rule.act.on <= {RESOLVED, JOIN, LEAVE}
 
 
-def _news(rules: Collection[ActiveRule], hearing: Hearing) -> list[AlarmChange]:
-    """Return what the dispatcher would hear: of the problem when it began, and now of the actions."""
-    alarm, actions = hearing.alarm, [each for each in rules if _passes_on(each)]
-    of_problems = tuple(each.rule.id for each in rules if not _passes_on(each))
-    news = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), of_problems, (), alarm.state, hearing.since)]
+def _simulated_changes(rules: Collection[ActiveRule], inputs: Hearing) -> list[AlarmChange]:
+    """Simulate the changes that the dispatcher would receive: the start of the problem, and the actions just now."""
+    alarm, forwarding_rules = inputs.alarm, [each for each in rules if _is_forwarding(each)]
+    problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
+    changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), alarm.state, inputs.since)]
     for event_id, alone in (("action", True), ("own", False)):
-        met = [each.rule for each in actions if _tells_alone(each) == alone]
-        words = tuple(dict.fromkeys(word for each in met for word in each.on))
-        names = tuple(each.id for each in met)
-        news.append(AlarmChange(alarm.id, event_id, words, names, (), alarm.state, hearing.now, alone))
-    return news
+        selected = [each.rule for each in forwarding_rules if _forwards_single_actions(each) == alone]
+        words = tuple(dict.fromkeys(word for each in selected for word in each.on))
+        names = tuple(each.id for each in selected)
+        changes.append(AlarmChange(alarm.id, event_id, words, names, (), alarm.state, inputs.now, alone))
+    return changes
 
 
 @dataclass(frozen=True, slots=True)
-class _Trying:
-    """One rule on one alarm; the dispatcher would log what is ``foreseen``."""
+class _DryRun:
+    """The dry run of one notification rule on one alarm. ``predicted`` holds the forecast of its decisions."""
 
     ready: ActiveRule
-    hearing: Hearing
+    inputs: Hearing
     alert: Mapping[str, Any]
-    foreseen: Sequence[Finding]
+    predicted: Sequence[Finding]
 
-    def told(self) -> Told:
-        rule, now = self.ready.rule, self.hearing.now
-        results = [*self._holding(), self._who(), self._folding()]
+    def run(self) -> Told:
+        rule, now = self.ready.rule, self.inputs.now
+        results = [*self._hold_stages(), self._recipient_stage(), self._grouping_stage()]
         plan = self._plan({each.stage for each in results if not each.passed})
-        leaving = [each for each in plan if each.stage == "outbox" and each.t == now]
-        results.append(StageResult("outbox", bool(leaving), leaving))
-        found = Told(alarm_id=self.hearing.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
+        sent_now = [each for each in plan if each.stage == "outbox" and each.t == now]
+        results.append(StageResult("outbox", bool(sent_now), sent_now))
+        found = Told(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
         try:
             if self.ready.is_active(now):
                 message = self.ready.act.message("", self._first_alert(plan))
@@ -127,57 +126,57 @@ class _Trying:
             found.failure = str(error)
         return found
 
-    def _result(self, stage: Stage, *verdicts: Verdict | None) -> StageResult:
-        found = [verdict_at(self.ready.rule.id, self.hearing.now, each) for each in verdicts if each is not None]
+    def _stage_result(self, stage: Stage, *verdicts: Verdict | None) -> StageResult:
+        found = [verdict_at(self.ready.rule.id, self.inputs.now, each) for each in verdicts if each is not None]
         return StageResult(stage, not found, found)
 
-    def _holding(self) -> Iterator[StageResult]:
-        alarm, alert, now = self.hearing.alarm, self.alert, self.hearing.now
+    def _hold_stages(self) -> Iterator[StageResult]:
+        alarm, alert, now = self.inputs.alarm, self.alert, self.inputs.now
         compiled = self.ready.act
         handled, lasts = None, holds.check_pending(alert)
         if compiled.mode is Mode.PAGING:
             handled = holds.check_handled(alert)
             state = alarm.state if alarm.open else 0
-            due_at = self.hearing.since + compiled.after if state else None
+            due_at = self.inputs.since + compiled.after if state else None
             lasts = lasts or holds.check_duration({"state": state}, due_at, now)
         elif compiled.mode is Mode.EVERY_CHANGE:
             handled = holds.check_handled(alert, ignore=("ack", "cancel"))
             if alarm.muted is not None and alarm.muted.status:
                 lasts = lasts or Verdict("unstable")
-        yield self._result("maintenance", holds.check_maintenance(alert))
-        yield self._result("handled", handled)
-        yield self._result("lasts", lasts)
-        yield self._result("schedule", holds.check_schedule(self.ready, now))
+        yield self._stage_result("maintenance", holds.check_maintenance(alert))
+        yield self._stage_result("handled", handled)
+        yield self._stage_result("lasts", lasts)
+        yield self._stage_result("schedule", holds.check_schedule(self.ready, now))
 
-    def _who(self) -> StageResult:
+    def _recipient_stage(self) -> StageResult:
         to = self.ready.rule.to
-        audience = self.hearing.directory.audience(to, owners_of(self.alert), self.hearing.now)
-        result = self._result("who", *audience.missing)
+        audience = self.inputs.directory.audience(to, owners_of(self.alert), self.inputs.now)
+        result = self._stage_result("who", *audience.missing)
         result.passed = not to or bool(audience.destinations)
         return result
 
-    def _folding(self) -> StageResult:
-        cause = self.hearing.alarm.cause if self.ready.rule.to and not _tells_alone(self.ready) else None
+    def _grouping_stage(self) -> StageResult:
+        cause = self.inputs.alarm.cause if self.ready.rule.to and not _forwards_single_actions(self.ready) else None
         if cause is not None:
-            return self._result("folding", Verdict("folded", cause.name))
-        at_once = [each for each in self.foreseen if each.t == self.hearing.now]
-        twice = [each for each in at_once if each.reason == "twice"]
-        return StageResult("folding", not twice or any(each.reason == "told" for each in at_once), twice)
+            return self._stage_result("folding", Verdict("folded", cause.name))
+        at_once = [each for each in self.predicted if each.t == self.inputs.now]
+        duplicates = [each for each in at_once if each.reason == "twice"]
+        return StageResult("folding", not duplicates or any(each.reason == "told" for each in at_once), duplicates)
 
-    def _plan(self, holding: Collection[Stage]) -> list[Finding]:
+    def _plan(self, failed_stages: Collection[Stage]) -> list[Finding]:
         rule = self.ready.rule
         if not rule.to:
-            return [] if holding else [verdict_at(rule.id, self.hearing.now, Verdict("told", rule.notifier))]
-        # The dispatcher never hears of an action that is muted.
-        if _passes_on(self.ready) and ("maintenance" in holding or "lasts" in holding):
+            return [] if failed_stages else [verdict_at(rule.id, self.inputs.now, Verdict("told", rule.notifier))]
+        # Muted actions never reach the dispatcher.
+        if _is_forwarding(self.ready) and ("maintenance" in failed_stages or "lasts" in failed_stages):
             return []
-        return [each for each in self.foreseen if each.through or each.stage in ("who", "outbox")]
+        return [each for each in self.predicted if each.through or each.stage in ("who", "outbox")]
 
     def _first_alert(self, plan: Sequence[Finding]) -> Mapping[str, Any]:
-        rule, hearing = self.ready.rule, self.hearing
-        if not rule.to or _passes_on(self.ready):
+        rule, inputs = self.ready.rule, self.inputs
+        if not rule.to or _is_forwarding(self.ready):
             return {**self.alert, "steps": [{"type": word} for word in rule.on]}
         people = next((each.people for each in plan if each.happened), ())
         context = MessageContext(occasion="problem")
         first = OutgoingMessage(id="", notice_id="", destination="", happened=(OPENED,), people=people, context=context)
-        return first.alert(hearing.cause or hearing.alarm, hearing.now)
+        return first.alert(inputs.cause or inputs.alarm, inputs.now)

@@ -18,7 +18,7 @@ const REASONS = [
   { name: "pending", label: "a delay rule holds the alarm back" },
   { name: "unstable", label: "the alarm changes too often" },
   { name: "young", label: "the problem has not lasted long enough yet" },
-  { name: "recovering", label: "the alarm is OK again, and those behind it have time to clear" },
+  { name: "recovering", label: "the alarm is OK again, and its related alarms have time to clear" },
   { name: "off_hours", label: "the rule is not in force at this time" },
   { name: "no_rule", label: "the rule is turned off or deleted" },
   { name: "gap", label: "nobody is on call for {detail}" },
@@ -29,8 +29,8 @@ const REASONS = [
   { name: "folded", label: "the alarm is part of the message about {detail}" },
   { name: "twice", label: "another rule has just told {detail}" },
   { name: "told", label: "told: {detail}" },
-  { name: "idle", label: "nothing that the rule tells of has happened while it was in force" },
-  { name: "unseen", label: "the notification sender has not taken the alarm up yet" },
+  { name: "idle", label: "nothing that the rule reports has happened while it was active" },
+  { name: "unseen", label: "the notification sender has not processed the alarm yet" },
 ];
 
 const STAGES = [

@@ -1,1 +1,1 @@
-"""What notification rules send to: receivers, contacts and rotas."""
+"""The targets of notification rules: receivers, contacts and on-call rotas."""

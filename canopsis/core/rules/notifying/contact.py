@@ -11,13 +11,12 @@ from canopsis.core.rules.rule import Declared, DeclaredKind
 
 
 class Contact(Declared, kw_only=True):
-    """A person or a team. The team, owner or assignee of an alarm is the contact with that id."""
+    """A person or a team that can be notified. The team, owner and assignee of an alarm are contact ids."""
 
     to: Annotated[list[str], Meta(description=ADDRESSES, min_length=1, max_length=MOST_ADDRESSES)]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         check_addresses(self.to, "to")
 

@@ -13,7 +13,7 @@ from canopsis.core.rules.rule import Declared, DeclaredKind
 from canopsis.errors import InputError
 
 DEFAULT = "default"
-"""The id of the one item of this kind."""
+"""The id of the settings document. A site has only one."""
 
 CONSOLE_URL = re.compile(r"https?://[\w.:\[\]-]+(/[\w.~%/-]*)?", re.ASCII)
 CONSOLE_URL_HINT = "the address that people open, such as https://canopsis.example.org/console, without a user, ? or #"
@@ -22,7 +22,7 @@ _FALLBACK_HINT = "the id of a receiver, a mail address, contact:ID or rota:ID"
 
 
 class NotificationSettings(Declared, kw_only=True):
-    """Where the links in messages lead, and who is notified when a rule reaches nobody."""
+    """Site-wide notification settings: the console URL for links, and the fallback recipients."""
 
     id: Annotated[str, Meta(description="Always default: a site has one item of this kind.")]
     console_url: Annotated[
@@ -41,7 +41,6 @@ class NotificationSettings(Declared, kw_only=True):
     ] = msgspec.field(default_factory=list)
 
     def check(self) -> None:
-        """Validate the constraints that the type annotations cannot express."""
         if self.id != DEFAULT:
             raise InputError("id", self.id, f"{DEFAULT}, because a site has only one item of this kind")
         if self.console_url and not CONSOLE_URL.fullmatch(self.console_url):

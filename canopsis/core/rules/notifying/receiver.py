@@ -1,4 +1,4 @@
-"""Receivers: a chat room, a pager, a mailing list or a ticket system, set up once for all rules."""
+"""Receivers: notification targets such as a chat room, pager or ticket system, which many rules can share."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from msgspec import Meta
 
 from canopsis.core.rules.rule import Declared, DeclaredKind
 
-PER_MINUTE = 10
+DEFAULT_PER_MINUTE = 10
 
 
 class Receiver(Declared, kw_only=True):
-    """Where messages go, and how many a minute. The notifier defines the allowed ``settings``."""
+    """A notification target with a rate limit. Its notifier defines which ``settings`` are allowed."""
 
     notifier: Annotated[str, Meta(description="How the message is sent.")]
     settings: Annotated[dict[str, Any], Meta(description="The settings of the notifier.")] = msgspec.field(
@@ -21,11 +21,11 @@ class Receiver(Declared, kw_only=True):
     )
     per_minute: Annotated[
         int, Meta(description="At most this many messages in any minute; none is dropped.", ge=1, le=100_000)
-    ] = PER_MINUTE
+    ] = DEFAULT_PER_MINUTE
 
 
 def mailbox(address: str) -> Receiver:
-    """Return the receiver that a mail address in ``to`` stands for."""
+    """Return an implicit mail receiver for an address that a rule or contact lists directly."""
     return Receiver(id=address, notifier="mail", settings={"to": [address]})
 
 

@@ -1,4 +1,4 @@
-"""Rotas: contacts who take turns to be on call, and who stands in for them."""
+"""On-call rotas: contacts who take turns on call, and the overrides that replace them temporarily."""
 
 from __future__ import annotations
 
@@ -20,22 +20,24 @@ from canopsis.core.text import MAX_NAME
 from canopsis.errors import InputError
 
 MOST_OVERRIDES = 5000
-"""Enough for the longest import, two years, of three shifts a day for the first and the second on call."""
+"""Enough for the longest calendar import: two years of three shifts a day, for the first and second on call."""
 
-MOST_PLACE = 9
+MAX_PLACE = 9
 
-Place = Annotated[int, Meta(description="1 for the first on call, 2 for the second.", ge=1, le=MOST_PLACE)]
+Place = Annotated[int, Meta(description="1 for the first on call, 2 for the second.", ge=1, le=MAX_PLACE)]
 
 TurnCounting = Literal["covered", "all"]
 
 _MONTHS = re.compile(r"([1-9]|1[0-2]) ?(?:mo|months?)")
-_TURNS = "Whether a turn that lies wholly outside the hours uses up a member's turn. In a new rota, it does not."
-_SHORTEST_TURN = 3600
-_CONTACT = "the id of a contact, such as alice"
+_TURNS_DESCRIPTION = (
+    "Whether a turn that lies wholly outside the hours uses up a member's turn. In a new rota, it does not."
+)
+_MIN_TURN_SECONDS = 3600
+_CONTACT_HINT = "the id of a contact, such as alice"
 
 
 class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A contact is on call for a time, whoever has the turn."""
+    """Puts a contact on call for a period, in place of the member whose turn it is."""
 
     contact: Annotated[str, Meta(description="The id of the contact who stands in.")]
     start: Annotated[Time, Meta(description="The override begins at this time.")]
@@ -45,18 +47,18 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     imported: Annotated[bool, Meta(description="It comes from a calendar; the next import replaces it.")] = False
 
     def check(self, path: str = "") -> None:
-        """Raise InputError for what the types do not tell; ``path`` goes before the name of a field."""
+        """Validate the override, or raise InputError. ``path`` is the prefix for field names in the error."""
         if not ID.fullmatch(self.contact):
-            raise InputError(f"{path}contact", self.contact, _CONTACT)
+            raise InputError(f"{path}contact", self.contact, _CONTACT_HINT)
         _check_year(self.start, f"{path}start")
         _check_year(self.stop, f"{path}stop")
-        # Whole seconds: the database cuts times, and must not make them equal.
+        # Compare in whole seconds, because the database truncates times and could make them equal.
         if int(self.stop.timestamp()) <= int(self.start.timestamp()):
             raise InputError(f"{path}stop", self.stop.isoformat(), "a time after start")
 
 
 class Rota(Declared, kw_only=True):
-    """Contacts who take turns to be on call. The next in turn is the second on call."""
+    """An on-call rotation of contacts. The member whose turn comes next is the second on call."""
 
     members: Annotated[
         list[str], Meta(description="The ids of contacts, one per line, in the order of their turns.", max_length=100)
@@ -72,29 +74,29 @@ class Rota(Declared, kw_only=True):
     ] = msgspec.field(default_factory=list)
     turns: Annotated[
         TurnCounting | None,
-        Meta(title="Turns that count", description=_TURNS, extra_json_schema={"x-with": "hours"}),
+        Meta(title="Turns that count", description=_TURNS_DESCRIPTION, extra_json_schema={"x-with": "hours"}),
     ] = None
     overrides: Annotated[
         list[Override],
-        Meta(description="Who stands in, and when. Of two at one time, the later wins.", max_length=MOST_OVERRIDES),
+        Meta(description="Temporary replacements. If two overlap, the later entry wins.", max_length=MOST_OVERRIDES),
     ] = msgspec.field(default_factory=list)
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
-        """Return a rota with the zone's offset in its local times, and in those of its overrides."""
+        """Return a rota document with the zone's UTC offset added to its local times, also in its overrides."""
         found = zoned(document, zone, recurs=True)
         if isinstance(given := document.get("overrides"), list):
             found["overrides"] = [zoned(each, zone, recurs=False) if isinstance(each, dict) else each for each in given]
         return found
 
     def contacts(self, since: float = -inf) -> dict[str, str]:
-        """Return the contacts that may be on call after ``since``, each with a field that names it."""
-        standing_in = {
-            each.contact: f"overrides[{place}].contact"
-            for place, each in enumerate(self.overrides)
+        """Map each contact who may be on call after ``since`` to the path of a field that refers to them."""
+        substitutes = {
+            each.contact: f"overrides[{index}].contact"
+            for index, each in enumerate(self.overrides)
             if each.stop.timestamp() > since
         }
-        return standing_in | {member: f"members[{place}]" for place, member in enumerate(self.members)}
+        return substitutes | {member: f"members[{index}]" for index, member in enumerate(self.members)}
 
     def turn_months(self) -> int:
         """Return the length of a turn in calendar months; 0 if it is a fixed duration."""
@@ -102,18 +104,17 @@ class Rota(Declared, kw_only=True):
         return int(found[1]) if found else 0
 
     def turn(self) -> timedelta:
-        """Return the length of a turn that is not in months, as clocks on the wall count it. Raises InputError."""
+        """Return the length of a fixed (not monthly) turn in wall-clock time. Raises InputError."""
         try:
-            return timedelta(seconds=round(seconds_of(self.every, "every", _SHORTEST_TURN)))
+            return timedelta(seconds=round(seconds_of(self.every, "every", _MIN_TURN_SECONDS)))
         except InputError as error:
             raise InputError("every", self.every, f"{error.allowed}; or calendar months, from 1mo to 12mo") from None
 
     def schedules(self) -> list[Schedule]:
-        """Return the periods of ``hours``. Raises InputError."""
-        return [weekly(text, self.timezone, f"hours[{place}]") for place, text in enumerate(self.hours)]
+        """Return a weekly schedule for each entry of ``hours``. Raises InputError."""
+        return [weekly(text, self.timezone, f"hours[{index}]") for index, text in enumerate(self.hours)]
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         zone_of(self.timezone)
         if not self.turn_months():
@@ -123,15 +124,15 @@ class Rota(Declared, kw_only=True):
             _check_year(self.start, "start")
         elif self.members:
             raise InputError("start", None, "the first handover, such as 2026-01-05T09:00, and a timezone")
-        for place, member in enumerate(self.members):
+        for index, member in enumerate(self.members):
             if not ID.fullmatch(member):
-                raise InputError(f"members[{place}]", member, _CONTACT)
-        for place, override in enumerate(self.overrides):
-            override.check(f"overrides[{place}].")
+                raise InputError(f"members[{index}]", member, _CONTACT_HINT)
+        for index, override in enumerate(self.overrides):
+            override.check(f"overrides[{index}].")
 
 
 def _check_year(moment: Time, field: str) -> None:
-    # In UTC, as the database returns it.
+    # Check the year in UTC, because the database returns times in UTC.
     if not 0 <= moment.timestamp() < datetime(YEARS.stop, 1, 1, tzinfo=UTC).timestamp():
         raise InputError(field, moment.isoformat(), f"a time from {YEARS[0]} to {YEARS[-1]}")
 

@@ -1,4 +1,4 @@
-"""Delay rules: how long a problem must last before it counts, and how long OK before the alarm is resolved."""
+"""Delay rules: how long a problem must last before it notifies, and how long an alarm must be OK to be resolved."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from canopsis.errors import InputError
 
 
 class DelayRule(Rule, kw_only=True):
-    """Sets delays for the alarms that match. For each delay, the first matching rule that has it applies."""
+    """Sets the problem and resolve delays of matching alarms. Each delay comes from the first rule that sets it."""
 
     problem_delay: Annotated[Duration | None, duration("A problem counts and notifies only after this time.")] = None
     resolve_delay: Annotated[Duration | None, duration("An alarm is resolved after it has been OK this long.")] = None
 
 
 class Delays(NamedTuple):
-    """In seconds; None where no rule says."""
+    """The problem delay and the resolve delay of an alarm, in seconds. None means that no rule sets it."""
 
     problem: float | None = None
     resolve: float | None = None
 
 
-def _ready(rule: DelayRule, _tables: Tables) -> Delays:
+def _compile(rule: DelayRule, _tables: Tables) -> Delays:
     given = {"problem_delay": rule.problem_delay, "resolve_delay": rule.resolve_delay}
     found = Delays(*(None if value is None else seconds_of(value, name) for name, value in given.items()))
     if found == Delays():
@@ -34,11 +34,11 @@ def _ready(rule: DelayRule, _tables: Tables) -> Delays:
 
 
 KIND: Kind[DelayRule, Delays] = Kind(
-    "delay-rule", DelayRule, _ready, noun="delay rule", columns=("problem_delay", "resolve_delay"), uses_tables=False
+    "delay-rule", DelayRule, _compile, noun="delay rule", columns=("problem_delay", "resolve_delay"), uses_tables=False
 )
 
 
 def delays_of(rules: RuleSet[DelayRule, Delays], alarm: object, now: float) -> Delays:
-    """Return the delays of an alarm."""
+    """Return an alarm's problem and resolve delays, each from the first matching rule that sets it."""
     found = [each.act for each in rules.matching(alarm, now)]
     return Delays(*(next((each for each in column if each is not None), None) for column in zip(*found, strict=True)))

@@ -1,4 +1,4 @@
-"""Flapping rules: they find alarms that come and go, and problems that are over at once."""
+"""Flapping rules: they detect alarms that change state too often, and problems that last only briefly."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from canopsis.core.schedules.durations import Duration, duration, seconds_of
 
 
 class FlappingRule(Rule, kw_only=True):
-    """Marks an alarm that changes too often, keeps it open and mutes it until it is calm. The first match applies."""
+    """Keeps an alarm that changes state too often open and muted until it settles. The first matching rule applies."""
 
     changes: Annotated[
         int,
-        Meta(description="An alarm flaps if it turns worse or better more often.", ge=2, le=MOST_CHANGES),
+        Meta(description="An alarm flaps if its state changes direction more often than this.", ge=2, le=MOST_CHANGES),
     ] = 5
-    within: Annotated[Duration, duration("Changes count this long; as long without one ends flapping.")] = "1h"
+    within: Annotated[Duration, duration("Count changes in this time. Flapping ends after as long without one.")] = "1h"
     shorter_than: Annotated[Duration, duration("A problem that ends sooner is marked stealthy; 0: never.")] = "0s"
-    shown_for: Annotated[Duration, duration("How long the mark stealthy stays.")] = "5m"
+    shown_for: Annotated[Duration, duration("How long an alarm stays marked as stealthy.")] = "5m"
 
 
-def _ready(rule: FlappingRule, _tables: Tables) -> Limits:
+def _compile(rule: FlappingRule, _tables: Tables) -> Limits:
     within, shown = seconds_of(rule.within, "within", 1), seconds_of(rule.shown_for, "shown_for", 1)
     return Limits(rule.id, rule.changes, within, seconds_of(rule.shorter_than, "shorter_than"), shown)
 
 
 KIND: Kind[FlappingRule, Limits] = Kind(
-    "flapping-rule", FlappingRule, _ready, noun="flapping rule", columns=("changes", "within"), uses_tables=False
+    "flapping-rule", FlappingRule, _compile, noun="flapping rule", columns=("changes", "within"), uses_tables=False
 )

@@ -1,4 +1,4 @@
-"""Heartbeats: addresses that a cron job or a backup calls, and that open an alarm when it does not."""
+"""Heartbeats: URLs that a cron job or a backup calls regularly. A missed call opens an alarm."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.core.text import NAMES, is_name
 from canopsis.errors import InputError
 
 CONNECTOR, CONNECTOR_NAME = "canopsis", "heartbeat"
-"""The source of the checks that calls become."""
+"""The source of the check events that heartbeat calls generate."""
 
 HOST = "heartbeats"
 
@@ -32,7 +32,7 @@ _TIMEZONE = Meta(
 
 
 class Heartbeat(Declared, kw_only=True):
-    """Expects a call of `POST /api/v1/heartbeats/ID` at regular times. Its id is the name of a service of a host."""
+    """Expects regular calls of `POST /api/v1/heartbeats/ID`. Its id is also the service name in its alarm."""
 
     every: Annotated[Duration | None, duration("The time between two calls.")] = None
     cron: Annotated[str, _CRON] = ""
@@ -45,18 +45,17 @@ class Heartbeat(Declared, kw_only=True):
 
     @property
     def entity_id(self) -> str:
-        """The id of the entity that its calls are about."""
+        """The id of the service entity that represents this heartbeat."""
         return id_of(self.component, self.id)
 
     def watch(self) -> Watch:
-        """Return what is expected of its entity. Raises InputError."""
+        """Return the settings for detecting a missed call: timeout, alarm state and schedule. Raises InputError."""
         interval = 0.0 if self.every is None else seconds_of(self.every, "every", 1)
-        # No call arrives at the very second at which cron starts the job.
+        # A cron schedule needs a grace period, because no call arrives in the second in which the job starts.
         grace = seconds_of(self.grace, "grace", 1 if self.cron else 0)
         return Watch(interval + grace, self.state, self.id, Timetable(grace, self.cron, self.timezone))
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         if self.every is None and not self.cron:
             raise InputError("every", None, "the time between two calls, such as 1d, or else a schedule in cron")

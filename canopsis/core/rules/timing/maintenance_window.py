@@ -18,7 +18,7 @@ from canopsis.core.text import MAX_NAME, NAMES, is_name
 from canopsis.errors import InputError
 
 WindowType = Literal["inactive", "maintenance", "pause"]
-"""Where windows overlap, the later of these wins."""
+"""The types of maintenance window, in ascending priority. If windows overlap, the highest type applies."""
 
 USUAL_TYPE: WindowType = "maintenance"
 
@@ -27,11 +27,11 @@ MOST_COMMENTS = 200
 MOST_REASON = 1000
 
 _RANKS = {name: rank for rank, name in enumerate(get_args(WindowType))}
-_TYPES = "maintenance is planned work, pause may have no end, inactive is outside service hours."
+_TYPE_DESCRIPTION = "maintenance is planned work, pause may have no end, inactive is outside service hours."
 
 
 class MaintenanceWindow(Rule, kw_only=True):
-    """Mutes the alarms of ``hosts``, of ``entities`` and of whatever ``pattern`` matches, for a time."""
+    """Mutes alarms for a period. It covers the listed hosts and entities, and anything that matches its pattern."""
 
     hosts: Annotated[
         list[str], Meta(description="Covers these hosts and their services, one name per line.", max_length=MOST_LISTED)
@@ -44,7 +44,7 @@ class MaintenanceWindow(Rule, kw_only=True):
     ] = msgspec.field(default_factory=dict)
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None
-    type: Annotated[WindowType, Meta(description=_TYPES)] = USUAL_TYPE
+    type: Annotated[WindowType, Meta(description=_TYPE_DESCRIPTION)] = USUAL_TYPE
     reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=MOST_REASON)] = (
         ""
     )
@@ -57,7 +57,7 @@ class MaintenanceWindow(Rule, kw_only=True):
     ] = msgspec.field(default_factory=list)
 
     def selector(self) -> dict[str, Any]:
-        """Return the pattern of all that the window covers."""
+        """Combine the window's hosts, entities and pattern into one pattern."""
         lists = [
             {name: {"$in": each}} for name, each in (("component", self.hosts), ("entity_id", self.entities)) if each
         ]
@@ -65,23 +65,22 @@ class MaintenanceWindow(Rule, kw_only=True):
         return {"$or": parts} if len(parts) > 1 else next(iter(parts), {})
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         if not self.selector():
             raise InputError("hosts", [], "at least one host, entity or condition: the window would cover nothing")
         super().check()
-        if own := fields_in(self.pattern) & {"maintenance", "muted"}:
-            raise InputError("pattern", min(own), "fields that a window does not change itself")
+        if forbidden := fields_in(self.pattern) & {"maintenance", "muted"}:
+            raise InputError("pattern", min(forbidden), "fields that a window does not change itself")
         if self.stop is None and self.type != "pause":
             raise InputError("stop", None, "the end of the window; only the type pause may have none")
-        for place, name in enumerate(self.hosts):
+        for index, name in enumerate(self.hosts):
             if not is_name(name):
-                raise InputError(f"hosts[{place}]", name, NAMES)
+                raise InputError(f"hosts[{index}]", name, NAMES)
             if "*" in name:
-                raise InputError(f"hosts[{place}]", name, "a whole name; for *, use a condition with $like")
-        for place, name in enumerate(self.entities):
+                raise InputError(f"hosts[{index}]", name, "a whole name; for *, use a condition with $like")
+        for index, name in enumerate(self.entities):
             if not name.startswith(("component:", "resource:")):
                 raise InputError(
-                    f"entities[{place}]", name, "an entity id, such as component:web1 or resource:web1/disk"
+                    f"entities[{index}]", name, "an entity id, such as component:web1 or resource:web1/disk"
                 )
 
 
@@ -101,9 +100,9 @@ Windows = RuleSet[MaintenanceWindow, None]
 
 
 def covering(windows: Windows, subject: object, now: float) -> Maintenance | None:
-    """Return the mark of the window that covers an alarm or an entity at ``now``.
+    """Return the maintenance marker for an alarm or an entity, or None if no window covers it at ``now``.
 
-    Of several, the highest type wins, then the one that lasts longest, then the first in order.
+    If several windows do, the highest type wins, then the latest end, then the first in rule order.
     """
     found = max(_periods(windows, subject, now), key=lambda each: (_RANKS[each[0].type], each[1].stop), default=None)
     if found is None:
@@ -115,4 +114,5 @@ def covering(windows: Windows, subject: object, now: float) -> Maintenance | Non
 
 def _periods(windows: Windows, subject: object, now: float) -> Iterator[tuple[MaintenanceWindow, Period]]:
     for each in windows.matching(subject, now):
-        yield from ((each.rule, period) for period in [each.schedule.at(now)] if period is not None)
+        if (period := each.schedule.at(now)) is not None:
+            yield each.rule, period

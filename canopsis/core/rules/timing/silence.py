@@ -1,4 +1,4 @@
-"""Silence rules: how long a source, a host or a service may send nothing."""
+"""Silence rules: they open an alarm when a source, a host or a service stops sending events."""
 
 from __future__ import annotations
 
@@ -20,38 +20,36 @@ AlarmState = Annotated[
     Literal[1, 2, 3], Meta(description="The state of the alarm: 1 warning, 2 critical or 3 unknown.")
 ]
 
-_TYPES = {"source": "connector", "host": "component", "service": "resource"}
-_WATCHED = "What the rule watches. An event of a service also counts for its host."
+_SOURCE_TYPES = {"source": "connector", "host": "component", "service": "resource"}
+_WATCH_DESCRIPTION = "What the rule watches. An event of a service also counts for its host."
 
 
 class SilenceRule(Rule, kw_only=True):
-    """Opens an alarm when an entity that matches sends nothing for too long. The first match applies."""
+    """Opens an alarm when a matching entity sends no events for too long. The first matching rule applies."""
 
-    watch: Annotated[Literal["host", "service", "source"], Meta(description=_WATCHED)] = "host"
+    watch: Annotated[Literal["host", "service", "source"], Meta(description=_WATCH_DESCRIPTION)] = "host"
     after: Annotated[Duration, duration(f"The longest silence that is normal, or {NEVER} for no alarm.")]
     state: AlarmState = 2
     team: Annotated[str, Meta(description="The team of the watched entities that have none.")] = ""
 
     def check(self) -> None:
-        """Validate the constraints that the type annotations cannot express."""
         super().check()
         check_team(self.team)
 
     def selector(self) -> dict[str, Any]:
-        """Return the pattern, for entities of the watched type."""
-        return self.pattern and {"$and": [{"source_type": _TYPES[self.watch]}, self.pattern]}
+        """Return the rule's pattern, restricted to entities of the watched type."""
+        return self.pattern and {"$and": [{"source_type": _SOURCE_TYPES[self.watch]}, self.pattern]}
 
 
 def check_team(team: str) -> None:
-    """Raise InputError unless ``team`` is empty or a valid name."""
     if team and not is_name(team):
         raise InputError("team", team, NAMES)
 
 
-def _ready(rule: SilenceRule, _tables: Tables) -> Watch | None:
+def _compile(rule: SilenceRule, _tables: Tables) -> Watch | None:
     return None if rule.after == NEVER else Watch(seconds_of(rule.after, "after", 1), rule.state, rule.id)
 
 
 KIND: Kind[SilenceRule, Watch | None] = Kind(
-    "silence-rule", SilenceRule, _ready, noun="silence rule", columns=("watch", "after")
+    "silence-rule", SilenceRule, _compile, noun="silence rule", columns=("watch", "after")
 )

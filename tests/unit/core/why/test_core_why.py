@@ -134,7 +134,7 @@ def test_a_forecast_changes_no_notice_and_has_an_end(monkeypatch):
     (ready,) = rules({"to": ["chat"], "escalate": [{"after": "1m", "to": ["pager"]}] * 5}).rules
     notice = Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, armed=True, since=0.0)
     before = msgspec.json.encode(notice)
-    monkeypatch.setattr(forecasts, "MOST_ROUNDS", 3)
+    monkeypatch.setattr(forecasts, "MAX_ROUNDS", 3)
     found = forecast(Scenario({"r0": ready}, DIRECTORY, [alarm()], [notice]), alarm(), NOW)
     assert said(found) == ["0 opened chat", "60 escalation pager", "120 escalation pager"]
     assert msgspec.json.encode(notice) == before
