@@ -1,1 +1,1 @@
-"""The REST API: a Flask application, run by gunicorn. Importing this loads nothing of it."""
+"""The REST API, a Flask application run by gunicorn. Importing this package imports none of its modules."""

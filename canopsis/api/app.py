@@ -31,8 +31,8 @@ from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 
-def declared(service: str) -> list[Resource]:
-    """Return what the module of a web service declares."""
+def resources_of_service(service: str) -> list[Resource]:
+    """Return the API resources defined in the module of a web service."""
     module = import_module(MODULES[service])
     return [each for each in vars(module).values() if isinstance(each, Resource)]
 
@@ -44,7 +44,7 @@ RESOURCES = (
     login_logout.resource,
     login_redirects.resource,
     stream_endpoint.resource,
-    *(resource for service in SERVICES for resource in declared(service)),
+    *(resource for service in SERVICES for resource in resources_of_service(service)),
     openapi.resource,
     html_page.resource,
 )
@@ -61,12 +61,12 @@ _HEADERS = {
 
 
 def create_app(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Flask:
-    """Return the application over the servers of a site; it connects when first used."""
+    """Return the Flask application of the REST API. It connects to MongoDB and RabbitMQ on first use."""
     return build(web, _backend(store, amqp))
 
 
 def create_stream(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Flask:
-    """Return the application that serves live streams, and nothing else."""
+    """Return a Flask application that serves only the live alarm stream and the health checks."""
     backend = _backend(store, amqp)
     return build(web, backend, (health.resource, stream_endpoint.resource), Streams(backend.database))
 
@@ -78,17 +78,17 @@ def _backend(store: StoreSettings, amqp: AmqpSettings) -> Backend:
 def build(
     web: WebSettings, backend: Backend, resources: Sequence[Resource] = RESOURCES, streams: Streams | None = None
 ) -> Flask:
-    """Return the application over ``backend``."""
+    """Return a Flask application that serves ``resources``, using the database and broker of ``backend``."""
     app = Flask("canopsis.api", static_folder=None)
-    # A metric may be called "/": two slashes in a path are two slashes.
+    # A metric can be named "/", so consecutive slashes in a path must be kept.
     app.url_map.merge_slashes = False
     install(app, is_restoring=_is_restoring)
     app.register_error_handler(NotFound, index.missing)
     for resource in resources:
         app.register_blueprint(resource.blueprint)
-    known = [endpoint for resource in resources for endpoint in resource.endpoints]
-    app.extensions[EXTENSION] = attach(web, backend, known, streams)
-    cors.allow(app, web.allowed_origins, neighbours=streams is not None)
+    endpoints = [endpoint for resource in resources for endpoint in resource.endpoints]
+    app.extensions[EXTENSION] = attach(web, backend, endpoints, streams)
+    cors.allow(app, web.allowed_origins, allow_same_host=streams is not None)
     app.after_request(_add_headers)
     app.after_request(compression.pack)
     app.after_request(_drain)
@@ -116,6 +116,6 @@ def _drain(response: Response) -> Response:
 
 
 def _log(response: Response) -> Response:
-    # Never the query: it may hold a key.
+    # The query string is not logged, because it may contain an API key.
     _LOG.info("%s %s %s from %s", request.method, hide_keys(request.path), response.status_code, request.remote_addr)
     return response

@@ -1,7 +1,7 @@
-"""gunicorn's configuration: threads, limits, and an access log that masks keys.
+"""gunicorn's configuration: threads, limits, and an access log that masks API keys.
 
-``gunicorn -c python:canopsis.api.gunicorn_conf``; the address, the number of workers and the log
-files stand in the command of ``etc/supervisord.d/webserver.conf``.
+Use it with ``gunicorn -c python:canopsis.api.gunicorn_conf``. The bind address, the number of workers and the log files
+are set on the command line in ``etc/supervisord.d/webserver.conf``.
 """
 
 from importlib import import_module as _import_module
@@ -13,7 +13,7 @@ from canopsis.malloc_tuning import give_back as _give_back
 
 worker_class = "canopsis.api.server.post_worker.PostWorker"
 threads = _THREADS
-# Well below the usual 1024 open files of a process: each has its connections to broker and database too.
+# Well below the usual limit of 1024 open files, because a worker also connects to the broker and the database.
 worker_connections = 500
 timeout = 30
 graceful_timeout = 20
@@ -27,19 +27,19 @@ control_socket_disable = True
 
 
 def on_starting(server: _Any) -> None:  # noqa: ANN401 - gunicorn's
-    """Load the code before the port opens: a sender that is refused asks another host, one that is taken must wait.
+    """Import the application before the port opens, so that clients fail over to another host instead of waiting.
 
-    Not ``preload_app``: each worker reads the configuration and makes its own clients.
+    ``preload_app`` is not used, because each worker must read the configuration and create its own clients.
     """
     _import_module(server.app.app_uri.partition(":")[0])
 
 
 def post_fork(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
-    """Bound what a worker keeps of large requests, and let it count its answers."""
+    """Make a new worker release the memory of large requests, and assign it a slot in the shared counters."""
     _give_back()
     _TRAFFIC.take(worker.age)
 
 
 def child_exit(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
-    """Have new connections go to those that are left."""
+    """Clear the connection count of an exited worker, so that the others stop leaving new connections to it."""
     _TRAFFIC.leave(worker.age)

@@ -8,7 +8,7 @@ import msgspec
 from canopsis.settings import CaFile, setting
 
 NAME = "{name}"
-"""Stands for what somebody typed as their name."""
+"""The placeholder in ``user_dn`` for the user name typed at login."""
 
 
 class LoginSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -21,9 +21,9 @@ class LoginSettings(msgspec.Struct, frozen=True, kw_only=True):
     default_role: Annotated[str, setting("Role of users in none of these groups; empty: they cannot log in.")] = ""
 
     def roles_of(self, groups: Iterable[str]) -> list[str]:
-        """Return the roles of a member of ``groups``; without any, the user cannot log in."""
-        theirs = {group.casefold() for group in groups}
-        found = dict.fromkeys(role for group, role in self.roles if group.casefold() in theirs)
+        """Return the roles for a user who is a member of ``groups``. A user without roles cannot log in."""
+        user_groups = {group.casefold() for group in groups}
+        found = dict.fromkeys(role for group, role in self.roles if group.casefold() in user_groups)
         return list(found) or ([self.default_role] if self.default_role else [])
 
 
@@ -91,7 +91,7 @@ LOGIN_SETTINGS: Mapping[str, type[LoginSettings]] = {
     "oidc": OidcSettings,
     "header": HeaderSettings,
 }
-"""The settings of each provider that has a section of its own."""
+"""The settings class of each login method that has its own configuration section."""
 
 REDIRECTING = ("cas", "oidc")
-"""The providers that redirect the browser back: they need the address of the site."""
+"""The login methods that redirect the browser back to Canopsis, and therefore need its public URL."""

@@ -1,1 +1,1 @@
-"""RabbitMQ by kombu: connections, topology, batches, a confirming publisher, a batch consumer."""
+"""RabbitMQ access through kombu: connections, topology, a confirming publisher and a batch consumer."""

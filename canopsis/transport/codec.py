@@ -1,17 +1,17 @@
-"""Batches on the wire: a message between processes is one JSON array of events."""
+"""Packs events into the messages that engines exchange. Each message is a JSON array of events."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
 BATCH_BYTES = 1 << 20
-"""A message is cut here. RabbitMQ 4 refuses bodies over 16 MiB, and one big message holds the others up."""
+"""Target size of a message in bytes. RabbitMQ 4 rejects bodies over 16 MiB, and a large message delays the others."""
 
 
 def pack(parts: Iterable[bytes], limit: int = BATCH_BYTES) -> Iterator[bytes]:
-    """Yield JSON arrays of the encoded events ``parts``, in order, each about ``limit`` bytes at most.
+    """Join JSON-encoded events into JSON arrays of about ``limit`` bytes at most, keeping their order.
 
-    A part longer than ``limit`` travels alone. No part, no message.
+    An event larger than ``limit`` gets its own array. Empty input yields nothing.
     """
     batch: list[bytes] = []
     size = 0

@@ -20,47 +20,47 @@ from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.wire import WireTransport
 
 Wire = Any
-"""py-amqp's connection; it has no types."""
+"""A py-amqp connection. The library has no type annotations."""
 
 Channel = Any
-"""kombu's channel; it has no types."""
+"""A kombu channel. The library has no type annotations."""
 
 _kombu: Any = kombu
 _LOG = logging.getLogger(__name__)
-_OF_AMQP = ("amqp.", "kombu.", "vine.", WireTransport.__module__)
-"""Where a part of a connection is used that may have become None."""
+_AMQP_MODULES = ("amqp.", "kombu.", "vine.", WireTransport.__module__)
+"""Prefixes of the modules in which an AttributeError on None means that the connection was lost."""
 
-_FIRST_WAIT, _LONGEST_WAIT = 0.2, 15.0
+_MIN_RETRY_DELAY, _MAX_RETRY_DELAY = 0.2, 15.0
 
 
 @contextmanager
 def broker_errors(what: str) -> Iterator[None]:
-    """Turn whatever kombu, py-amqp and the socket raise into ``TransportError``; a bug of ours stays what it is."""
+    """Convert kombu, py-amqp and socket errors to ``TransportError``. Other exceptions pass through."""
     try:
         yield
     except (AMQPError, OSError) as error:
         raise TransportError(f"{what}: {error}") from error
     except AttributeError as error:
-        if not _went_away(error):
+        if not _is_lost_connection(error):
             raise
         raise TransportError(f"{what}: {error}") from error
 
 
-def _went_away(error: AttributeError) -> bool:
-    """Tell whether py-amqp missed one of its own parts: it sets them to None when a connection goes away under it."""
-    place = error.__traceback__
-    while place is not None and place.tb_next is not None:
-        place = place.tb_next
-    where = str(place.tb_frame.f_globals.get("__name__", "")) if place is not None else ""
-    return error.obj is None and where.startswith(_OF_AMQP)
+def _is_lost_connection(error: AttributeError) -> bool:
+    """Return whether an AttributeError was caused by a lost connection, on which py-amqp sets attributes to None."""
+    traceback = error.__traceback__
+    while traceback is not None and traceback.tb_next is not None:
+        traceback = traceback.tb_next
+    where = str(traceback.tb_frame.f_globals.get("__name__", "")) if traceback is not None else ""
+    return error.obj is None and where.startswith(_AMQP_MODULES)
 
 
 class Connection:
-    """One connection; used by one thread. A second thread of its own sends the heartbeats.
+    """A RabbitMQ connection for use by one thread. A background thread sends heartbeats while that thread is busy.
 
-    So a connection outlives a caller that waits long for the database. ``version`` is the
-    broker's, as numbers; ``blocked`` is the broker's reason for not reading what we publish, or
-    an empty text.
+    Attributes:
+        version: The broker's version, as a tuple of numbers.
+        blocked: The broker's reason for blocking publishers; empty if it does not.
     """
 
     def __init__(self, link: Wire, settings: AmqpSettings) -> None:
@@ -78,12 +78,11 @@ class Connection:
 
     @property
     def is_open(self) -> bool:
-        """Whether the connection is up, as far as is known without reading."""
+        """Whether the connection is believed to be open. This does not read from the socket."""
         return not self._closed.is_set() and bool(self._wire.connected)
 
     @property
     def wire(self) -> Wire:
-        """py-amqp's connection."""
         return self._wire
 
     def channel(self) -> Channel:
@@ -93,24 +92,23 @@ class Connection:
             return self._link.channel()
 
     def serve(self, timeout: float = 0.0) -> bool:
-        """Handle all that has arrived, waiting up to ``timeout`` seconds for the first of it.
+        """Process all received frames, waiting up to ``timeout`` seconds for the first. Return whether there were any.
 
-        Tells whether anything came. Raises TransportError when the connection or a channel of it
-        was closed by the broker, or when the broker was silent for two heartbeats.
+        Raises TransportError if the broker closed the connection or a channel, or missed two heartbeats.
         """
         self._must_be_open()
         with self.errors("lost the broker"):
             transport = self._transport
-            # Frames may have come along with the answer to an earlier call: no wait for more then.
-            came = self._handle_frames()
-            if transport.fill(0.0 if came else timeout):
-                came = self._handle_frames() or came
-            elif not came:
+            # Frames may already be buffered from an earlier read. If so, do not wait for more.
+            received = self._handle_frames()
+            if transport.fill(0.0 if received else timeout):
+                received = self._handle_frames() or received
+            elif not received:
                 self._check_silence(transport.received_at)
-            return came
+            return received
 
     def write(self, data: bytes) -> None:
-        """Write whole frames. Raises TransportError, and then the connection is closed."""
+        """Write complete AMQP frames to the socket. On failure, close the connection and raise TransportError."""
         self._must_be_open()
         with self.errors("cannot write to the broker"):
             self._transport.write(data)
@@ -138,21 +136,21 @@ class Connection:
             raise
 
     def drop(self) -> None:
-        """Close the socket at once: what was sent and not confirmed is unknown."""
+        """Close the socket at once and mark the broker as failed. Unconfirmed messages may or may not have arrived."""
         failover.failed((self._link.hostname, self._link.port))
         self._closed.set()
         self._wire.collect()
 
     def _handle_frames(self) -> bool:
         handle, transport = self._wire.on_inbound_frame, self._transport
-        came = False
+        received = False
         while (frame := transport.next_frame()) is not None:
             handle(frame)
-            came = True
-        return came
+            received = True
+        return received
 
     def _must_be_open(self) -> None:
-        # py-amqp would connect again by itself, without a word.
+        # py-amqp would otherwise reconnect silently.
         if not self.is_open:
             raise TransportError("the connection to the broker is closed")
 
@@ -184,14 +182,14 @@ class Connection:
 
 
 def connect(settings: AmqpSettings, name: str = "canopsis") -> Connection:
-    """Connect to the first broker that answers; ``name`` is shown by the broker.
+    """Connect to the first reachable broker. ``name`` appears in RabbitMQ's list of connections.
 
-    Raises TransportError naming each host and why it would not.
+    Raises TransportError with the error of each host.
     """
     failures = []
     for host, port in failover.in_order(settings.hosts):
         try:
-            with broker_errors(f"{host}:{port}{settings.trusting}"):
+            with broker_errors(f"{host}:{port}{settings.tls_description}"):
                 return Connection(_open(settings, host, port, name), settings)
         except TransportError as error:
             failover.failed((host, port))
@@ -205,24 +203,23 @@ def connect_for_ever(
     name: str = "canopsis",
     on_failure: Callable[[TransportError, float], None] | None = None,
 ) -> Connection | None:
-    """Connect, trying again until it works; None once ``stop`` is set.
+    """Connect to a broker, retrying until it succeeds. Return None if ``stop`` is set first.
 
-    Waits 0.2 s, then twice as long each time up to 15 s, each shortened at random so that many
-    processes do not come back at once. ``on_failure`` gets the error and the wait in seconds, and says them
-    instead of the log.
+    The delay doubles from 0.2 s to 15 s, with jitter so that processes do not all reconnect at once. If given,
+    ``on_failure`` is called with the error and the delay in seconds, instead of logging them.
     """
-    wait = _FIRST_WAIT
+    wait = _MIN_RETRY_DELAY
     while not stop.is_set():
         try:
             return connect(settings, name)
         except TransportError as error:
-            pause = wait * random.uniform(0.5, 1.0)  # noqa: S311 - spreads load, guards nothing
+            pause = wait * random.uniform(0.5, 1.0)  # noqa: S311 - jitter, not security
             if on_failure is not None:
                 on_failure(error, pause)
             else:
                 _LOG.warning("%s; next try in %.1f s", error, pause)
             stop.wait(pause)
-            wait = min(2 * wait, _LONGEST_WAIT)
+            wait = min(2 * wait, _MAX_RETRY_DELAY)
     return None
 
 
@@ -241,7 +238,7 @@ def _open(settings: AmqpSettings, host: str, port: int, name: str) -> Wire:
         transport_options={
             "write_timeout": settings.write_timeout,
             "read_timeout": settings.write_timeout,
-            # py-amqp's own second is less than a busy broker may need to acknowledge a packet.
+            # py-amqp's default of one second is less than a busy broker may need to acknowledge a packet.
             "socket_settings": {socket.TCP_USER_TIMEOUT: int(settings.write_timeout * 1000)},
             "client_properties": {"connection_name": name},
             "frame_max": 131072,

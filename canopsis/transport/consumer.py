@@ -28,11 +28,11 @@ class _Subscription:
 
 
 class Consumer:
-    """Subscribes to queues and gathers their messages. For one thread.
+    """Subscribes to RabbitMQ queues and returns their messages in batches. Not thread-safe.
 
-    Each queue has a channel of its own, because one acknowledge covers all lower tags of a
-    channel. ``prefetch`` is the most messages of a queue under way: what a crash gives back.
-    ``stamped`` says that the broker writes its own time on messages (``timestamps.stamps``).
+    Each queue has its own channel, because one ack covers all earlier messages of a channel.
+    ``prefetch`` limits the unacknowledged messages per queue, which are redelivered after a crash.
+    Set ``stamped`` if the broker adds its own timestamp to messages (see ``timestamps``).
     """
 
     def __init__(self, connection: Connection, prefetch: int = 200, *, stamped: bool = False) -> None:
@@ -46,14 +46,10 @@ class Consumer:
 
     @property
     def queues(self) -> frozenset[str]:
-        """The queues subscribed to."""
         return frozenset(self._subscriptions)
 
     def add(self, queue: str, prefetch: int | None = None) -> None:
-        """Subscribe to ``queue``, with its own ``prefetch`` if given.
-
-        Raises TransportError (a queue that does not exist, too).
-        """
+        """Subscribe to a queue, optionally with its own ``prefetch``. Raises TransportError, also if it is missing."""
         if queue in self._subscriptions:
             return
         subscription = _Subscription(queue, self._connection.channel(), prefetch or self._prefetch)
@@ -66,10 +62,10 @@ class Consumer:
         self._subscriptions[queue] = subscription
 
     def remove(self, queue: str) -> None:
-        """Unsubscribe; what was not acknowledged goes back to the queue, in its old order.
+        """Unsubscribe from a queue. Unacknowledged messages return to it in their original order.
 
-        The channel is closed without a cancel before it: a cancel alone would make the next
-        consumer active while our messages are still out. Raises TransportError.
+        The channel is closed without cancelling first, because a cancel would activate the next consumer while this one
+        still holds messages. Raises TransportError.
         """
         subscription = self._subscriptions.pop(queue, None)
         if subscription is not None:
@@ -83,28 +79,27 @@ class Consumer:
             self.add(subscription.queue, subscription.prefetch)
 
     def gather(self, max_messages: int = 500, max_wait: float = 0.5) -> list[Delivery]:
-        """Return what has arrived, at most ``max_messages``, oldest first of each queue.
+        """Return up to ``max_messages`` received messages, in order within each queue.
 
-        Waits up to ``max_wait`` seconds for the first message, then takes what the socket holds and
-        does not wait for more. Raises TransportError when the connection, a channel or a
-        subscription is lost: the messages gathered and not acknowledged come again.
+        Waits up to ``max_wait`` seconds for the first message only. Raises TransportError if the connection, a channel
+        or a subscription is lost; the broker then redelivers the unacknowledged messages.
         """
         deadline = time.monotonic() + max_wait
         while len(self._ready) < max_messages:
             left = 0.0 if self._ready else max(0.0, deadline - time.monotonic())
-            came = self._connection.serve(min(left, 1.0))
+            received = self._connection.serve(min(left, 1.0))
             if self._lost:
                 raise TransportError(f"the broker ended the subscription to {', '.join(sorted(self._lost))}")
-            if not came and (self._ready or left == 0.0):
+            if not received and (self._ready or left == 0.0):
                 break
         count = min(max_messages, len(self._ready))
         return [self._ready.popleft() for _ in range(count)]
 
     def ack(self, deliveries: Iterable[Delivery]) -> None:
-        """Acknowledge ``deliveries`` and all that were gathered before them from the same queues.
+        """Acknowledge ``deliveries`` and all earlier messages from the same queues.
 
-        Those of a subscription that has ended since are left out: they came again, or will.
-        Raises TransportError; the messages come again then.
+        Messages of a subscription that has ended are skipped, because the broker redelivers them.
+        Raises TransportError, after which the broker redelivers these messages too.
         """
         highest: dict[object, int] = {}
         for delivery in deliveries:
@@ -146,7 +141,7 @@ class Consumer:
 
 
 def _discard(delivery: Delivery) -> None:
-    """Let a delivery go that came while its channel was closing: the broker has it still."""
+    """Ignore a message that arrived while its channel was closing. The broker will redeliver it."""
 
 
 def _unused(message: object) -> None:

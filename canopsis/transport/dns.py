@@ -10,19 +10,19 @@ Found = list[str] | OSError
 
 
 def addresses(host: str, timeout: float | None) -> list[str]:
-    """Return the addresses of ``host``. Raises OSError when it has none, or not within ``timeout`` seconds.
+    """Resolve ``host`` to its IP addresses. Raises OSError if that fails or takes more than ``timeout`` seconds.
 
-    Those of IPv4 are asked for first: where the answer about IPv6 is what gets lost, nobody waits for it.
+    IPv4 is tried first, so that a lost IPv6 response causes no delay.
     """
     found: queue.SimpleQueue[Found] = queue.SimpleQueue()
     threading.Thread(target=lambda: found.put(_look_up(host)), name="amqp-name", daemon=True).start()
     try:
-        answer = found.get(timeout=timeout)
+        result = found.get(timeout=timeout)
     except queue.Empty:
         raise TimeoutError(f"the name {host} was not resolved within {timeout:g} s") from None
-    if isinstance(answer, OSError):
-        raise answer
-    return answer
+    if isinstance(result, OSError):
+        raise result
+    return result
 
 
 def _look_up(host: str) -> Found:

@@ -1,7 +1,7 @@
 """Parses AMQP headers without ever raising, even for malformed ones.
 
-A sender writes headers as it likes: names and texts that are not UTF-8, times beyond any calendar,
-values in values without an end, lengths that are a lie. What cannot be read becomes a text that says so.
+Senders can write invalid UTF-8, out-of-range timestamps, excessive nesting or wrong lengths. A value that cannot be
+parsed is replaced with a string that describes the problem.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ from struct import Struct
 from typing import Any
 
 MAX_DEPTH = 32
-"""Tables and arrays in one another; what lies deeper is told by its length."""
+"""Maximum nesting of AMQP tables and arrays. A deeper value is replaced with a note of its size."""
 
 UNREADABLE = "(unreadable)"
-"""The name under which is told that the rest of a table cannot be read."""
+"""The key under which the malformed remainder of a header table is reported."""
 
-_SHOWN = 64
+_MAX_SHOWN_BYTES = 64
 _LENGTH = Struct(">I")
 
 _Read = tuple[Any, int]
@@ -47,7 +47,7 @@ _YEAR_10000 = 253_402_300_800
 
 
 def read_table(data: bytes, at: int) -> tuple[dict[str, object], int]:
-    """Return the table that begins at ``at`` with its length, and where it ends. Raises nothing."""
+    """Parse the length-prefixed AMQP table at offset ``at``. Return it and its end offset. Never raises."""
     start, end = _span(data, at)
     return _table(data, start, end, 0), end
 
@@ -58,7 +58,7 @@ def text_of(data: bytes) -> str:
 
 
 def _span(data: bytes, at: int) -> tuple[int, int]:
-    """Return where what has its length at ``at`` begins and ends, never beyond the end of ``data``."""
+    """Return the start and end offsets of the length-prefixed value at ``at``, clamped to the size of ``data``."""
     start = at + _LENGTH.size
     if start > len(data):
         return len(data), len(data)
@@ -70,7 +70,7 @@ def _table(data: bytes, at: int, end: int, depth: int) -> dict[str, object]:
     while at < end:
         name_end = at + 1 + data[at]
         if name_end >= end:
-            found[UNREADABLE] = _told(data, at, end)
+            found[UNREADABLE] = _describe_invalid(data, at, end)
             break
         name = text_of(data[at + 1 : name_end])
         value, at = _item(data, name_end, end, depth)
@@ -87,7 +87,7 @@ def _array(data: bytes, at: int, end: int, depth: int) -> list[object]:
 
 
 def _item(data: bytes, at: int, end: int, depth: int) -> _Read:
-    """Return the value at ``at`` and where it ends; beyond ``end`` when it cannot be read."""
+    """Parse the AMQP value at offset ``at``. Return it and its end offset, which exceeds ``end`` if it is malformed."""
     kind, start = data[at], at + 1
     fixed = _FIXED.get(kind)
     if fixed is not None and start + fixed.size <= end:
@@ -97,7 +97,7 @@ def _item(data: bytes, at: int, end: int, depth: int) -> _Read:
         first, last = _span(data, start)
         if last <= end and last - first == _LENGTH.unpack_from(data, start)[0]:
             return make(data, first, last, depth + 1), last
-    return _told(data, at, end), end + 1
+    return _describe_invalid(data, at, end), end + 1
 
 
 def _number(kind: int, parts: tuple[Any, ...]) -> object:
@@ -128,8 +128,8 @@ def _bounded(read: Callable[[bytes, int, int, int], object]) -> Callable[[bytes,
     return bounded
 
 
-def _told(data: bytes, at: int, end: int) -> str:
-    return f"{end - at} bytes that are not an AMQP value: {data[at : min(end, at + _SHOWN)]!r}"
+def _describe_invalid(data: bytes, at: int, end: int) -> str:
+    return f"{end - at} bytes that are not an AMQP value: {data[at : min(end, at + _MAX_SHOWN_BYTES)]!r}"
 
 
 _LONG: dict[int, Callable[[bytes, int, int, int], object]] = {

@@ -1,4 +1,4 @@
-"""Publishing with confirms, pipelined: many messages under way, one wait for all of them."""
+"""Publishes to RabbitMQ with pipelined confirms: it sends many messages, then waits once for all of them."""
 
 from __future__ import annotations
 
@@ -11,19 +11,18 @@ from canopsis.transport.connection import Connection
 from canopsis.transport.wire import message_properties, publish_content, publish_method
 
 MAX_BODY = 8 << 20
-"""Bytes of a message. RabbitMQ 4 closes the channel at 16 MiB, earlier ones at 128."""
+"""Maximum size of a message body in bytes. RabbitMQ 4 closes the channel at 16 MiB, earlier versions at 128 MiB."""
 
 _SHORT_TEXT = 255
 _WRITE_BYTES = 1 << 16
-_METHODS_KEPT = 4096
+_MAX_CACHED_METHODS = 4096
 
 
 class ConfirmingPublisher:
-    """Sends messages and waits for the broker's word on them. For one thread.
+    """Publishes messages on its own channel, and waits for the broker's confirms. Not thread-safe.
 
-    A channel of its own on ``connection``. After a TransportError the publisher is closed: what
-    was sent since the last good ``flush`` is unknown and is to be sent again, by a new publisher.
-    ``window`` is the most messages under way before ``send`` waits for confirms.
+    A TransportError closes the publisher. Messages sent since the last successful ``flush`` may be lost, and must be
+    sent again with a new publisher. ``send`` blocks once ``window`` messages are unconfirmed.
     """
 
     def __init__(self, connection: Connection, window: int = 2000) -> None:
@@ -36,9 +35,9 @@ class ConfirmingPublisher:
         self._out: list[bytes] = []
         self._out_bytes = 0
         self._sent = 0
-        self._low = 0
-        self._early: set[int] = set()
-        self._refused: list[str] = []
+        self._confirmed_up_to = 0
+        self._confirmed_out_of_order: set[int] = set()
+        self._rejections: list[str] = []
         self.is_open = True
         connection.wire.ack_sinks[self._number] = self._on_ack
         self._channel.events["basic_nack"].add(self._on_nack)
@@ -48,8 +47,8 @@ class ConfirmingPublisher:
 
     @property
     def pending(self) -> int:
-        """How many messages are sent and not confirmed."""
-        return self._sent - self._low - len(self._early)
+        """The number of messages that are sent but not yet confirmed."""
+        return self._sent - self._confirmed_up_to - len(self._confirmed_out_of_order)
 
     def send(
         self,
@@ -62,13 +61,11 @@ class ConfirmingPublisher:
         content_type: str = "application/json",
         mandatory: bool = True,
     ) -> None:
-        """Send a persistent message; it is safe only after ``flush``.
+        """Send a persistent message. It is guaranteed to be stored only after ``flush`` returns.
 
-        ``mandatory`` means that a message no queue wants is an error, not what an exchange with
-        optional subscribers does.
-
-        Raises TransportError (see the class), InputError when a name is longer than 255 bytes or
-        the body longer than ``MAX_BODY``: nothing is sent then and the publisher stays good.
+        With ``mandatory``, an unroutable message is an error; turn it off for exchanges whose subscribers are optional.
+        Raises TransportError. Raises InputError if a name exceeds 255 bytes or the body exceeds ``MAX_BODY``; nothing
+        is sent then, and the publisher remains usable.
         """
         self._must_be_open()
         method = self._methods.get((exchange, routing_key, mandatory)) or self._method(exchange, routing_key, mandatory)
@@ -87,25 +84,24 @@ class ConfirmingPublisher:
             self._wait(self._window // 2, self._connection.settings.write_timeout)
 
     def push(self) -> None:
-        """Write what is still gathered here, and do not wait for its confirms. Raises TransportError."""
+        """Write the buffered messages to the socket without waiting for confirms. Raises TransportError."""
         self._must_be_open()
         self._write()
 
     def flush(self, timeout: float = 30.0) -> None:
-        """Wait until the broker has all that was sent.
+        """Wait until the broker has confirmed every sent message.
 
-        Raises TransportError when a message was refused (nack), had no queue (return), or was not
-        confirmed within ``timeout`` seconds.
+        Raises TransportError if a message was rejected (nack), unroutable, or not confirmed within ``timeout`` seconds.
         """
         self._must_be_open()
         self._write()
         self._wait(0, timeout)
-        if self._refused:
+        if self._rejections:
             self.close()
-            raise TransportError("the broker refused " + "; ".join(self._refused[:5]))
+            raise TransportError("the broker refused " + "; ".join(self._rejections[:5]))
 
     def close(self) -> None:
-        """Give the channel back; never raises."""
+        """Close the publisher's channel. Never raises."""
         if not self.is_open:
             return
         self.is_open = False
@@ -123,8 +119,8 @@ class ConfirmingPublisher:
         while self.pending > allowed:
             left = deadline - time.monotonic()
             if left <= 0:
-                # Late confirms would be taken for those of the next messages, so nothing of this stays.
-                pending, why = self.pending, self._why()
+                # Drop the connection, because late confirms could be mistaken for those of later messages.
+                pending, why = self.pending, self._blocked_note()
                 self._connection.drop()
                 self._abandon()
                 raise TransportError(f"{pending} messages are not confirmed after {timeout:g} s{why}")
@@ -149,14 +145,14 @@ class ConfirmingPublisher:
             self._abandon()
             raise
 
-    def _why(self) -> str:
+    def _blocked_note(self) -> str:
         blocked = self._connection.blocked
         return f" (the broker blocks publishers: {blocked})" if blocked else ""
 
     def _method(self, exchange: str, routing_key: str, mandatory: bool) -> bytes:
         _check_short("exchange", exchange)
         _check_short("routing_key", routing_key)
-        if len(self._methods) >= _METHODS_KEPT:
+        if len(self._methods) >= _MAX_CACHED_METHODS:
             self._methods.clear()
         method = publish_method(self._number, exchange, routing_key, mandatory)
         self._methods[exchange, routing_key, mandatory] = method
@@ -164,22 +160,22 @@ class ConfirmingPublisher:
 
     def _on_ack(self, tag: int, multiple: bool) -> None:
         if multiple:
-            self._low = max(self._low, tag)
-            self._early = {early for early in self._early if early > tag}
-        elif tag == self._low + 1:
-            self._low = tag
+            self._confirmed_up_to = max(self._confirmed_up_to, tag)
+            self._confirmed_out_of_order = {early for early in self._confirmed_out_of_order if early > tag}
+        elif tag == self._confirmed_up_to + 1:
+            self._confirmed_up_to = tag
         else:
-            self._early.add(tag)
-        while self._low + 1 in self._early:
-            self._low += 1
-            self._early.discard(self._low)
+            self._confirmed_out_of_order.add(tag)
+        while self._confirmed_up_to + 1 in self._confirmed_out_of_order:
+            self._confirmed_up_to += 1
+            self._confirmed_out_of_order.discard(self._confirmed_up_to)
 
     def _on_nack(self, tag: int, multiple: bool) -> None:
-        self._refused.append(f"message {tag} (a queue is full or failing)")
+        self._rejections.append(f"message {tag} (a queue is full or failing)")
         self._on_ack(tag, multiple)
 
     def _on_return(self, error: Exception, exchange: str, routing_key: str, message: object) -> None:  # noqa: ARG002
-        self._refused.append(f"a message to {exchange!r} with key {routing_key!r}: {error}")
+        self._rejections.append(f"a message to {exchange!r} with key {routing_key!r}: {error}")
 
     def _must_be_open(self) -> None:
         if not self.is_open:

@@ -32,12 +32,12 @@ class AmqpSettings:
     key_file: Annotated[str, setting("Private key of the client certificate.")] = ""
 
     @property
-    def trusting(self) -> str:
-        """What errors say of TLS, with the file of trusted authorities; empty without TLS."""
+    def tls_description(self) -> str:
+        """The TLS details to append to a connection error, including the CA file; empty without TLS."""
         return f" over TLS, trusting {self.ca_file or 'the authorities of this host'}" if self.tls else ""
 
     def ssl_options(self) -> dict[str, object] | bool:
-        """Return what kombu wants as ``ssl``: False, or options that verify name and chain."""
+        """Return kombu's ``ssl`` argument: False, or options that verify the host name and the certificate chain."""
         if not self.tls:
             return False
         options: dict[str, object] = {"cert_reqs": ssl.CERT_REQUIRED, "server_hostname": None}

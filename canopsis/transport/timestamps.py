@@ -15,23 +15,23 @@ from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.wire import STAMP
 
 FIRST_VERSION = (3, 12)
-"""The first broker that writes the time over whatever a sender wrote there."""
+"""The first RabbitMQ version that can overwrite a timestamp header set by the sender."""
 
 _FORGED = 1
-_LONGEST_WAIT = 5.0
+_MAX_WAIT = 5.0
 _LOG = logging.getLogger(__name__)
 
 
 def stamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
-    """Tell whether the broker of ``version`` writes its own time on each message. Raises nothing.
+    """Return whether the broker adds its own timestamp to each message, or False if the test fails. Never raises.
 
-    It is asked, for the interceptor that does it is a setting: on a connection of its own, as a
-    broker that blocks publishers would block this one too. One that does not answer does not stamp.
+    The feature depends on the broker's configuration, so this sends a test message. It uses a separate connection,
+    because a broker that blocks publishers would block that connection.
     """
     if version < FIRST_VERSION:
         return False
     try:
-        connection = connect(replace(settings, write_timeout=min(settings.write_timeout, _LONGEST_WAIT)), "stamps")
+        connection = connect(replace(settings, write_timeout=min(settings.write_timeout, _MAX_WAIT)), "stamps")
         try:
             return writes_over(echo(connection))
         finally:
@@ -42,7 +42,7 @@ def stamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
 
 
 def echo(connection: Connection) -> Mapping[str, object]:
-    """Send a forged time to a queue of our own; return the headers it comes back with. Raises TransportError."""
+    """Send a message with a fake timestamp to a temporary queue; return its received headers. Raises TransportError."""
     queue = f"canopsis.stamps.{uuid.uuid4().hex}"
     channel = connection.channel()
     with connection.errors("cannot find out whether the broker stamps messages"):
@@ -55,5 +55,5 @@ def echo(connection: Connection) -> Mapping[str, object]:
 
 
 def writes_over(headers: Mapping[str, object]) -> bool:
-    """Tell whether ``headers`` of a message that was sent with a forged time have another one now."""
+    """Return whether the broker replaced the fake timestamp in the test message's headers."""
     return headers.get(STAMP, _FORGED) != _FORGED

@@ -21,23 +21,27 @@ DEAD = "canopsis.dead"
 COLLECTD = "amq.topic"
 
 DOORS = (EVENTS, COLLECTD)
-"""Where messages from outside come in. The user of the web server may write there and nowhere else."""
+"""The exchanges that receive external messages. The web server's broker user may write only to these."""
 
 DELIVERY_LIMIT = 200
-"""Deliveries of a message before it is dead-lettered. RabbitMQ 4 drops after 20 by itself: too few,
-since each lost connection counts. The role rabbitmq says so of the queues that name no limit. One message that
-kills its engine is put aside long before (runtime/messages/poison_messages.py)."""
+"""The number of deliveries after which a message is dead-lettered.
+
+RabbitMQ 4's default of 20 is too low, because each lost connection counts. The Ansible role rabbitmq sets the same
+limit for queues that declare none. A message that crashes its engine is removed much earlier (see poison_messages.py).
+"""
 
 DEATHS_CHECKED = (4, 0)
-"""The first broker that looks at a sender's ``x-death`` when it takes the message. Earlier ones look
-when the message expires, and a forged one then ends the queue's leader, or the worker that
-dead-letters for all queues of its node and never comes back. So queues that take messages from
-outside have no dead-letter exchange there: what its sender let expire is gone, and what kills its
-reader is put aside by the next one."""
+"""The first RabbitMQ version that validates a sender's ``x-death`` header when the message is published.
+
+Earlier versions read it when the message expires. A forged header then crashes the queue leader, or permanently stops
+the node's dead-letter worker. On those versions, queues for external messages therefore have no dead-letter exchange:
+expired messages are dropped, and a message that crashes a consumer is set aside by the next consumer.
+"""
 
 _RENEW = "An earlier release made it; docs/upgrade.md, Renew a queue, says how to recreate it safely"
-"""Not done by itself: RabbitMQ deletes a quorum queue whatever is in it, if-empty and if-unused are
-refused, so a message that comes a moment before would be gone."""
+"""Queues are not recreated automatically, because a message that arrives just before the deletion would be lost:
+RabbitMQ does not support if-empty or if-unused when deleting a quorum queue.
+"""
 
 Binding = tuple[str, str]
 """Exchange and binding key."""
@@ -45,7 +49,7 @@ Binding = tuple[str, str]
 
 @dataclass(frozen=True, slots=True)
 class Queue:
-    """A queue, of a ``partition`` or not."""
+    """A RabbitMQ queue to declare. ``partition`` is true if it is one of an engine's partitioned queues."""
 
     name: str
     partition: bool = False
@@ -53,19 +57,16 @@ class Queue:
 
     @property
     def ordered(self) -> bool:
-        """Whether one reader at a time works and the others stand by.
+        """Whether the queue has a single active consumer, to keep the events of each entity in order.
 
-        Where events come in as well: what a frozen reader has in hand would come after what another
-        one took meanwhile, and the order of an entity be lost before it has a partition. Dead
-        letters have no order to keep.
+        This includes the input queues, where a stalled consumer's events could otherwise be overtaken before they are
+        partitioned. Dead letters need no ordering.
         """
         return self.partition or (self.binding is not None and self.binding[0] != DEAD)
 
 
 @dataclass(frozen=True, slots=True)
 class Topology:
-    """The queues of a site."""
-
     queues: tuple[Queue, ...] = field(default=())
 
 
@@ -75,7 +76,7 @@ def queue_name(engine: str, partition: int | None = None) -> str:
 
 
 def site_topology(raw: Mapping[str, Binding | None], partitioned: Iterable[str], partitions: int) -> Topology:
-    """Return the queues of a site: one for each engine in ``raw``, ``partitions`` for each in ``partitioned``."""
+    """Return the queues to declare: one per engine in ``raw``, and ``partitions`` per engine in ``partitioned``."""
     queues = [Queue(queue_name(name), binding=binding) for name, binding in raw.items()]
     for name in partitioned:
         queues += [Queue(queue_name(name, number), partition=True) for number in range(partitions)]
@@ -83,11 +84,11 @@ def site_topology(raw: Mapping[str, Binding | None], partitioned: Iterable[str],
 
 
 def declare(connection: Connection, topology: Topology) -> None:
-    """Make the exchanges and queues that are not there yet. Raises TransportError.
+    """Create the missing exchanges and queues. Raises TransportError.
 
-    A queue that is there with other arguments (made by an older release or broker) stays as it is.
-    RabbitMQ 3.10, killed within a second of making a quorum queue, may come back with that queue
-    dead: nothing sent to it is confirmed until it is deleted and declared again.
+    An existing queue with different arguments, from an older release or broker, is left unchanged.
+    If RabbitMQ 3.10 is killed within a second of creating a quorum queue, that queue may stop confirming messages until
+    it is deleted and declared again.
     """
     for queue in topology.queues:
         _declare_queue(connection, queue)
@@ -95,7 +96,7 @@ def declare(connection: Connection, topology: Topology) -> None:
 
 
 def bind(connection: Connection, topology: Topology) -> None:
-    """Make the exchanges that are not there, and bind the queues to them. Raises TransportError."""
+    """Create the missing exchanges, and bind the queues to them. Raises TransportError."""
     channel = connection.channel()
     with connection.errors("cannot declare the exchanges"):
         for name in (EVENTS, ALERTS, DEAD):
@@ -107,7 +108,7 @@ def bind(connection: Connection, topology: Topology) -> None:
 
 
 def queue_arguments(queue: Queue, version: tuple[int, ...], queue_type: str = "quorum") -> dict[str, Any]:
-    """Return the arguments of ``queue`` that a broker of ``version`` knows. Classic queues know no delivery limit."""
+    """Return the declaration arguments of a queue for a RabbitMQ ``version``. Classic queues have no delivery limit."""
     arguments: dict[str, Any] = {}
     quorum = version >= (3, 8) and queue_type == "quorum"
     if version >= (3, 8):
@@ -115,7 +116,7 @@ def queue_arguments(queue: Queue, version: tuple[int, ...], queue_type: str = "q
     if queue.ordered:
         arguments["x-single-active-consumer"] = True
     if queue.binding and queue.binding[0] == DEAD:
-        # The last stop: nothing may drop from here.
+        # The dead-letter queue must never drop a message.
         return arguments | ({"x-delivery-limit": -1} if quorum and version >= (4, 0) else {})
     if quorum and queue.binding and version < DEATHS_CHECKED:
         return arguments
@@ -123,22 +124,22 @@ def queue_arguments(queue: Queue, version: tuple[int, ...], queue_type: str = "q
     if quorum:
         arguments["x-delivery-limit"] = DELIVERY_LIMIT
     if quorum and version >= (3, 10):
-        # Else a dead letter is published without a confirm, and may be lost on its way.
+        # Otherwise dead letters are published without confirms, and can be lost.
         arguments |= {"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish"}
     return arguments
 
 
 def depth(connection: Connection, queue: str) -> int | None:
-    """Return how many messages are ready in ``queue``; None when there is no such queue. Raises TransportError.
+    """Return the number of ready messages in a queue, or None if it does not exist. Raises TransportError.
 
-    RabbitMQ says 0 of a quorum queue whose leader does not answer it within 250 ms.
+    RabbitMQ reports 0 for a quorum queue whose leader does not respond within 250 ms.
     """
     found = inspect(connection, queue)
     return found[0] if found else None
 
 
 def inspect(connection: Connection, queue: str) -> tuple[int, int] | None:
-    """Return how many messages are ready in ``queue`` and how many read it; None when there is no such queue.
+    """Return a queue's numbers of ready messages and of consumers, or None if it does not exist.
 
     Both are 0 for a quorum queue whose leader is busy, see ``depth``. Raises TransportError.
     """
@@ -154,7 +155,7 @@ def inspect(connection: Connection, queue: str) -> tuple[int, int] | None:
 
 
 def has_exchange(connection: Connection, name: str) -> bool:
-    """Tell whether there is an exchange called ``name``. Raises TransportError."""
+    """Return whether an exchange exists. Raises TransportError."""
     channel = connection.channel()
     with connection.errors(f"cannot look for the exchange {name}"):
         try:

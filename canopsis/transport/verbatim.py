@@ -1,4 +1,4 @@
-"""Takes messages out of a queue and puts them into one, byte for byte, whoever wrote them."""
+"""Moves messages out of and into RabbitMQ queues byte for byte, without parsing their properties."""
 
 from __future__ import annotations
 
@@ -21,36 +21,36 @@ _Message: Any = Message
 BATCH = 200
 _HEADER_FRAME = 2
 _BEFORE_PROPERTIES = 12
-"""Bytes of a header frame: class, weight and the size of the body."""
-_QUIET = 0.5
-_CONFIRMED = 60.0
-_DOOR = "canopsis.moving"
-"""The default exchange would replace the routing key by the name of the queue."""
+"""The size in bytes of the class, weight and body size fields, which precede the properties in a header frame."""
+_IDLE_TIMEOUT = 0.5
+_CONFIRM_TIMEOUT = 60.0
+_REFILL_EXCHANGE = "canopsis.moving"
+"""A temporary exchange for refilling a queue. The default exchange would need the queue name as the routing key."""
 
 Frame = tuple[int, int, bytes]
 
 
 @dataclass(frozen=True, slots=True)
 class Verbatim:
-    """A message; ``properties`` are as on the wire, because senders write headers that no library reads back."""
+    """An AMQP message with its properties as raw bytes, because senders can write headers that py-amqp cannot parse."""
 
     routing_key: str
     properties: bytes
     body: bytes
 
 
-class _Unread(_Message):  # type: ignore[misc]
+class _RawPropertiesMessage(_Message):  # type: ignore[misc]
     def __init__(self, message: Verbatim) -> None:
         super().__init__(message.body)
-        self._written = message.properties
+        self._raw_properties = message.properties
 
     def _serialize_properties(self) -> bytes:
-        return self._written
+        return self._raw_properties
 
 
 @contextmanager
 def _opened(settings: AmqpSettings, what: str, properties: list[bytes]) -> Iterator[Channel]:
-    """Yield a channel; the properties of each message that comes are added to ``properties`` unread."""
+    """Yield a channel that appends the raw properties of each received message to ``properties``, unparsed."""
 
     def handler(*arguments: object) -> Callable[[Frame], object]:
         handle = frame_handler(*arguments)
@@ -72,35 +72,37 @@ def _opened(settings: AmqpSettings, what: str, properties: list[bytes]) -> Itera
 
 
 def take(settings: AmqpSettings, queue: str, keep: Callable[[Sequence[Verbatim]], None]) -> int:
-    """Hand all messages of ``queue`` to ``keep``, each batch before it leaves the queue; return how many.
+    """Empty a queue, passing each batch of messages to ``keep`` before acknowledging it.
 
-    Raises TransportError.
+    Returns the number of messages. Raises TransportError.
     """
     properties: list[bytes] = []
-    came: list[Any] = []
+    received: list[Any] = []
     count = 0
     with _opened(settings, f"cannot empty {queue}", properties) as channel:
         channel.basic_qos(0, BATCH, False)
-        channel.basic_consume(queue, callback=came.append)
-        while _fill(channel, came, properties) or channel.queue_declare(queue, passive=True).message_count or came:
-            if batch := came[:]:
+        channel.basic_consume(queue, callback=received.append)
+        while (
+            _fill(channel, received, properties) or channel.queue_declare(queue, passive=True).message_count or received
+        ):
+            if batch := received[:]:
                 keep([Verbatim(m.delivery_info["routing_key"], properties.pop(0), bytes(m.body or b"")) for m in batch])
                 channel.basic_ack(batch[-1].delivery_tag, multiple=True)
                 count += len(batch)
-                came.clear()
+                received.clear()
     return count
 
 
-def _fill(channel: Channel, came: list[Any], properties: list[bytes]) -> bool:
-    """Read until a batch is full or nothing comes; tell whether a message has come, or is coming."""
+def _fill(channel: Channel, received: list[Any], properties: list[bytes]) -> bool:
+    """Read until a batch is full or the queue is idle. Return whether any message has arrived, even partly."""
     with suppress(TimeoutError):
-        while len(came) < BATCH:
-            channel.connection.drain_events(timeout=_QUIET)
+        while len(received) < BATCH:
+            channel.connection.drain_events(timeout=_IDLE_TIMEOUT)
     return bool(properties)
 
 
 def put(settings: AmqpSettings, queue: str, messages: Sequence[Verbatim]) -> None:
-    """Add ``messages`` to ``queue``, and return when the broker has them safely. Raises TransportError."""
+    """Publish raw messages to a queue, and wait until the broker has confirmed them. Raises TransportError."""
     open_tags = set(range(1, len(messages) + 1))
 
     def confirmed(tag: int, multiple: bool) -> None:
@@ -110,15 +112,15 @@ def put(settings: AmqpSettings, queue: str, messages: Sequence[Verbatim]) -> Non
         raise TransportError(f"the broker refuses a message for {queue}")
 
     with _opened(settings, f"cannot fill {queue}", []) as channel:
-        # Anew: an interrupted run may have left it bound to another queue.
-        channel.exchange_delete(_DOOR)
-        channel.exchange_declare(_DOOR, "fanout", auto_delete=False)
-        channel.queue_bind(queue, _DOOR)
+        # Recreate the exchange, because an interrupted run may have left it bound to another queue.
+        channel.exchange_delete(_REFILL_EXCHANGE)
+        channel.exchange_declare(_REFILL_EXCHANGE, "fanout", auto_delete=False)
+        channel.queue_bind(queue, _REFILL_EXCHANGE)
         channel.confirm_select()
         channel.events["basic_ack"].add(confirmed)
         channel.events["basic_nack"].add(refused)
         for message in messages:
-            channel.basic_publish(_Unread(message), _DOOR, message.routing_key, mandatory=True)
+            channel.basic_publish(_RawPropertiesMessage(message), _REFILL_EXCHANGE, message.routing_key, mandatory=True)
         while open_tags:
-            channel.connection.drain_events(timeout=_CONFIRMED)
-        channel.exchange_delete(_DOOR)
+            channel.connection.drain_events(timeout=_CONFIRM_TIMEOUT)
+        channel.exchange_delete(_REFILL_EXCHANGE)

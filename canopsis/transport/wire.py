@@ -1,10 +1,8 @@
-"""A fast path for AMQP 0-9-1 frames below py-amqp.
+"""Fast reading and writing of AMQP 0-9-1 frames, underneath py-amqp.
 
-py-amqp reads three times from the socket for each frame, nine times for a message. Here one read
-takes what the socket holds, frames are cut from that, and the methods of the hot path
-(``basic.deliver`` and ``basic.ack`` in, ``basic.publish`` out) are read and written by hand.
-Everything else stays with py-amqp, through the places it offers for that: the transport class and
-the ``frame_handler`` of its connection.
+py-amqp makes three socket reads per frame, and nine per message. This module reads everything available at once and
+splits it into frames. It also decodes ``basic.deliver`` and ``basic.ack``, and encodes ``basic.publish``, directly. All
+other methods go to py-amqp. It plugs in through py-amqp's transport class and ``frame_handler``.
 """
 
 from __future__ import annotations
@@ -33,13 +31,13 @@ DeliverSink = Callable[["Delivery"], None]
 AckSink = Callable[[int, bool], None]
 
 Wire = Any
-"""py-amqp's connection; it has no types."""
+"""A py-amqp connection. The library has no type annotations."""
 
 STAMP = "timestamp_in_ms"
-"""The header in which a broker that stamps messages says when it took them."""
+"""The header in which RabbitMQ, if configured to, records when it received a message."""
 
 OLDEST = 30 * 86400.0
-"""Seconds that a message may have waited: an older stamp is a clock that was wrong."""
+"""Maximum plausible age of a message, in seconds. An older timestamp is ignored as a clock error."""
 
 AHEAD = 60.0
 """Seconds that the broker's clock may be ahead of ours."""
@@ -60,14 +58,13 @@ _CORRELATION, _REPLY_TO, _EXPIRATION, _MESSAGE_ID, _TIMESTAMP = 0x0400, 0x0200, 
 _APPLICATION = 0x0008
 _PERSISTENT = b"\x02"
 _SENT = Struct(">Q")
-_OURS = b"\x08canopsis"
+_APP_ID = b"\x08canopsis"
 
 
 class Delivery:
-    """A message as it came, and the tag that acknowledges it.
+    """A received AMQP message and its delivery tag. Reading its properties never raises, even if they are malformed.
 
-    Nothing that a sender wrote makes reading it raise. ``stamped`` says that the broker itself writes
-    the header ``timestamp_in_ms``: else it is the sender's word, and not believed.
+    ``stamped`` is true if the broker sets the ``timestamp_in_ms`` header. Otherwise that header is not trusted.
     """
 
     __slots__ = (
@@ -97,30 +94,27 @@ class Delivery:
 
     @property
     def content_type(self) -> str:
-        """The publisher's content type, or an empty text."""
         return self._parsed()[0]
 
     @property
     def message_id(self) -> str:
-        """The publisher's message id, or an empty text."""
         return self._parsed()[1]
 
     @property
     def headers(self) -> Mapping[str, object]:
-        """The headers of the message."""
         return self._parsed()[2]
 
     @property
     def stamp(self) -> int | None:
-        """The broker's mark, the same at each redelivery; None where the broker does not stamp."""
+        """The broker's timestamp in milliseconds, which stays the same on redelivery; None if the broker adds none."""
         stamp = self.headers.get(STAMP) if self.stamped else None
         return stamp if isinstance(stamp, int) else None
 
     @property
     def received(self) -> float | None:
-        """When the broker took the message, in seconds since the epoch.
+        """The time at which the broker received the message, in seconds since the epoch.
 
-        None where it does not stamp, and when its clock cannot be right: the time of receipt is now then.
+        None if the broker adds no timestamp or its clock is implausible. Callers then use the current time.
         """
         stamp = self.stamp
         if stamp is None:
@@ -130,23 +124,23 @@ class Delivery:
 
     @property
     def sent(self) -> float | None:
-        """When a program of ours sent the message, in seconds since the epoch; None where another one did."""
-        if not self._header.endswith(_OURS):
+        """The time at which Canopsis published the message, in seconds since the epoch; None for other publishers."""
+        if not self._header.endswith(_APP_ID):
             return None
-        # The last properties of a message: nothing stands between them.
-        moment = _SENT.unpack_from(self._header, len(self._header) - len(_OURS) - _SENT.size)[0]
+        # In our messages, the timestamp and the app id are the last two properties.
+        moment = _SENT.unpack_from(self._header, len(self._header) - len(_APP_ID) - _SENT.size)[0]
         return float(moment) if -OLDEST <= moment - time.time() <= AHEAD else None
 
     @property
     def deliveries(self) -> int | None:
-        """How many times it was delivered before; None when the broker only says that it was."""
+        """The number of earlier deliveries of this message; None if it was redelivered without a count."""
         if not self.redelivered:
             return 0
         counts = [self.headers.get(name) for name in ("x-delivery-count", "x-acquired-count")]
         return max((count for count in counts if isinstance(count, int)), default=None)
 
     def _parsed(self) -> tuple[str, str, Mapping[str, object]]:
-        # Between processes nobody looks at properties: they are read when asked for.
+        # Parsed lazily, because messages between engines never need their properties.
         if self._properties is None:
             self._properties = read_properties(self._header)
         return self._properties
@@ -186,7 +180,7 @@ def _short_text(data: bytes, at: int) -> tuple[str, int]:
 
 
 def publish_method(channel: int, exchange: str, routing_key: str, mandatory: bool = True) -> bytes:
-    """Return the frame of a ``basic.publish``; exchange and key are 255 bytes at most."""
+    """Encode a ``basic.publish`` frame. The exchange and the routing key must not exceed 255 bytes each."""
     name, key = exchange.encode(), routing_key.encode()
     payload = b"".join(
         (_PUBLISH.pack(60, 40, 0), bytes((len(name),)), name, bytes((len(key),)), key, bytes((mandatory,))),
@@ -195,7 +189,7 @@ def publish_method(channel: int, exchange: str, routing_key: str, mandatory: boo
 
 
 def message_properties(content_type: str, message_id: str, headers: Mapping[str, object] | None) -> tuple[int, bytes]:
-    """Return flags and properties of a persistent message of ours, sent now, as they stand in its content header."""
+    """Encode the property flags and properties of a persistent message, with the current time and our app id."""
     flags = _CONTENT_TYPE | _MODE | _TIMESTAMP | _APPLICATION
     kind, name = content_type.encode(), message_id.encode()
     properties = [bytes((len(kind),)), kind]
@@ -206,25 +200,25 @@ def message_properties(content_type: str, message_id: str, headers: Mapping[str,
     if name:
         flags |= _MESSAGE_ID
         properties += (bytes((len(name),)), name)
-    properties += (_SENT.pack(int(time.time())), _OURS)
+    properties += (_SENT.pack(int(time.time())), _APP_ID)
     return flags, b"".join(properties)
 
 
 def publish_content(channel: int, frame_max: int, properties: tuple[int, bytes], body: bytes) -> bytes:
-    """Return the frames of a message's properties and body."""
+    """Encode the content header frame and the body frames of a message."""
     payload = _HEADER.pack(60, 0, len(body), properties[0]) + properties[1]
     frames = [_FRAME.pack(_CONTENT_HEADER, channel, len(payload)), payload, _END]
-    room = frame_max - 8
-    for at in range(0, len(body), room):
-        part = body[at : at + room]
+    max_payload = frame_max - 8
+    for at in range(0, len(body), max_payload):
+        part = body[at : at + max_payload]
         frames += (_FRAME.pack(_BODY, channel, len(part)), part, _END)
     return b"".join(frames)
 
 
 def frame_handler(connection: Wire, callback: Callable[..., None]) -> Callable[[tuple[int, int, bytes]], bool]:
-    """Return what py-amqp calls for each frame that came: a short way for deliveries and confirms.
+    """Return a py-amqp frame handler that decodes deliveries and confirms itself, and delegates all other frames.
 
-    ``connection.deliver_sinks`` and ``connection.ack_sinks`` say, by channel, who wants them.
+    It passes them to the callbacks in ``connection.deliver_sinks`` and ``connection.ack_sinks``, by channel.
     """
     others = amqp_frame_handler(connection, callback)
     deliver_sinks: dict[int, DeliverSink] = connection.deliver_sinks
@@ -269,7 +263,7 @@ class _Partial:
         self._parts: list[bytes] = []
 
     def take(self, kind: int, payload: bytes) -> Delivery | None:
-        """Add a frame; return the delivery when it is whole."""
+        """Add a frame, and return the delivery once it is complete."""
         if kind == _CONTENT_HEADER:
             self._left = _HEADER.unpack_from(payload)[2]
             self._delivery = _read_deliver(self._method, payload)
@@ -291,16 +285,16 @@ def _read_deliver(method: bytes, header: bytes) -> Delivery:
 
 
 class _Buffered:
-    """Mixed into py-amqp's transports: buffered reads, and one lock over reads and writes.
+    """A mixin for py-amqp's transports that buffers reads and puts one lock around reads and writes.
 
-    The lock lets another thread send heartbeats; OpenSSL allows no read beside a write.
+    The lock lets another thread send heartbeats, because OpenSSL does not allow a concurrent read and write.
     """
 
     sock: Any
     connected: bool
 
     def _connect(self, host: str, port: int, timeout: float | None) -> None:
-        """Connect to the first address of ``host`` that takes it; looking it up has a ``timeout`` of its own."""
+        """Connect to the first reachable address of ``host``. The DNS lookup has a separate ``timeout``."""
         *others, last = addresses(host, timeout)
         for address in others:
             try:
@@ -321,7 +315,7 @@ class _Buffered:
         self._write = self._send
 
     def next_frame(self) -> tuple[int, int, bytes] | None:
-        """Return the next frame that has arrived whole (type, channel, payload), or None."""
+        """Return the next complete frame in the buffer as (type, channel, payload), or None."""
         data, at = self._data, self._at
         if len(data) - at < 8:
             return None
@@ -336,7 +330,7 @@ class _Buffered:
         return kind, channel, data[at + 7 : end]
 
     def fill(self, timeout: float | None) -> bool:
-        """Read what the socket holds, waiting up to ``timeout`` seconds; tell whether anything came."""
+        """Read from the socket into the buffer, waiting up to ``timeout`` seconds. Return whether data arrived."""
         if not self._pending() and not self._poll.poll(None if timeout is None else timeout * 1000):
             return False
         with self.lock:
@@ -350,7 +344,7 @@ class _Buffered:
         return True
 
     def beat(self) -> None:
-        """Send a heartbeat, unless the socket is full or another thread writes just now."""
+        """Send a heartbeat, unless the send buffer is full or another thread is using the socket."""
         sock = self.sock
         if sock is None or not self.lock.acquire(blocking=False):
             return
@@ -380,7 +374,7 @@ class BufferedTls(_Buffered, SSLTransport):  # type: ignore[misc]
 
 
 class WireConnection(pyamqp.Connection):
-    """py-amqp's connection over the buffered transports."""
+    """A py-amqp connection that uses the buffered transports."""
 
     def __init__(self, **options: object) -> None:
         self.deliver_sinks: dict[int, DeliverSink] = {}
@@ -396,7 +390,6 @@ class WireConnection(pyamqp.Connection):
         write_timeout: float | None = None,
         **options: object,
     ) -> _Buffered:
-        """Return the transport, TLS or not."""
         options |= {"ssl": ssl, "read_timeout": read_timeout, "write_timeout": write_timeout}
         make = BufferedTls if ssl else BufferedTcp
         transport: _Buffered = make(host, connect_timeout=connect_timeout, **options)
@@ -405,7 +398,7 @@ class WireConnection(pyamqp.Connection):
     def blocking_read(self, timeout: float | None = None) -> bool:
         """Handle one frame, waiting up to ``timeout`` seconds for it.
 
-        Where py-amqp would wait for ever for an answer, the time-out of reading holds.
+        Without a ``timeout``, the read timeout applies, whereas py-amqp would wait forever.
         """
         transport = self.transport
         timeout = self.read_timeout if timeout is None else timeout
@@ -416,6 +409,6 @@ class WireConnection(pyamqp.Connection):
 
 
 class WireTransport(pyamqp.Transport):
-    """kombu's transport, with the connection above."""
+    """A kombu transport that uses ``WireConnection``."""
 
     Connection = WireConnection

@@ -1,4 +1,4 @@
-"""Checks a link: whether it is valid, whom it stands for, and which alarms they may act on."""
+"""Validates an acknowledgement link, and finds its recipient and the alarms that they may act on."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ RIGHT = "alarms:act"
 
 
 class LinkError(CanopsisError):
-    """A link does nothing. ``reason`` is a key of the page's texts, and ``values`` fill that text in."""
+    """An acknowledgement link cannot be used. ``reason`` is the key of the error text; ``values`` fill it in."""
 
     def __init__(self, status: HTTPStatus, reason: str, **values: str) -> None:
         super().__init__(reason)
@@ -41,12 +41,11 @@ class LinkError(CanopsisError):
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """What a valid link allows at this moment.
+    """The permissions that a valid acknowledgement link currently grants.
 
     Attributes:
-        link: The link.
         user: The user that the link was sent to, if the recipient has an account.
-        alarms: The link's alarm, then its open followers, without those outside the user's scope. Never empty.
+        alarms: The link's alarm, then the open alarms grouped under it, limited to the user's scope. Never empty.
     """
 
     link: AckLink
@@ -77,7 +76,7 @@ def load_link(call: Call, token: str) -> AckLink:
 
 
 def authorize(call: Call, link: AckLink) -> Grant:
-    """Return what a link allows. Raises LinkError, StoreError."""
+    """Check that an acknowledgement link is still usable, and return what it grants. Raises LinkError, StoreError."""
     if link.used is not None:
         raise LinkError(HTTPStatus.GONE, f"used_to_{link.used.action}", author=link.used.author)
     if call.now >= link.expires:
@@ -90,7 +89,7 @@ def authorize(call: Call, link: AckLink) -> Grant:
     if document is None or not document["open"]:
         raise LinkError(HTTPStatus.CONFLICT, "resolved")
     alarm = msgspec.convert(document, Alarm)
-    # A team can be paged about another team's cause. Its members then act on their own followers.
+    # A team can be paged about a root cause that belongs to another team. It then acts only on its own related alarms.
     group = [alarm] if scope is None or scope.holds(alarm.entity_id) else []
     group += call.ask(alarms.followers, [alarm.id], scope, members.MOST - 1)
     if not group:
@@ -120,7 +119,7 @@ def _find_user(call: Call, link: AckLink) -> User | None:
 
 
 def _scope_of(call: Call, user: User) -> Scope | None:
-    """Return the entities that a user may act on, None for all: the same as after logging in."""
+    """Return the entities that a user may act on (None for all), exactly as if they had logged in."""
     if not user.enabled:
         raise LinkError(HTTPStatus.FORBIDDEN, "user_disabled", name=user.name)
     try:

@@ -1,4 +1,4 @@
-"""Publishes the action that somebody chose through a link."""
+"""Publishes the acknowledgement or snooze that a recipient requested through a link in a notification."""
 
 from __future__ import annotations
 
@@ -33,12 +33,11 @@ _LOG = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What somebody chose.
+    """The action that a recipient selected on the page of an acknowledgement link.
 
     Attributes:
-        action: The action.
         duration: The length of a snooze, in seconds.
-        typed_name: The name that somebody without an account gave, if any.
+        typed_name: The name entered by a recipient who has no account, if any.
     """
 
     action: ActionName = "ack"
@@ -47,10 +46,10 @@ class Choice:
 
 
 def select_alarms(grant: Grant, action: ActionName) -> list[Alarm]:
-    """Return the alarms that an action would change. Raises LinkError if somebody has already taken all of them."""
+    """Return the alarms that an action would change. Raises LinkError if all are already acknowledged or snoozed."""
     first = grant.alarms[0]
     pending = [alarm for alarm in grant.alarms if _is_pending(alarm, action, grant.link)]
-    # Followers that have recovered are no reason to act on a cause that is already taken.
+    # Related alarms that have recovered do not justify acting again on a root cause that is already handled.
     if not any(alarm is first or (alarm.state and not alarm.cancel) for alarm in pending):
         mark = first.ack or first.snooze
         reason = "already_acknowledged" if first.ack else "already_snoozed"
@@ -69,7 +68,7 @@ def _is_pending(alarm: Alarm, action: ActionName, link: AckLink) -> bool:
 
 
 def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
-    """Queue the action and use the link up. Every attempt leaves an audit entry. Raises LinkError, StoreError."""
+    """Queue the action and mark the link as used. Every attempt is audited. Raises LinkError, StoreError."""
     entry = entry_of(
         request,
         call.site.settings.trusted_proxies,
@@ -96,7 +95,7 @@ def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
         call.ask(audit.conclude, entry.id, int(HTTPStatus.SERVICE_UNAVAILABLE), str(error), {})
         raise LinkError(HTTPStatus.SERVICE_UNAVAILABLE, "unavailable") from error
 
-    # The link is used up last, so that no failure or crash can leave it used without an action.
+    # The link is marked as used last, so that a failure or crash cannot consume it without an action.
     try:
         call.ask(ack_links.mark_used, link.id, LinkUse(author, choice.action))
         call.ask(audit.conclude, entry.id, int(HTTPStatus.OK), "", {})

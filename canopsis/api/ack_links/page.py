@@ -1,4 +1,4 @@
-"""Renders the page behind a link. It loads nothing else and runs no script."""
+"""Renders the page that an acknowledgement link opens. It has no scripts and no external resources."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from canopsis.core.alarms.status import STATES
 
 
 def choose_language() -> str:
-    """Return the language that the request prefers."""
+    """Return the first supported language in the request's ``Accept-Language`` header, or English."""
     # Not best_match: it ranks an exact `en` above a preferred `fr-FR`.
     for tag, _quality in request.accept_languages:
         language = tag.partition("-")[0].lower()
@@ -25,7 +25,7 @@ def choose_language() -> str:
 
 
 def render_page(status: HTTPStatus, **values: object) -> Response:
-    """Return the page; ``values`` are the variables of its template."""
+    """Return the HTML page of an acknowledgement link; ``values`` are the template variables."""
     language = choose_language()
     texts = LANGUAGES[language]
     style = render_template("ack_link.css")

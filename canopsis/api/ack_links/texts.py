@@ -1,4 +1,4 @@
-"""The texts of the page, in English and French. The page runs no script, so it cannot use the console's catalogue."""
+"""English and French texts of the acknowledgement page. Without scripts, it cannot use the console's translations."""
 
 # ruff: noqa: RUF001 - French uses the typographic apostrophe
 
@@ -84,7 +84,7 @@ LANGUAGES: Mapping[str, Texts] = {"en": ENGLISH, "fr": FRENCH}
 
 
 def format_duration(seconds: float, texts: Texts) -> str:
-    """Return a duration in its largest whole unit, and at least one minute."""
+    """Format a duration in minutes, hours or days, rounded down and at least one minute."""
     minutes = max(int(seconds // 60), 1)
     if minutes < 60:
         return texts["minutes"].format(count=minutes)

@@ -1,8 +1,9 @@
 """Authentication: the interfaces that all login providers share.
 
-``settings.PROVIDERS`` names the modules. One that knows by the request itself who asks has a function ``provider``. One
-that somebody logs in by has a function ``login``: it makes a ``PasswordChecker`` or a ``RedirectLogin``, and sessions,
-waits after wrong passwords and roles are common. Both are made out of ``Parts``.
+Each module named in ``settings.PROVIDERS`` defines one of two factory functions, which take a ``LoginContext``:
+
+- ``provider`` returns a ``Provider``, which authenticates each request from its own credentials.
+- ``login`` returns a ``PasswordChecker`` or a ``RedirectLogin``. These share sessions, throttling and roles.
 """
 
 from __future__ import annotations
@@ -29,10 +30,13 @@ Via = Literal["authkey", "session", "basic", "header"]
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """Who asks, in which roles, and how they said who they are.
+    """The authenticated caller of a request.
 
-    ``limit`` is the role that a key gives at most, ``session`` the id of a session, ``state_scale`` that of
-    events which name none, where a key says so.
+    Attributes:
+        via: The authentication method.
+        limit: The role that the caller's API key is restricted to, if any.
+        session: The session id, if the caller has logged in.
+        state_scale: The API key's default numbering of states, for events that do not specify one.
     """
 
     name: str
@@ -53,79 +57,81 @@ class Parts:
 
 
 class Provider(Protocol):
-    """One way to say who one is.
+    """An authentication method that identifies the caller from the credentials in a request.
 
-    ``challenge`` is what ``WWW-Authenticate`` says of it, empty for nothing; ``says`` what somebody who is not known is
-    to do; ``schemes`` are its security schemes in OpenAPI, by name.
+    Attributes:
+        challenge: Its entry in the ``WWW-Authenticate`` header; empty if it has none.
+        login_hint: Instructions on how to authenticate, shown in a 401 response.
+        schemes: Its OpenAPI security schemes, by name.
     """
 
     challenge: ClassVar[str]
-    says: ClassVar[str]
+    login_hint: ClassVar[str]
     schemes: ClassVar[Schemes]
 
     def identify(self, request: Request) -> Identity | None:
-        """Return who asks; None when the request says nothing to this provider.
+        """Return the caller's identity, or None if the request has no credentials for this provider.
 
-        Raises RequestError (401) for credentials that are wrong, StoreError.
+        Raises RequestError (401) for invalid credentials, and StoreError.
         """
         ...
 
 
 class Login(ABC):
-    """What somebody logs in by. ``source`` is its name, and the ``source`` of the users that it vouches for."""
+    """Base class of login methods. ``source`` is the method's name, which is also stored on its users."""
 
     source: ClassVar[str]
 
     def server(self) -> Server | None:
-        """Return what the server behind it says, asking it now; None where there is none. Never raises."""
+        """Check the external login server now and return its status, or None if there is no server. Never raises."""
         return None
 
 
 class PasswordChecker(Login):
-    """Knows people by a name and a password."""
+    """A login method that verifies a user name and password."""
 
     @abstractmethod
     def check(self, name: str, password: str, known: User | None) -> User | None:
-        """Return whose name and password these are, None when they are wrong; ``known`` has that name here.
+        """Return the user if the password is correct, else None. ``known`` is the stored user with that name, if any.
 
-        Raises RequestError: 403 for who has no place here, 503 when nobody can tell now. Raises StoreError.
+        Raises RequestError (403 if access is denied, 503 if the password cannot be checked now) and StoreError.
         """
 
 
 class RedirectLogin(Login):
-    """Sends a browser to a server that knows people, and believes what that server says of who comes back."""
+    """A login method that redirects the browser to an identity provider, as CAS and OpenID Connect do."""
 
     @abstractmethod
     def leave(self, callback: str, state: str) -> tuple[str, Mapping[str, str]]:
-        """Return where the browser goes, and what ``arrive`` needs to know then.
+        """Return the URL of the identity provider's login page, and the values to keep for ``arrive``.
 
-        It comes back to ``callback`` with the parameter ``state``. Raises RequestError (503).
+        The browser will return to ``callback`` with the parameter ``state``. Raises RequestError (503).
         """
 
     @abstractmethod
     def arrive(self, callback: str, given: Mapping[str, str], kept: Mapping[str, str]) -> User:
-        """Return who comes back with the parameters ``given``; ``kept`` is what ``leave`` returned.
+        """Validate the callback's query parameters and return the user. ``kept`` holds the values from ``leave``.
 
-        Raises RequestError: 401 for a proof that is wrong, 403 for who has no place here, 503. Raises StoreError.
+        Raises RequestError (401 for an invalid ticket or token, 403 if access is denied, 503) and StoreError.
         """
 
-    def login_of(self, given: Mapping[str, str]) -> str:  # noqa: ARG002 - most have none
-        """Return what the server calls the login that ``given`` proves; empty where it never ends one."""
+    def login_of(self, given: Mapping[str, str]) -> str:  # noqa: ARG002 - for subclasses
+        """Return the identity provider's id for this login; empty if the provider has no single logout."""
         return ""
 
-    def ended(self, told: str) -> str:  # noqa: ARG002 - most have none
-        """Return which login ended, as the server told it; empty for none."""
+    def ended(self, logout_message: str) -> str:  # noqa: ARG002 - for subclasses
+        """Return the login id in a single-logout message from the identity provider; empty if there is none."""
         return ""
 
 
 def identify(providers: Sequence[Provider], request: Request) -> Identity:
-    """Return who asks. Raises RequestError (401), StoreError."""
+    """Return the caller's identity from the first provider that finds one. Raises RequestError (401), StoreError."""
     for provider in providers:
         found = provider.identify(request)
         if found is not None:
             return found
     challenges = ", ".join(each.challenge for each in providers if each.challenge)
-    raise unauthorized(f"authentication is required: {', or '.join(each.says for each in providers)}", challenges)
+    raise unauthorized(f"authentication is required: {', or '.join(each.login_hint for each in providers)}", challenges)
 
 
 def of_user(user: User, via: Via, session: str = "") -> Identity | None:
@@ -134,5 +140,5 @@ def of_user(user: User, via: Via, session: str = "") -> Identity | None:
 
 
 def unauthorized(detail: str, challenge: str = "") -> RequestError:
-    """Return the error of somebody who is not known; ``challenge`` is how they may prove themselves."""
+    """Return a 401 error; ``challenge`` is the value of its ``WWW-Authenticate`` header."""
     return RequestError(401, detail, headers={"WWW-Authenticate": challenge or BEARER})

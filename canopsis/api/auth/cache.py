@@ -11,11 +11,12 @@ from canopsis.api.backend.errand import Errand
 from canopsis.errors import StoreError
 
 FRESH, REUSED = 2.5, 0.5
-"""Seconds during which an answer is not asked again, and those for which the fast path relies on a request that it
-let in: a disabled key works for both together at most."""
+"""Seconds for which a lookup is cached, and for which the fast path reuses a successful authentication.
+A disabled API key keeps working for at most the sum of the two.
+"""
 
 STALE = 300.0
-"""Seconds during which an answer may still be used while the database is away or slow."""
+"""Seconds for which an expired value may still be used while the database is unavailable or slow."""
 
 _MOST = 10_000
 
@@ -23,53 +24,54 @@ T = TypeVar("T")
 
 
 class Lookups(Generic[T]):
-    """Remembers the answers of ``lookup``, also that there is none."""
+    """Caches the results of a lookup function, including None for a missing key."""
 
     def __init__(self, lookup: Callable[[str], T | None], clock: Callable[[], float] = time.monotonic) -> None:
         self._lookup = lookup
         self._clock = clock
         self._lock = threading.Lock()
         self._known: dict[str, tuple[float, T | None]] = {}
-        self._renewals: dict[str, tuple[float, Errand[T | None]]] = {}
+        self._refreshes: dict[str, tuple[float, Errand[T | None]]] = {}
 
     def get(self, key: str, fresh: float = FRESH) -> T | None:
-        """Return the answer to ``key``, as it was at most ``fresh`` seconds ago.
+        """Return the value for ``key``, looking it up again if the cached value is older than ``fresh`` seconds.
 
-        An older one serves while the database is away, or is slow and ``fresh`` is not 0.
-        Raises StoreError when the database is away and nothing is remembered.
+        A stale value is returned if the database is unavailable, or if it is slow and ``fresh`` is not 0.
+        Raises StoreError if the database is unavailable and no value is cached.
         """
         now = self._clock()
-        asked, known = self._known.get(key, (float("-inf"), None))
-        if now - asked < fresh:
-            return known
-        if known is None or now - asked >= STALE or not fresh:
-            return self._ask(key, now, known if now - asked < STALE else None)
+        loaded_at, cached = self._known.get(key, (float("-inf"), None))
+        if now - loaded_at < fresh:
+            return cached
+        fallback = cached if now - loaded_at < STALE else None
+        if fallback is None or not fresh:
+            return self._load(key, now, fallback)
         try:
-            return self._renewal(key, now, fresh, known).result()
+            return self._refresh(key, now, fresh, fallback).result()
         except TimeoutError:
-            return known
+            return cached
 
-    def _renewal(self, key: str, now: float, fresh: float, known: T) -> Errand[T | None]:
-        """Return the question about ``key`` that is under way and young enough, or a new one."""
+    def _refresh(self, key: str, now: float, fresh: float, cached: T) -> Errand[T | None]:
+        """Return the background refresh of ``key``, starting a new one if the last is older than ``fresh`` seconds."""
         with self._lock:
-            begun, errand = self._renewals.get(key, (now, None))
-            if errand is None or now - begun >= fresh:
-                errand = Errand(lambda: self._ask(key, now, known))
-                self._renewals[key] = now, errand
-            return errand
+            started_at, task = self._refreshes.get(key, (now, None))
+            if task is None or now - started_at >= fresh:
+                task = Errand(lambda: self._load(key, now, cached))
+                self._refreshes[key] = now, task
+            return task
 
-    def _ask(self, key: str, now: float, otherwise: T | None) -> T | None:
+    def _load(self, key: str, now: float, fallback: T | None) -> T | None:
         try:
             found = self._lookup(key)
         except StoreError:
-            if otherwise is None:
+            if fallback is None:
                 raise
-            return otherwise
+            return fallback
         with self._lock:
             if len(self._known) >= _MOST:
                 self._known.clear()
-                self._renewals.clear()
-            # An answer that took long may come after a younger one.
+                self._refreshes.clear()
+            # A slow lookup can finish after a newer one, and must not overwrite it.
             if now >= self._known.get(key, (now,))[0]:
                 self._known[key] = (now, found)
         return found

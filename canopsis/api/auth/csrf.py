@@ -11,16 +11,16 @@ from canopsis.errors import RequestError
 
 CSRF_HEADER = "X-Requested-With"
 
-_READING = frozenset({"GET", "HEAD", "OPTIONS"})
+_SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 
 
 def demand_same_site(request: Request, identity: Identity, trusted: tuple[Network, ...] = ()) -> None:
-    """Raise RequestError (403) when a page of another site may have made a browser send this.
+    """Raise RequestError (403) if a write request could be a cross-site request forgery.
 
-    A browser sends cookies and passwords of HTTP Basic by itself, and a proxy adds who it knows. But for cookies,
-    programs come that way too, which say nothing of an origin; a browser does.
+    Browsers attach cookies and HTTP Basic credentials automatically, and so does a login proxy with its header. Scripts
+    also use the last two. They are allowed, and recognised by the absence of the origin headers that browsers send.
     """
-    if identity.via == "authkey" or request.method in _READING or request.headers.get(CSRF_HEADER):
+    if identity.via == "authkey" or request.method in _SAFE_METHODS or request.headers.get(CSRF_HEADER):
         return
     origin = request.headers.get("Origin", "")
     if origin == f"{scheme_of(request, trusted)}://{request.host}":

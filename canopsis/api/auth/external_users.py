@@ -17,15 +17,15 @@ from canopsis.store.access import users
 from canopsis.store.access.users import User
 
 PLACES = 6
-"""Threads of a process that may wait for one login server."""
+"""Maximum number of threads in a process that may wait for the same login server."""
 
 _LOG = logging.getLogger(__name__)
-_SELDOM = Seldom()
+_LOG_THROTTLE = Seldom()
 
 
 @dataclass(frozen=True, slots=True)
 class Person:
-    """Somebody as the provider ``source`` knows them. ``subject`` is their id there, which no one else ever gets."""
+    """A user as described by an external login provider. ``subject`` is the provider's permanent unique id for them."""
 
     source: str
     subject: str
@@ -36,16 +36,16 @@ class Person:
 
 
 class Accounts:
-    """The accounts of those who come by one provider."""
+    """Creates and updates the local accounts of the users of one external login provider."""
 
     def __init__(self, database: Database, settings: LoginSettings) -> None:
         self._ask = database.ask
         self._settings = settings
 
     def of(self, person: Person) -> User:
-        """Return the account of ``person`` with the roles that their groups give now; it is made when there is none.
+        """Create or update the account of an external user, with the roles that their groups currently map to.
 
-        Raises RequestError (403) when they have no place here, StoreError.
+        Raises RequestError (403) if access is denied, and StoreError.
         """
         if not person.subject:
             raise refused(person, "it has no stable id")
@@ -53,8 +53,8 @@ class Accounts:
             raise refused(person, f"its name {shorten(person.name)} is not a valid user name; allowed: {users.NAMES}")
         roles = self._settings.roles_of(person.groups)
         if not roles:
-            none = "none of its groups gives a role here" if person.groups else "it has no groups"
-            raise refused(person, f"{none}, see roles and default_role in [auth:{person.source}] of webserver.conf")
+            problem = "none of its groups gives a role here" if person.groups else "it has no groups"
+            raise refused(person, f"{problem}, see roles and default_role in [auth:{person.source}] of webserver.conf")
         wanted = User(
             name=person.name,
             roles=roles,
@@ -70,39 +70,39 @@ class Accounts:
 
 
 class Asking:
-    """Asks one login server for a few people at once: while it is silent, everybody else is served."""
+    """Limits concurrent calls to a login server, so that an unresponsive server cannot occupy every thread."""
 
     def __init__(self, source: str) -> None:
         self._source = source
-        self._places = threading.BoundedSemaphore(PLACES)
+        self._slots = threading.BoundedSemaphore(PLACES)
 
     @contextmanager
-    def place(self) -> Iterator[None]:
-        """Give a place to ask. Raises RequestError (503) when there is none, and for a LoginServerError within."""
-        if not self._places.acquire(blocking=False):
+    def slot(self) -> Iterator[None]:
+        """Hold a slot during a call. Raises RequestError (503) if none is free or the block raises LoginServerError."""
+        if not self._slots.acquire(blocking=False):
             raise RequestError(503, f"too many logins by {self._source} at once", headers={"Retry-After": "2"})
         try:
             yield
         except LoginServerError as error:
-            raise _away(self._source, error) from error
+            raise _unavailable(self._source, error) from error
         finally:
-            self._places.release()
+            self._slots.release()
 
 
 def texts(value: object) -> list[str]:
-    """Return the texts that an attribute has: one, several or none."""
+    """Return the non-empty strings of an attribute that is either a single value or a list."""
     found: Iterable[object] = value if isinstance(value, list | tuple) else [value]
     return [each for each in found if isinstance(each, str) and each]
 
 
 def refused(person: Person, why: str) -> RequestError:
-    """Return the error of somebody who is known there and has no place here."""
+    """Log and return the 403 error for a user who was authenticated externally but is denied access to Canopsis."""
     _LOG.warning("%s, authenticated by %s, is denied access: %s", shorten(person.name), person.source, why)
     return RequestError(403, f"{person.source} authenticated you, but this account is denied access: {why}")
 
 
-def _away(source: str, error: LoginServerError) -> RequestError:
-    if _SELDOM.allows(source):
+def _unavailable(source: str, error: LoginServerError) -> RequestError:
+    if _LOG_THROTTLE.allows(source):
         _LOG.warning("nobody can log in by %s now: %s", source, error)
     why = f"is misconfigured: {error.cure}" if error.cure else "does not answer now: try again"
     return RequestError(503, f"the login server of {source} {why}", headers={"Retry-After": "5"})

@@ -1,4 +1,4 @@
-"""Records when each API key was last used or refused."""
+"""Records when each API key was last used or rejected."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from canopsis.store.access import audit, users
 from canopsis.store.access.users import AuthKey, User
 
 SELDOM = 60.0
-"""Seconds in which the use of a key is noted once: programs use theirs all the time."""
+"""Minimum seconds between two records for the same API key, because programs use their keys constantly."""
 
 
 class KeyUses:
-    """Notes what happens to the keys of an application. A database that is away holds nobody up: it is noted later."""
+    """Records the use of API keys. If the database is unavailable, the request proceeds and a later use is recorded."""
 
     def __init__(self, parts: Parts) -> None:
         self._ask = parts.database.ask
@@ -33,13 +33,13 @@ class KeyUses:
         self._used, self._refused = Seldom(SELDOM), Seldom(SELDOM)
 
     def used(self, key: AuthKey) -> None:
-        """Keep that a key was used."""
+        """Store the time at which an API key was last used, at most once a minute."""
         if self._used.allows(key.sha256):
             with suppress(StoreError, TimeoutError):
                 Errand(partial(self._ask, users.note_key, key.sha256, self._now())).result()
 
     def refused(self, request: Request, user: User, key: AuthKey, reason: str) -> None:
-        """Have in the audit trail that a key of ``user`` was refused."""
+        """Add an audit entry for a rejected API key, at most once a minute."""
         if not self._refused.allows(key.sha256):
             return
         entry = entry_of(

@@ -16,9 +16,12 @@ from canopsis.errors import RequestError
 
 @dataclass(frozen=True, slots=True)
 class LoginMethods:
-    """All login methods, in the order of the settings. ``providers`` know by a request itself who asks.
+    """The enabled login methods, in the configured order.
 
-    ``sessions`` are of those who logged in, None where nobody can.
+    Attributes:
+        providers: The methods that authenticate each request from its own credentials.
+        logins: The methods that start a session.
+        sessions: The session manager; None if ``logins`` is empty.
     """
 
     providers: tuple[Provider, ...]
@@ -28,16 +31,16 @@ class LoginMethods:
 
     @property
     def redirects(self) -> dict[str, RedirectLogin]:
-        """The logins by another server's page, by name."""
+        """The login methods that redirect to an identity provider, by name."""
         return {each.source: each for each in self.logins if isinstance(each, RedirectLogin)}
 
     @property
     def take_passwords(self) -> bool:
-        """Whether somebody can log in with a name and a password."""
+        """Whether any enabled login method accepts a user name and password."""
         return any(isinstance(each, PasswordChecker) for each in self.logins)
 
     def session(self) -> Sessions:
-        """Return the sessions. Raises RequestError (404) where nobody can log in."""
+        """Return the session manager. Raises RequestError (404) if logging in is turned off."""
         if self.sessions is None:
             raise RequestError(
                 404, "logging in is turned off: etc/webserver.conf, section [auth], enables no login method"
@@ -46,7 +49,6 @@ class LoginMethods:
 
 
 def made(parts: Parts) -> LoginMethods:
-    """Return the login methods that the settings name."""
     modules = [import_module(f"canopsis.api.auth.providers.{name}") for name in parts.settings.providers]
     logins = tuple(module.login(parts) for module in modules if hasattr(module, "login"))
     passwords = Logins(parts.database, _checkers(logins))
@@ -56,7 +58,7 @@ def made(parts: Parts) -> LoginMethods:
 
 
 def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:
-    """Return who knows passwords; HTTP Basic without any of them means the users of this site."""
+    """Return the login methods that check passwords. If there are none, HTTP Basic uses the local accounts."""
     found = [each for each in logins if isinstance(each, PasswordChecker)]
     return found or [local.LocalUsers()]
 
@@ -64,7 +66,7 @@ def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:
 def _providers(
     parts: Parts, modules: Sequence[ModuleType], passwords: Logins, sessions: Sessions | None
 ) -> Iterator[Provider]:
-    """Yield the providers in their order; that of sessions stands where the first way to log in does."""
+    """Yield the providers in the configured order. The session provider takes the place of the first login method."""
     for module in modules:
         if hasattr(module, "provider"):
             yield module.provider(parts, passwords)

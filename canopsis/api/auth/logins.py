@@ -14,7 +14,7 @@ from canopsis.store.access.users import User
 
 
 class Logins:
-    """Asks all who know passwords, in order. What was wrong counts for all of them together."""
+    """Tries a password against each login method in order. Failed attempts are counted across all methods."""
 
     def __init__(self, database: Database, checkers: Sequence[PasswordChecker]) -> None:
         self._ask = database.ask
@@ -22,16 +22,18 @@ class Logins:
         self._checkers = tuple(checkers)
 
     def check(self, name: str, password: str, address: str, challenge: str = "") -> User:
-        """Return the user of a name and a password that come from ``address``.
+        """Verify a user name and password sent from the IP ``address``, and return the user.
 
-        Raises RequestError: 401, with ``challenge``, for a wrong name or password or a disabled user, 403 for who is
-        known elsewhere and has no place here, 429 after too many wrong ones, 503 when nobody can tell now. Raises
-        StoreError.
+        Raises StoreError, or RequestError with one of these statuses:
+            401: The name or password is wrong, or the user is disabled. The response includes ``challenge``.
+            403: The user was authenticated externally but is denied access.
+            429: There were too many failed attempts.
+            503: The password cannot be checked now.
         """
         name = self._without_domain(name)
         self._throttle.check(name, address)
-        user = self._owner(name, password)
-        # Once more: of many that came at once, those after the first wrong ones learn nothing.
+        user = self._authenticate(name, password)
+        # Check again, so that parallel guesses beyond the limit do not reveal whether they were correct.
         self._throttle.check(name, address)
         if user is None or not user.enabled:
             self._throttle.failed(name, address)
@@ -40,15 +42,15 @@ class Logins:
         return user
 
     def _without_domain(self, name: str) -> str:
-        """Return a name as everybody here has it: people of Active Directory also type DOMAIN\\name."""
+        """Remove the domain prefix that Active Directory users may type, unless a user has exactly that name."""
         return name if "\\" not in name or self._ask(users.get, name) else name.rpartition("\\")[2]
 
-    def _owner(self, name: str, password: str) -> User | None:
-        """Return whose name and password these are. Raises RequestError (503) when one who may know does not answer."""
+    def _authenticate(self, name: str, password: str) -> User | None:
+        """Return the user with these credentials, or None. Raises RequestError (503) if their login server is down."""
         known = self._ask(users.get, name)
-        away: RequestError | None = None
+        unavailable: RequestError | None = None
         for checker in self._checkers:
-            # A password of this site goes to no other server, and its name belongs to nobody there.
+            # An existing user's password is never sent to a different provider, which could not own that name anyway.
             if known is not None and checker.source not in ("local", known.source):
                 continue
             try:
@@ -56,10 +58,10 @@ class Logins:
             except RequestError as error:
                 if error.status != HTTPStatus.SERVICE_UNAVAILABLE:
                     raise
-                away = error
+                unavailable = error
                 continue
             if found is not None:
                 return found
-        if away is not None:
-            raise away
+        if unavailable is not None:
+            raise unavailable
         return None

@@ -1,4 +1,4 @@
-"""Password hashes: argon2id, a few at a time."""
+"""Hashes and verifies passwords with argon2id, with a limit on concurrent verifications."""
 
 from __future__ import annotations
 
@@ -14,41 +14,41 @@ from canopsis.errors import InputError, RequestError
 MIN_LENGTH, MAX_LENGTH = 8, 1024
 
 PLACES = 4
-"""Passwords that are verified or wait for it; others are told to try again, and hold nobody up."""
+"""Maximum number of running or queued password checks. Further logins get a 503, so that they block no threads."""
 
 _HASHER = PasswordHasher()
 _SLOTS = threading.BoundedSemaphore(PLACES)
 
 
-def _step_back() -> None:
-    """Let the verifying thread, and those that argon2 begins in it, work when nobody else wants to."""
-    own = threading.get_native_id()
-    # Nobody but root takes a step forward: a site may have begun further back.
-    os.setpriority(os.PRIO_PROCESS, own, max(10, os.getpriority(os.PRIO_PROCESS, own)))
+def _lower_priority() -> None:
+    """Lower the CPU priority of the verifying thread, and of the threads that argon2 starts from it."""
+    thread_id = threading.get_native_id()
+    # Only root may lower a nice value, and the process may already run above 10.
+    os.setpriority(os.PRIO_PROCESS, thread_id, max(10, os.getpriority(os.PRIO_PROCESS, thread_id)))
 
 
-# One verification takes 64 MiB and a quarter of a second of all processors: one at a time.
-_VERIFYING = futures.ThreadPoolExecutor(1, "password", initializer=_step_back)
-# Verified against when there is no such user: the time tells nothing then.
+# A verification takes 64 MiB and all processors for a quarter of a second, so only one runs at a time.
+_EXECUTOR = futures.ThreadPoolExecutor(1, "password", initializer=_lower_priority)
+# Checked for unknown users, so that the response time does not reveal whether a user exists.
 _NOBODY = "$argon2id$v=19$m=65536,t=3,p=4$c2l4dGVlbiBieXRlcyEhIQ$wqS8aZCXlwMJLDKm1DLNMd3SyBGVd2Kd0oVWe6wjbm0"
 
 
 def hash_password(password: str) -> str:
-    """Return what is stored of ``password``. Raises InputError naming ``password``."""
+    """Return the hash of a password. Raises InputError if the password is too short or too long."""
     if not MIN_LENGTH <= len(password) <= MAX_LENGTH:
         raise InputError("password", f"{len(password)} characters", f"{MIN_LENGTH} to {MAX_LENGTH} characters")
     return _HASHER.hash(password)
 
 
 def verify(stored: str, password: str) -> bool:
-    """Tell whether ``password`` belongs to ``stored``; an empty ``stored`` takes as long and is never right.
+    """Return whether ``password`` matches the hash ``stored``. An empty hash takes equally long and never matches.
 
-    Raises RequestError (503) when there is no place for it.
+    Raises RequestError (503) if too many checks are already pending.
     """
     if not _SLOTS.acquire(blocking=False):
         raise RequestError(503, "too many logins at once", headers={"Retry-After": "2"})
     try:
-        return _VERIFYING.submit(_verify, stored, password).result()
+        return _EXECUTOR.submit(_verify, stored, password).result()
     finally:
         _SLOTS.release()
 

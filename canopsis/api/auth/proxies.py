@@ -10,27 +10,27 @@ from werkzeug.wrappers import Request
 
 from canopsis.api.settings import Network
 
-_REMEMBERED = 4096
-"""Addresses whose meaning is remembered: a client sends many requests."""
+_CACHE_SIZE = 4096
+"""The number of parsed IP addresses to cache, because each client sends many requests."""
 
 
 def client_address(request: Request, trusted: tuple[Network, ...]) -> str:
-    """Return the address of the client: the last one of ``X-Forwarded-For`` that is no proxy of ours.
+    """Return the client's IP address: the last one in ``X-Forwarded-For`` that is not a trusted proxy.
 
-    The header is believed only as far as those in ``trusted`` wrote it.
+    An entry in the header is used only if a proxy in ``trusted`` added it.
     """
     found = request.remote_addr or ""
     hops = [hop.strip() for hop in request.headers.get("X-Forwarded-For", "").split(",")]
     while is_one_of(found, trusted) and hops:
-        hop = _normal(hops.pop())
+        hop = _normalize(hops.pop())
         if not hop:
             break
         found = hop
-    return _normal(found) or found
+    return _normalize(found) or found
 
 
 def scheme_of(request: Request, trusted: tuple[Network, ...]) -> str:
-    """Return ``http`` or ``https``: how the client sees this site."""
+    """Return the scheme that the client used, ``http`` or ``https``, honouring a trusted ``X-Forwarded-Proto``."""
     given = request.headers.get("X-Forwarded-Proto", "")
     if given in ("http", "https") and is_one_of(request.remote_addr or "", trusted):
         return given
@@ -38,20 +38,19 @@ def scheme_of(request: Request, trusted: tuple[Network, ...]) -> str:
 
 
 def host_of(address: str) -> str:
-    """Return the host of ``HOST:PORT``, as it stands there; the port may lack."""
+    """Return ``HOST:PORT`` without its optional port."""
     return re.sub(r":\d+$", "", address)
 
 
-@lru_cache(_REMEMBERED)
+@lru_cache(_CACHE_SIZE)
 def is_one_of(address: str, networks: tuple[Network, ...]) -> bool:
-    """Tell whether an address is in one of ``networks``."""
-    normal = _normal(address)
+    normal = _normalize(address)
     return bool(normal) and any(ip_address(normal) in network for network in networks)
 
 
-@lru_cache(_REMEMBERED)
-def _normal(address: str) -> str:
-    """Return an address as it is written shortest, an IPv4 one without its IPv6 disguise; nothing for what is none."""
+@lru_cache(_CACHE_SIZE)
+def _normalize(address: str) -> str:
+    """Return the canonical form of an IP address (IPv4 if it is IPv4-mapped), or an empty string if it is invalid."""
     try:
         found = ip_address(address)
     except ValueError:

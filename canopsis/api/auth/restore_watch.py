@@ -13,7 +13,7 @@ from canopsis.store.mongo import migrations
 
 
 class RestoreWatch:
-    """Only requests that are about to be denied consult it, and they share one query every few seconds."""
+    """Checks whether a backup is being restored, before a request is denied. The result is cached for a few seconds."""
 
     def __init__(self, database: Database, clock: Callable[[], float] = time.monotonic) -> None:
         self._unfinished = Lookups(lambda _key: database.ask(migrations.has_unfinished_restore), clock)

@@ -10,34 +10,34 @@ from canopsis.api.auth import Login
 from canopsis.core.health import Server
 
 KEPT = 15.0
-"""Seconds for which an answer is kept."""
+"""Seconds to cache the status of the login servers."""
 
 PATIENCE = 1.0
-"""Seconds that are waited for new answers; until they come, the last ones count."""
+"""Seconds to wait for a running check before the previous result is returned."""
 
 
 class LoginServers:
-    """The servers behind some login methods."""
+    """Monitors the external servers (LDAP, CAS, OpenID Connect) of the enabled login methods."""
 
     def __init__(self, logins: Sequence[Login]) -> None:
         self._logins = tuple(logins)
         self._lock = threading.Lock()
-        self._asked = float("-inf")
-        self._asking: threading.Thread | None = None
-        self._known: tuple[Server, ...] = ()
+        self._checked_at = float("-inf")
+        self._thread: threading.Thread | None = None
+        self._servers: tuple[Server, ...] = ()
 
     def known(self) -> tuple[Server, ...]:
-        """Return what they said last."""
+        """Return the latest status of each login server, and start a new check if it has expired."""
         with self._lock:
-            is_asking = self._asking is not None and self._asking.is_alive()
-            if not is_asking and time.monotonic() - self._asked > KEPT:
-                self._asked = time.monotonic()
-                self._asking = threading.Thread(target=self._ask, daemon=True)
-                self._asking.start()
-            asking = self._asking
-        if asking is not None:
-            asking.join(PATIENCE)
-        return self._known
+            is_running = self._thread is not None and self._thread.is_alive()
+            if not is_running and time.monotonic() - self._checked_at > KEPT:
+                self._checked_at = time.monotonic()
+                self._thread = threading.Thread(target=self._check, daemon=True)
+                self._thread.start()
+            thread = self._thread
+        if thread is not None:
+            thread.join(PATIENCE)
+        return self._servers
 
-    def _ask(self) -> None:
-        self._known = tuple(server for login in self._logins if (server := login.server()) is not None)
+    def _check(self) -> None:
+        self._servers = tuple(server for login in self._logins if (server := login.server()) is not None)

@@ -19,14 +19,14 @@ from canopsis.store.mongo.operations import Document
 COOKIE = "canopsis_session"
 
 MOST_BROWSER = 300
-"""Characters that are kept of what a browser says of itself."""
+"""Maximum number of characters of the User-Agent header that are stored with a session."""
 
 
 class Sessions:
-    """The provider of those who logged in. ``lifetime`` is how long a session lasts, in seconds."""
+    """Creates sessions, and authenticates requests by their session cookie. ``lifetime`` is in seconds."""
 
     challenge: ClassVar[str] = ""
-    says: ClassVar[str] = "log in with POST /api/v1/login"
+    login_hint: ClassVar[str] = "log in with POST /api/v1/login"
     schemes: ClassVar[Schemes] = {"session": {"type": "apiKey", "in": "cookie", "name": COOKIE}}
 
     def __init__(self, database: Database, secret: str, lifetime: float) -> None:
@@ -36,7 +36,7 @@ class Sessions:
         self._lifetime = lifetime
 
     def identify(self, request: Request) -> Identity | None:
-        """Return whose session the cookie names; None without a cookie, or with one that is over."""
+        """Return the user of the session cookie, or None if there is no cookie or the session has ended."""
         token = self._token(request)
         if token is None:
             return None
@@ -44,28 +44,28 @@ class Sessions:
         return self._owner(session, digest(token)) if session else None
 
     def begin(self, user: User, request: Request, address: str, login: str = "") -> tuple[Identity, str]:
-        """Begin a session for who just proved to be ``user``, coming from ``address``; end the one of the request.
+        """Start a session for an authenticated user, and end the session in the request's cookie, if any.
 
-        ``login`` is what a login server calls it, which may end it later; empty for none. Return who it is of, and its
-        cookie. Raises RequestError (401) when the user was changed meanwhile.
+        ``login`` is the identity provider's id for single logout, if any. Returns the identity and the cookie value.
+        Raises RequestError (401) if the account was changed in the meantime.
         """
         token = secrets.token_urlsafe(32)
-        facts = {"binding": user.binding, "address": address, "browser": request.user_agent.string[:MOST_BROWSER]}
-        facts |= {"login": digest(login)} if login else {}
-        self._ask(sessions.create, digest(token), user.name, self._lifetime, **facts)
+        fields = {"binding": user.binding, "address": address, "browser": request.user_agent.string[:MOST_BROWSER]}
+        fields |= {"login": digest(login)} if login else {}
+        self._ask(sessions.create, digest(token), user.name, self._lifetime, **fields)
         if self._ask(users.get, user.name) != user:
-            # Whoever changed the user a moment ago ended the sessions that they saw, and not this one.
+            # A concurrent change to the account ended its existing sessions, but may have missed this new one.
             self._ask(sessions.delete, digest(token))
             raise unauthorized("the user was changed just now: log in again")
         self.end(request)
         return Identity(user.name, tuple(user.roles), "session"), self._signer.sign(token).decode()
 
     def end_login(self, login: str) -> str | None:
-        """End the session that a login server calls ``login``; return whose it was, None when there is none."""
+        """End the session with this single-logout id. Return its user name, or None if there is no such session."""
         return self._ask(sessions.end_login, digest(login))
 
     def end(self, request: Request, *, everywhere: bool = False) -> None:
-        """End the session that the cookie names, if it names one; ``everywhere``: all of its user."""
+        """End the request's session, if any. With ``everywhere``, end all sessions of the same user."""
         token = self._token(request)
         if token is None:
             return
@@ -75,7 +75,7 @@ class Sessions:
             self._ask(sessions.end, owner.name)
 
     def _owner(self, session: Document, token_sha256: str) -> Identity | None:
-        """Return whose ``session`` is; a session that outlived its password or its user ends here."""
+        """Return a session's identity. Delete the session if its user was removed, disabled or given a new password."""
         for fresh in (FRESH, 0.0):
             user = self._users.get(str(session["user"]), fresh)
             if user is not None and user.enabled and user.binding == session.get("binding"):
@@ -84,7 +84,7 @@ class Sessions:
         return None
 
     def _token(self, request: Request) -> str | None:
-        # Programs send none: to look among them costs as much as to look up a key.
+        # Parsing cookies costs as much as a key lookup, so skip it for API clients, which send none.
         signed = request.cookies.get(COOKIE) if "HTTP_COOKIE" in request.environ else None
         if not signed:
             return None
@@ -95,7 +95,7 @@ class Sessions:
 
 
 def set_cookie(response: Response, value: str, *, secure: bool) -> None:
-    """Give the browser the cookie of a session; an empty ``value`` takes it away."""
+    """Set the session cookie on a response, or delete it if ``value`` is empty."""
     if value:
         response.set_cookie(COOKIE, value, httponly=True, samesite="Lax", secure=secure)
     else:
@@ -103,5 +103,5 @@ def set_cookie(response: Response, value: str, *, secure: bool) -> None:
 
 
 def digest(token: str) -> str:
-    """Return what is stored of a token."""
+    """Return the SHA-256 hash under which a session token is stored."""
     return hashlib.sha256(token.encode()).hexdigest()

@@ -11,23 +11,23 @@ from canopsis.store.access import login_attempts
 from canopsis.store.access.login_attempts import Found, Rule
 
 PAIR = Rule(free=5, longest=300.0)
-"""An account from one address."""
+"""The limit on failed logins for one account from one IP address."""
 
 ACCOUNT = Rule(free=10, longest=30.0)
-"""An account from anywhere. It slows guesses from many addresses; an address that is known does not wait for them."""
+"""The limit on failed logins for one account from all addresses. Addresses it has logged in from are exempt."""
 
 ADDRESS = Rule(free=20, longest=30.0)
-"""An address, whatever the account: many people may share one, so the waits are short."""
+"""The limit on failed logins from one IP address. Many users may share an address, so the delays are short."""
 
 
 class Throttle:
-    """Counts wrong passwords by account and address together, and by each alone."""
+    """Counts failed logins per account, per IP address, and per pair of the two."""
 
     def __init__(self, database: Database) -> None:
         self._ask = database.ask
 
     def check(self, name: str, address: str) -> None:
-        """Raise RequestError (429) while the next attempt has to wait. Raises StoreError."""
+        """Raise RequestError (429) if this account or address must wait before the next login. Raises StoreError."""
         keys = [_key("pair", name, address), _key("account", name), _key("address", address)]
         known = _key("known", name, address)
         found = self._ask(login_attempts.find, [*keys, known])
@@ -35,27 +35,27 @@ class Throttle:
             del keys[1:]
         longest = max((found.get(key, Found()) for key in keys), key=lambda each: each.wait)
         if longest.wait > 0:
-            raise _wait(longest)
+            raise _too_many_attempts(longest)
 
     def failed(self, name: str, address: str) -> None:
-        """Count a wrong password. Raises RequestError (429) when it had to wait: then it says nothing."""
+        """Count a failed login. Raises RequestError (429) if the attempt was too early, which hides its result."""
         if not self._ask(login_attempts.failed, _key("pair", name, address), PAIR):
-            raise _wait(Found(PAIR.free, 1.0))
+            raise _too_many_attempts(Found(PAIR.free, 1.0))
         self._ask(login_attempts.failed, _key("account", name), ACCOUNT)
         self._ask(login_attempts.failed, _key("address", address), ADDRESS)
 
     def succeeded(self, name: str, address: str) -> None:
-        """Forget the wrong passwords of an account from an address, and know that address."""
+        """Clear the failed logins of an account from an IP address, and mark the address as known for that account."""
         self._ask(login_attempts.forget, _key("pair", name, address))
         self._ask(login_attempts.remember, _key("known", name, address))
 
 
-def _wait(found: Found) -> RequestError:
+def _too_many_attempts(found: Found) -> RequestError:
     seconds = math.ceil(found.wait)
     detail = f"{found.count} wrong passwords: try again in {seconds} s"
     return RequestError(429, detail, headers={"Retry-After": str(seconds)})
 
 
 def _key(*parts: str) -> str:
-    """Return a key of bounded length that tells nothing: a password is typed as a name now and then."""
+    """Return a hash to use as the counter key, because users sometimes type their password in the name field."""
     return hashlib.sha256("\0".join(parts).encode("utf-8", "surrogatepass")).hexdigest()

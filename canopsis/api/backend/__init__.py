@@ -1,1 +1,1 @@
-"""The broker and the database, as the web server uses them."""
+"""The web server's clients for RabbitMQ and MongoDB."""

@@ -1,6 +1,6 @@
 """Delay large posts while the engines are behind, so that a bulk load does not hold up other senders.
 
-Nothing may overtake in the broker's queues, for the events of an entity keep their order. So the queues stay short.
+The events of an entity must stay in order, so the broker's queues cannot prioritise and are kept short instead.
 """
 
 from __future__ import annotations
@@ -15,42 +15,42 @@ from canopsis.errors import StoreError
 from canopsis.store.coordination import leases
 
 BYTES_A_SECOND = 64 << 10
-"""What a connection may send while the engines are behind."""
+"""The rate to which a connection is limited while the engines have a backlog."""
 
 LONGEST = 6.0
-"""Seconds that a post waits at most: with its work it stays within the usual time-out of a client."""
+"""Maximum delay of a POST, in seconds. With processing time, it stays within a typical client timeout."""
 
-_MOST_WAITING = 16
-_LOOK_SECONDS = 0.2
-_SPARED_SECONDS = 60.0
-"""A database that did not answer is not asked again for so long: each question would cost a post its time-out."""
+_MAX_WAITING = 16
+_POLL_INTERVAL = 0.2
+_ERROR_BACKOFF = 60.0
+"""Seconds to skip the backlog check after a database error, because each failed query would delay a request."""
 
 
 class Backpressure:
-    """Slows large posts down, and refuses none. Engines or a database that are away slow nobody."""
+    """Delays large POSTs of events but never rejects them. There is no delay if the engines or database are down."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self._behind = Lookups(lambda _key: self._ask())
-        self._spared_until = 0.0
-        self._places = threading.BoundedSemaphore(_MOST_WAITING)
+        self._behind = Lookups(lambda _key: self._has_backlog())
+        self._skip_until = 0.0
+        self._slots = threading.BoundedSemaphore(_MAX_WAITING)
 
     def wait(self, size: int) -> None:
-        """Return when a body of ``size`` bytes may be read."""
-        if size <= SMALL_POST or not self._places.acquire(blocking=False):
+        """Block in proportion to the body's ``size`` in bytes while the engines have a backlog."""
+        if size <= SMALL_POST or not self._slots.acquire(blocking=False):
             return
         try:
             until = time.monotonic() + min(LONGEST, size / BYTES_A_SECOND)
-            while time.monotonic() < until and self._behind.get("", _LOOK_SECONDS):
-                threading.Event().wait(_LOOK_SECONDS)
+            while time.monotonic() < until and self._behind.get("", _POLL_INTERVAL):
+                threading.Event().wait(_POLL_INTERVAL)
         finally:
-            self._places.release()
+            self._slots.release()
 
-    def _ask(self) -> bool:
-        if time.monotonic() < self._spared_until:
+    def _has_backlog(self) -> bool:
+        if time.monotonic() < self._skip_until:
             return False
         try:
             return self._database.ask(leases.is_behind)
         except StoreError:
-            self._spared_until = time.monotonic() + _SPARED_SECONDS
+            self._skip_until = time.monotonic() + _ERROR_BACKOFF
             return False

@@ -1,7 +1,7 @@
 """Batch concurrent calls: one thread does the work for all waiting threads.
 
-Nobody waits who comes alone. Who comes while the others are being served waits for the next turn, with all who come
-meanwhile: that a turn takes its time makes it larger, not the waiting longer.
+A single caller is served at once. Callers that arrive while a batch is running form the next batch, so higher load
+makes the batches larger instead of the wait longer.
 """
 
 from __future__ import annotations
@@ -19,79 +19,80 @@ T = TypeVar("T")
 
 @dataclass(slots=True, eq=False)
 class Task(Generic[T]):
-    """What one thread wants done; ``error`` is why it was not."""
+    """One item that a thread submitted to the batcher, and its outcome."""
 
     wanted: T
     error: Exception | None = None
     is_done: bool = False
-    turn: threading.Lock = field(default_factory=threading.Lock)
+    wakeup: threading.Lock = field(default_factory=threading.Lock)
 
 
 class Turns(Generic[T]):
-    """Does what threads want, one turn after the other.
+    """Processes the items submitted by concurrent threads in batches, one batch at a time.
 
-    ``serve`` is called by one thread at a time; it sets the ``error`` of the tasks that it could not do. A turn takes
-    tasks until ``weigh`` of them comes to ``most``.
+    ``process`` handles a batch and sets ``error`` on each task that failed. A batch is full when the sizes of its
+    items, as measured by ``size_of``, add up to ``max_size``.
     """
 
-    def __init__(self, serve: Callable[[Sequence[Task[T]]], None], weigh: Callable[[T], int], most: int) -> None:
-        self._serve = serve
-        self._weigh = weigh
-        self._most = most
+    def __init__(
+        self, process: Callable[[Sequence[Task[T]]], None], size_of: Callable[[T], int], max_size: int
+    ) -> None:
+        self._process = process
+        self._size_of = size_of
+        self._max_size = max_size
         self._lock = threading.Lock()
         self._waiting: deque[Task[T]] = deque()
-        self._served = False
-        """Whether a thread serves now."""
+        self._is_processing = False
+        """Whether a thread is currently processing batches."""
 
     @property
     def waiting(self) -> int:
-        """How many wait for the next turn."""
         return len(self._waiting)
 
     def do(self, wanted: T) -> None:
-        """Return when ``wanted`` is done. Raises its error."""
+        """Submit an item and block until it has been processed. Raises the item's error if it failed."""
         task = Task(wanted)
         with self._lock:
             self._waiting.append(task)
-            is_first, self._served = not self._served, True
+            is_first, self._is_processing = not self._is_processing, True
             if not is_first:
-                task.turn.acquire()
+                task.wakeup.acquire()
         if not is_first:
-            task.turn.acquire()
+            task.wakeup.acquire()
         if not task.is_done:
-            self._take_turns(task)
+            self._process_until_done(task)
         if task.error is not None:
             raise task.error
 
-    def _take_turns(self, own: Task[T]) -> None:
-        """Serve until ``own`` is done; then another one of those who wait does."""
+    def _process_until_done(self, own: Task[T]) -> None:
+        """Process batches until this thread's own task is done, then hand over to the next waiting thread."""
         try:
             while not own.is_done:
-                self._take_turn()
+                self._process_batch()
         finally:
             with self._lock:
-                self._served = bool(self._waiting)
+                self._is_processing = bool(self._waiting)
                 if self._waiting:
-                    self._waiting[0].turn.release()
+                    self._waiting[0].wakeup.release()
 
-    def _take_turn(self) -> None:
-        tasks = self._next()
-        lost: Exception | None = TransportError("the thread that handled this batch failed")
+    def _process_batch(self) -> None:
+        tasks = self._next_batch()
+        batch_error: Exception | None = TransportError("the thread that handled this batch failed")
         try:
-            self._serve(tasks)
-            lost = None
+            self._process(tasks)
+            batch_error = None
         finally:
             for task in tasks:
-                task.error = task.error or lost
+                task.error = task.error or batch_error
                 task.is_done = True
-                if task.turn.locked():
-                    task.turn.release()
+                if task.wakeup.locked():
+                    task.wakeup.release()
 
-    def _next(self) -> list[Task[T]]:
+    def _next_batch(self) -> list[Task[T]]:
         with self._lock:
             tasks = [self._waiting.popleft()]
-            size = self._weigh(tasks[0].wanted)
-            while self._waiting and size < self._most:
+            size = self._size_of(tasks[0].wanted)
+            while self._waiting and size < self._max_size:
                 tasks.append(self._waiting.popleft())
-                size += self._weigh(tasks[-1].wanted)
+                size += self._size_of(tasks[-1].wanted)
         return tasks

@@ -23,10 +23,10 @@ from canopsis.transport.topology import ALERTS, COLLECTD, DEAD, EVENTS, has_exch
 T = TypeVar("T")
 
 CONFIRM_TIMEOUT = 4.0
-"""Seconds for the broker to confirm; then the answer is 503."""
+"""Seconds to wait for a publisher confirm before the request fails with 503."""
 
-_AT_ONCE = 1 << 20
-"""Bytes that are published, and waited for, together: a request with more of them has its own turn."""
+_BATCH_BYTES = 1 << 20
+"""A batch takes no further requests once its messages add up to this many bytes."""
 
 _CONNECT_TIMEOUT = 2.0
 _SECOND_TRY_WITHIN = 1.0
@@ -34,8 +34,6 @@ _PROBE = "canopsis.probe"
 
 
 class _Link:
-    """A connection and its publisher."""
-
     def __init__(self, settings: AmqpSettings) -> None:
         self.connection: Connection = connect(settings, "canopsis webserver")
         try:
@@ -49,11 +47,11 @@ class _Link:
         return self.connection.is_open and self.publisher.is_open
 
     def publish(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
-        """Send what the tasks want sent; return when the broker has it. Raises TransportError.
+        """Publish the messages of all tasks and wait for the broker's confirms. Raises TransportError.
 
-        A message that cannot be one is the error of its task.
+        An invalid message fails only its own task.
         """
-        # Reads what came since: that the broker went, or that it takes nothing now.
+        # Process pending frames first, to notice a closed or blocked connection.
         self.connection.serve(0.0)
         if self.connection.blocked:
             raise TransportError(f"the broker blocks publishers: {self.connection.blocked}")
@@ -81,15 +79,15 @@ class _Link:
 
 
 def silent_hosts(hosts: Sequence[tuple[str, int]]) -> dict[str, str]:
-    """Return which of several hosts take no connection, and why; all are asked at once. One alone is not asked."""
+    """Probe the brokers in parallel, and return the error of each unreachable one. A single broker is not probed."""
     if len(hosts) < 2:
         return {}
     with ThreadPoolExecutor(len(hosts)) as pool:
-        answers = dict(zip(hosts, pool.map(_refusal, hosts), strict=True))
-    return {f"{host}:{port}": why for (host, port), why in answers.items() if why}
+        errors = dict(zip(hosts, pool.map(_connect_error, hosts), strict=True))
+    return {f"{host}:{port}": why for (host, port), why in errors.items() if why}
 
 
-def _refusal(address: tuple[str, int]) -> str:
+def _connect_error(address: tuple[str, int]) -> str:
     try:
         socket.create_connection(address, timeout=_CONNECT_TIMEOUT).close()
     except OSError as error:
@@ -107,9 +105,9 @@ def _depth(connection: Connection, queue: str) -> Depth | None:
 
 
 def _blocked(connection: Connection) -> str:
-    """Return why the broker takes no messages, an empty text when it does. Raises TransportError."""
+    """Publish a probe, and return the broker's reason for blocking publishers, or "". Raises TransportError."""
     publisher = ConfirmingPublisher(connection)
-    # Every user may write there, and collectd's binding is the only one of ours.
+    # Every broker user may write to this exchange, and our only binding on it (collectd) does not match the probe.
     publisher.send(COLLECTD, _PROBE, b"", mandatory=False)
     publisher.push()
     deadline = time.monotonic() + _CONNECT_TIMEOUT
@@ -121,9 +119,9 @@ def _blocked(connection: Connection) -> str:
 
 
 class AmqpBroker:
-    """``interfaces.Broker`` over RabbitMQ. Shared by all threads of a process, made after its fork.
+    """The RabbitMQ implementation of ``interfaces.Broker``. Created after the fork, and shared by a worker's threads.
 
-    One connection for what is published, one for questions.
+    It has one connection for publishing and one for inspecting queues.
     """
 
     def __init__(self, settings: AmqpSettings) -> None:
@@ -134,37 +132,39 @@ class AmqpBroker:
         )
         self._hosts = tuple(f"{host}:{port}" for host, port in settings.hosts)
         self._breaker = Breaker(TransportError)
-        self._publishing = Turns(self._serve, _bytes_of, _AT_ONCE)
+        self._publishing = Turns(self._publish_batch, _bytes_of, _BATCH_BYTES)
         self._link: _Link | None = None
-        """What is published goes this way: used by whoever has the turn."""
-        self._asking = threading.Lock()
-        self._questions: _Link | None = None
+        """The publishing connection. Only the thread that processes the current batch uses it."""
+        self._inspection_lock = threading.Lock()
+        self._inspection_link: _Link | None = None
 
     def publish(self, messages: Sequence[Publication]) -> None:
-        """Send the messages; return when the broker has them all. Raises TransportError, InputError.
+        """Publish messages and wait until the broker has confirmed them all. Raises TransportError, InputError.
 
-        What threads send at once is confirmed at once. A message may be sent twice when it, or another one of its turn,
-        fails at first (a connection broke while nobody used it); its event id makes that harmless.
+        Concurrent calls are batched. A failed batch is retried, for example after an idle connection broke, so a
+        message may be sent twice. Engines ignore the duplicate by its event id.
         """
         self._publishing.do(messages)
 
-    def _serve(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
-        begin, is_kept = time.monotonic(), self._link is not None and self._link.is_open
-        failure = self._try(tasks)
+    def _publish_batch(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
+        begin, was_connected = time.monotonic(), self._link is not None and self._link.is_open
+        failure = self._try_publish(tasks)
         if failure is None:
             return
-        if time.monotonic() - begin > _SECOND_TRY_WITHIN or not (is_kept or len(tasks) > 1):
+        failed_slowly = time.monotonic() - begin > _SECOND_TRY_WITHIN
+        retry_may_help = was_connected or len(tasks) > 1
+        if failed_slowly or not retry_may_help:
             for task in tasks:
                 task.error = task.error or failure
             return
-        # One by one: what is wrong with one of them is not the error of the others.
+        # Retry each task separately, so that one bad task does not fail the others.
         for task in tasks:
             if task.error is None:
-                failure = self._try([task])
+                failure = self._try_publish([task])
                 task.error = task.error or failure
 
-    def _try(self, tasks: Sequence[Task[Sequence[Publication]]]) -> TransportError | None:
-        """Publish; return what went wrong."""
+    def _try_publish(self, tasks: Sequence[Task[Sequence[Publication]]]) -> TransportError | None:
+        """Publish the tasks once. Return the error, or None on success."""
         try:
             self._link = self._open(self._link)
             self._link.publish(tasks)
@@ -175,31 +175,32 @@ class AmqpBroker:
         return None
 
     def look(self, queues: Sequence[str]) -> Look:
-        """Return what is in ``queues``, which exchanges are missing, which brokers are away. Raises TransportError."""
+        """Return the queue depths, the missing exchanges and the unreachable brokers. Raises TransportError."""
 
         def ask(connection: Connection) -> Look:
             missing = _missing(connection, EVENTS, ALERTS, DEAD)
             return Look({queue: _depth(connection, queue) for queue in queues}, missing)
 
-        return replace(self._ask(ask), away=silent_hosts(self._settings.hosts))
+        return replace(self._inspect(ask), away=silent_hosts(self._settings.hosts))
 
     def depth(self, queue: str) -> Depth | None:
-        """Return what is in one queue, None when it is not there. Raises TransportError."""
-        return self._ask(lambda connection: _depth(connection, queue))
+        """Return a queue's message and consumer counts, or None if it does not exist. Raises TransportError."""
+        return self._inspect(lambda connection: _depth(connection, queue))
 
-    def _ask(self, question: Callable[[Connection], T]) -> T:
-        with self._asking:
+    def _inspect(self, operation: Callable[[Connection], T]) -> T:
+        with self._inspection_lock:
             try:
-                self._questions = self._open(self._questions)
-                return question(self._questions.connection)
+                self._inspection_link = self._open(self._inspection_link)
+                return operation(self._inspection_link.connection)
             except TransportError:
-                _close(self._questions)
-                self._questions = None
+                _close(self._inspection_link)
+                self._inspection_link = None
                 raise
 
     def server(self) -> Server:
-        """Return what the broker says of itself: connects anew, looks for the exchange of events, and publishes what
-        no queue gets, for only who publishes is told that the broker takes nothing.
+        """Check RabbitMQ on a new connection: its version, the events exchange, and whether it blocks publishers.
+
+        The check publishes an unroutable message, because RabbitMQ reports a blocked connection only to publishers.
         """
         version = blocked = ""
         missing: tuple[str, ...] = ()
@@ -216,15 +217,15 @@ class AmqpBroker:
         return Server("rabbitmq-server", self._hosts, version, blocked=blocked, missing=missing)
 
     def close(self) -> None:
-        """Close the connections, which nobody may use at the moment."""
+        """Close both connections. No other thread may be using them."""
         _close(self._link)
-        _close(self._questions)
-        self._link = self._questions = None
+        _close(self._inspection_link)
+        self._link = self._inspection_link = None
 
-    def _open(self, kept: _Link | None) -> _Link:
-        if kept is not None and kept.is_open:
-            return kept
-        _close(kept)
+    def _open(self, existing: _Link | None) -> _Link:
+        if existing is not None and existing.is_open:
+            return existing
+        _close(existing)
         self._breaker.check()
         try:
             link = _Link(self._settings)

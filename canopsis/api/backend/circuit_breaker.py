@@ -7,14 +7,14 @@ import time
 from collections.abc import Callable
 
 PAUSE = 1.0
-"""Seconds for which nobody asks a server again after it did not answer; then one does."""
+"""Seconds for which calls fail at once after a server error. One call is then let through as a probe."""
 
 OLD = 5.0
-"""Seconds after which nothing is known any more: everybody asks."""
+"""Seconds after which the last failure is forgotten and all calls go through again."""
 
 
 class Breaker:
-    """Remembers that a server is away. ``check`` raises the error of then until ``PAUSE`` is over."""
+    """Remembers that a server is unavailable, so that callers fail at once instead of waiting for a timeout."""
 
     def __init__(self, error: Callable[[str], Exception], clock: Callable[[], float] = time.monotonic) -> None:
         self._error = error
@@ -22,27 +22,27 @@ class Breaker:
         self._lock = threading.Lock()
         self._until = 0.0
         self._tripped = 0.0
-        self._why = ""
+        self._reason = ""
 
     def check(self) -> None:
-        """Raise when the server was found away a moment ago. One caller a pause goes through and asks."""
+        """Raise the last error if the server failed recently. One caller per retry interval is let through."""
         with self._lock:
             now = self._clock()
-            if not self._why or now > self._tripped + OLD:
+            if not self._reason or now > self._tripped + OLD:
                 return
             if now < self._until:
-                raise self._error(self._why)
+                raise self._error(self._reason)
             self._until = now + PAUSE
 
-    def trip(self, why: str) -> None:
-        """Say that the server is away."""
+    def trip(self, reason: str) -> None:
+        """Record that the server is unavailable."""
         with self._lock:
-            self._why = why
+            self._reason = reason
             self._tripped = self._clock()
             self._until = self._tripped + PAUSE
 
     def reset(self) -> None:
-        """Say that the server answers."""
-        if self._why:
+        """Record that the server is available again."""
+        if self._reason:
             with self._lock:
-                self._why = ""
+                self._reason = ""

@@ -23,7 +23,7 @@ _TIMEOUT, _SELECTION_TIMEOUT, _CONNECT_TIMEOUT = 5.0, 2.0, 2.0
 
 
 class MongoDatabase:
-    """``interfaces.Database`` over MongoDB. Shared by all threads, connects when first used."""
+    """The MongoDB implementation of ``interfaces.Database``. It is thread-safe and connects on first use."""
 
     def __init__(self, settings: StoreSettings) -> None:
         self._settings = replace(
@@ -37,23 +37,23 @@ class MongoDatabase:
         self._breaker = Breaker(StoreError)
 
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Return what ``function`` of ``store`` answers to these arguments. Raises what it raises, StoreError.
+        """Call ``function`` with the database handle as its first argument, and return its result.
 
-        While the database is known to be away it raises at once.
+        Raises StoreError at once while the database is known to be unavailable.
         """
         self._breaker.check()
         try:
-            answer = function(self._opened(), *args, **kwargs)
+            result = function(self._opened(), *args, **kwargs)
         except StoreError as error:
-            # A slow query is not a server that is away: only the search for a primary says so.
+            # A slow query is not an outage. Only a failure to find a primary trips the breaker.
             if isinstance(error.__cause__, ServerSelectionTimeoutError):
                 self._breaker.trip(str(error))
             raise
         self._breaker.reset()
-        return answer
+        return result
 
     def server(self) -> Server:
-        """Return what the database says of itself, asking it now."""
+        """Check MongoDB now, and return its version and the status of its hosts."""
         hosts = tuple(f"{host}:{port}" for host, port in self._settings.hosts)
         try:
             version, members, away = self.ask(_hello)
@@ -62,7 +62,6 @@ class MongoDatabase:
         return Server("mongodb", members or hosts, version, away=away)
 
     def close(self) -> None:
-        """Close the client."""
         with self._lock:
             db, self._db = self._db, None
         if db is not None:
@@ -79,11 +78,11 @@ def _hello(db: Store) -> tuple[str, tuple[str, ...], dict[str, str]]:
     with store_errors("checking the database"):
         hello = db.client.admin.command("hello")
         version = db.client.admin.command("buildInfo")["version"]
-    return str(version), tuple(hello.get("hosts", ())), _away(db)
+    return str(version), tuple(hello.get("hosts", ())), _unusable_members(db)
 
 
-def _away(db: Store) -> dict[str, str]:
-    """Return which members of the replica set are of no use now, and why, as the client found them by itself."""
+def _unusable_members(db: Store) -> dict[str, str]:
+    """Return the reason why each unusable replica set member is unusable, from the driver's own monitoring."""
     found = {}
     for (host, port), member in db.client.topology_description.server_descriptions().items():
         if member.error is not None:

@@ -1,4 +1,4 @@
-"""Work for the database that a request can do without, so that an election of a primary holds up no post."""
+"""Runs optional database calls in the background, so that a MongoDB election does not block requests."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Generic, TypeVar
 
 PATIENCE = 1.0
-"""Seconds from its beginning for which requests wait for an errand."""
+"""Seconds that requests wait for a background call, counted from its start."""
 
 T = TypeVar("T")
 
 
 class Errand(Generic[T]):
-    """Does ``work`` in a thread of its own, to its end, whether or not somebody still waits."""
+    """Runs a function in its own thread. It runs to completion even if the callers stop waiting."""
 
     def __init__(self, work: Callable[[], T]) -> None:
         self._until = time.monotonic() + PATIENCE
-        # In a shared pool, errands that hang would keep others from beginning.
-        alone = ThreadPoolExecutor(1, "errand")
-        self._outcome = alone.submit(work)
-        alone.shutdown(wait=False)
+        # In a shared pool, calls that hang would prevent others from starting.
+        executor = ThreadPoolExecutor(1, "errand")
+        self._future = executor.submit(work)
+        executor.shutdown(wait=False)
 
     def result(self) -> T:
-        """Return what the work returned. Raises what it raised, TimeoutError when PATIENCE is over before."""
-        return self._outcome.result(max(0.0, self._until - time.monotonic()))
+        """Return the function's result or raise its error. Raises TimeoutError ``MAX_WAIT`` seconds after the start."""
+        return self._future.result(max(0.0, self._until - time.monotonic()))

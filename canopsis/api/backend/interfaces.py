@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Publication:
-    """A message for an exchange."""
+    """A message to publish to a RabbitMQ exchange."""
 
     exchange: str
     routing_key: str
@@ -27,7 +27,7 @@ class Publication:
 
 @dataclass(frozen=True, slots=True)
 class Depth:
-    """How many messages are ready in a queue, and how many read it."""
+    """The number of ready messages and of consumers of a queue."""
 
     messages: int
     consumers: int
@@ -35,8 +35,12 @@ class Depth:
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """What the broker holds: queues (None for one that is not there), the exchanges that are missing, and which of
-    its hosts are away, with the reason.
+    """A snapshot of RabbitMQ's state.
+
+    Attributes:
+        queues: The depth of each queue; None if the queue does not exist.
+        missing: The exchanges that do not exist.
+        away: The error of each unreachable host.
     """
 
     queues: Mapping[str, Depth | None]
@@ -45,40 +49,36 @@ class Look:
 
 
 class Broker(Protocol):
-    """The broker."""
-
     def publish(self, messages: Sequence[Publication]) -> None:
-        """Send the messages; return when the broker has them all. Raises TransportError."""
+        """Publish messages and wait until the broker has confirmed them all. Raises TransportError."""
         ...
 
     def look(self, queues: Sequence[str]) -> Look:
-        """Return what is in ``queues``, which exchanges are missing, which brokers are away. Raises TransportError."""
+        """Return the queue depths, the missing exchanges and the unreachable brokers. Raises TransportError."""
         ...
 
     def depth(self, queue: str) -> Depth | None:
-        """Return what is in one queue, None when it is not there. Raises TransportError."""
+        """Return a queue's message and consumer counts, or None if it does not exist. Raises TransportError."""
         ...
 
     def server(self) -> Server:
-        """Return what the broker says of itself, asking it now; never raises."""
+        """Check the broker now and return its status. Never raises."""
         ...
 
 
 class Database(Protocol):
-    """The database."""
-
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Return what ``function`` of ``store`` answers to these arguments. Raises what it raises."""
+        """Call ``function`` with the database handle as its first argument, and return its result."""
         ...
 
     def server(self) -> Server:
-        """Return what the database says of itself, asking it now; never raises."""
+        """Check the database now and return its status. Never raises."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Backend:
-    """All that a handler works with. ``now`` is in seconds since the epoch."""
+    """The external dependencies of request handlers. ``now`` returns seconds since the epoch."""
 
     database: Database
     broker: Broker

@@ -1,4 +1,4 @@
-"""The heartbeats that a web process remembers, so that it takes their calls while the database is away."""
+"""Caches heartbeat definitions, so that the web server accepts check-ins while the database is unavailable."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from canopsis.store import rules
 
 
 class KnownHeartbeats:
-    """Remembers all of them: a job that calls once a day would never find its own in a cache by name."""
+    """Caches all heartbeats at once, because a cache filled per name would always miss for a job that runs daily."""
 
     def __init__(self) -> None:
         self._known: tuple[Mapping[str, int], Mapping[str, Heartbeat]] = {}, {}
 
     def get(self, name: str, database: Database) -> Heartbeat | None:
-        """Return a heartbeat. Raises StoreError when the database is away and none of this name is remembered."""
+        """Return a heartbeat by name, or None. Raises StoreError if the database is down and it is not cached."""
         versions, known = self._known
         try:
             found = database.ask(rules.changed, (KIND.name,), versions)

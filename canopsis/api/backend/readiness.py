@@ -1,4 +1,4 @@
-"""The health of the site, read from its servers at most once per second."""
+"""Collects health and readiness information from MongoDB and RabbitMQ, with short-lived caches."""
 
 from __future__ import annotations
 
@@ -19,27 +19,27 @@ from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
 
 KEPT = 1.0
-"""Seconds for which an answer is kept: nobody makes the servers busy by asking."""
+"""Seconds to cache a health check, so that frequent probes cannot overload the servers."""
 
 COUNTED = 10.0
-"""Seconds for which counts are kept: each looks at everything that it counts."""
+"""Seconds to cache the alarm and notification counts, because counting scans every matching document."""
 
 GRACE = 30.0
-"""Seconds that nobody may read new events until this web server is taken out: engines restart in less."""
+"""Seconds that the event queue may lack a consumer before the web server is not ready. Engines restart faster."""
 
 ENTRY = "Engine_cleaner_events"
-"""The queue that new events come to."""
+"""The queue that receives new events."""
 
 
 @dataclass(slots=True)
 class Watch:
-    """What only time shows of queues, from one look to the next. Times are in seconds, monotonic."""
+    """Tracks the queues across successive checks, to detect stalled ones. Times are monotonic seconds."""
 
     _unread: dict[str, float] = field(default_factory=dict)
     _lowest: dict[str, tuple[int, float]] = field(default_factory=dict)
 
     def see(self, name: str, depth: Depth | None, now: float) -> Queue:
-        """Return a queue with how long it has been unread, and not becoming shorter."""
+        """Record a queue's depth. Return its status, with how long it has had no consumer and has not shrunk."""
         if depth is None or depth.consumers:
             self._unread.pop(name, None)
         messages = depth.messages if depth is not None else 0
@@ -55,16 +55,17 @@ class Watch:
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """Open alarms by kind, and how many notifications wait."""
+    """The counts of open alarms by state, and the number of pending notifications."""
 
     alarms: Sequence[Standing]
     notifications: int
 
 
 class Readiness:
-    """What was last found of the site. ``chain`` are the processes it shall have, as far as this host knows.
+    """Collects and caches the health of the installation.
 
-    ``logins`` returns the login servers.
+    ``chain`` lists the expected engine processes; if it is empty, the list in the database is used.
+    ``logins`` returns the status of the login servers.
     """
 
     def __init__(
@@ -79,7 +80,7 @@ class Readiness:
         self._clock = clock
         self._lock = threading.Lock()
         self._logins = logins
-        self._asked = self._looked = self._counted = float("-inf")
+        self._servers_checked_at = self._readiness_checked_at = self._counted_at = float("-inf")
         self._counts = Counts((), 0)
         self._servers: tuple[Server, ...] = ()
         self._refusals: list[str] = []
@@ -87,41 +88,41 @@ class Readiness:
         self._watch = Watch()
 
     def servers(self) -> tuple[Server, ...]:
-        """Return database and broker as they were at most ``KEPT`` seconds ago."""
+        """Return the status of the database and the broker, cached for ``STATUS_TTL`` seconds."""
         with self._lock:
             return self._fresh_servers()
 
     def counts(self) -> Counts:
-        """Return what stood at most ``COUNTED`` seconds ago. Raises StoreError."""
+        """Return the alarm and notification counts, cached for ``COUNTS_TTL`` seconds. Raises StoreError."""
         with self._lock:
-            if self._clock() - self._counted > COUNTED:
+            if self._clock() - self._counted_at > COUNTED:
                 ask = self._backend.database.ask
                 self._counts = Counts(ask(alarms.standing_by_state), ask(notifications.count_waiting))
-                self._counted = self._clock()
+                self._counted_at = self._clock()
             return self._counts
 
     def forecasts(self) -> list[Forecast]:
-        """Return what the hosts foresee; nothing while the database is away."""
+        """Return the forecasts that the hosts have stored, or an empty list if the database is unavailable."""
         try:
             return self._backend.database.ask(forecasts.current)
         except StoreError:
             return []
 
     def refusals(self) -> list[str]:
-        """Return why this web server is not ready, as it was at most ``KEPT`` seconds ago; nothing when it is."""
+        """Return the reasons why this web server is not ready, if any. They are cached for ``STATUS_TTL`` seconds."""
         with self._lock:
-            if self._clock() - self._looked > KEPT:
-                self._refusals = self._look()
-                self._looked = self._clock()
+            if self._clock() - self._readiness_checked_at > KEPT:
+                self._refusals = self._check_readiness()
+                self._readiness_checked_at = self._clock()
             return self._refusals
 
     def gather(self) -> tuple[Facts, list[Document], Look | None]:
-        """Return what is known now, the instances as they are stored, and the broker's answer."""
+        """Return the current health data, the lease documents of the engine instances, and the broker's snapshot."""
         servers, chain = self.servers(), self._known_chain()
         look, broker_error = self._ask_broker([name for process in chain for name in process.queues])
         stored, instances, database_error = self._ask_database()
         errors = {"rabbitmq-server": broker_error, "mongodb": database_error}
-        shown = [_with(each, errors[each.name], look if each.name == "rabbitmq-server" else None) for each in servers]
+        shown = [_merge(each, errors[each.name], look if each.name == "rabbitmq-server" else None) for each in servers]
         facts = replace(stored, servers=shown, chain=chain, queues=self._queues(look), logins=self._logins())
         return facts, instances, look
 
@@ -132,7 +133,7 @@ class Readiness:
             return None, str(error)
 
     def _ask_database(self) -> tuple[Facts, list[Document], str]:
-        """Return the facts that the database holds, the stored instances, and the error if it is unavailable."""
+        """Return the health data in the database, the engine instances' leases, and the error if it is unavailable."""
         ask = self._backend.database.ask
         try:
             instances = ask(leases.all_instances)
@@ -164,23 +165,23 @@ class Readiness:
             return [self._watch.see(name, depth, now) for name, depth in look.queues.items()]
 
     def _fresh_servers(self) -> tuple[Server, ...]:
-        if self._clock() - self._asked > KEPT:
+        if self._clock() - self._servers_checked_at > KEPT:
             self._servers = (self._backend.database.server(), self._backend.broker.server())
-            self._asked = self._clock()
+            self._servers_checked_at = self._clock()
         return self._servers
 
-    def _look(self) -> list[str]:
+    def _check_readiness(self) -> list[str]:
         servers = self._fresh_servers()
         if refusals := health.refusals(servers, None, 0.0, GRACE):
             return refusals
         try:
-            return health.refusals(servers, *self._entry(), GRACE)
+            return health.refusals(servers, *self._input_queue_status(), GRACE)
         except (TransportError, StoreError):
-            # Between two questions a server went away: the next look names it.
+            # A server failed between two queries. The next check will report which one.
             return ["a server is becoming unavailable"]
 
-    def _entry(self) -> tuple[Queue | None, float]:
-        """Return the queue of new events, None when no process is known to read it, and how long nobody has."""
+    def _input_queue_status(self) -> tuple[Queue | None, float]:
+        """Return the status of the queue of new events (None if no engine is assigned to it) and its idle seconds."""
         owner = next((each for each in self._known_chain() if ENTRY in each.queues), None)
         if owner is None:
             return None, 0.0
@@ -188,7 +189,7 @@ class Readiness:
         return entry, self._idle_for(entry, self._backend.database.ask(leases.all_instances), owner.name)
 
     def _idle_for(self, entry: Queue, instances: Sequence[Document], owner: str) -> float:
-        """Return for how many seconds nobody has read the queue of new events."""
+        """Return the number of seconds for which no engine has consumed the queue of new events."""
         readers = [instance_of(each) for each in instances if each.get("process") == owner]
         if any(each.running for each in readers) and not health.is_unread(entry):
             self._idle_since = None
@@ -199,7 +200,7 @@ class Readiness:
 
 
 def instance_of(document: Mapping[str, object]) -> Instance:
-    """Return an instance out of its lease."""
+    """Build the status of an engine instance from its lease document."""
     found: Document = dict(document)
     return Instance(
         str(found["_id"]),
@@ -216,6 +217,6 @@ def instance_of(document: Mapping[str, object]) -> Instance:
     )
 
 
-def _with(server: Server, error: str, look: Look | None) -> Server:
+def _merge(server: Server, error: str, look: Look | None) -> Server:
     server = replace(server, error=server.error or error)
     return replace(server, missing=look.missing, away={**server.away, **look.away}) if look is not None else server

@@ -17,7 +17,7 @@ _LOG = logging.getLogger(__name__)
 
 
 class RuleCounting:
-    """The counts of a process. Any thread may add; what it did in its last seconds is lost with a process that ends."""
+    """Buffers the rule match counts of a process. Thread-safe. Unwritten counts are lost when the process exits."""
 
     def __init__(self, delay: float = WRITE_SECONDS) -> None:
         self._delay = delay
@@ -26,7 +26,7 @@ class RuleCounting:
         self._timer: threading.Timer | None = None
 
     def add(self, counts: Counts, database: Database) -> None:
-        """Count what rules did; ``database`` is told of it ``delay`` seconds later."""
+        """Add rule match counts, and schedule a write to the database unless one is already scheduled."""
         self._counts.add(counts)
         with self._lock:
             if self._timer is None:

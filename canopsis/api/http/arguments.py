@@ -21,14 +21,14 @@ from canopsis.store.alarms import FilterOrTags
 from canopsis.store.mongo.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
 
 EVERYWHERE = ("authkey",)
-"""Parameters that any request may have."""
+"""Query parameters that every endpoint accepts."""
 
-_PLACE = 4096
-"""Characters of the place where a page ends: it has names of entities."""
+_MAX_CURSOR_LENGTH = 4096
+"""Maximum length of a pagination cursor, which can contain entity names."""
 
 _LIMIT = replace(integer("Maximum number of results.", 0, MAX_LIMIT), name="limit", default=50)
 _START = replace(integer("Number of results to skip.", 0, MAX_SKIP), name="start", default=0)
-_AFTER = replace(text("Cursor: the `next` value of the previous page.", _PLACE), name="after")
+_AFTER = replace(text("Cursor: the `next` value of the previous page.", _MAX_CURSOR_LENGTH), name="after")
 _TEXT = replace(words("All filters as one query, such as `state:critical component:web1 disk`."), name="q")
 _PAGING = "paging"
 _LITERAL = "literal"
@@ -36,12 +36,12 @@ _FILTERS_OR_TAGS = "filters_or_tags"
 
 
 class Foreign(msgspec.Struct, frozen=True):
-    """The query of a call that another product makes: it may have more parameters than are known."""
+    """Base class for the query of an endpoint that third-party products call. Unknown parameters are ignored."""
 
 
 @cache
 def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
-    """Return the parameters of a query by the fields of its struct; a list has order and page too."""
+    """Return the parameters of a query struct by field name, including sorting and paging for a list endpoint."""
     if kind is None:
         return {}
     fields = msgspec.structs.fields(kind)
@@ -55,7 +55,7 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
 
 
 def named_in_text(kind: type[msgspec.Struct]) -> Mapping[str, Parameter]:
-    """Return the parameters that the text ``q`` may name, by name: those that filter, as in the console."""
+    """Return the filters that can be written inside the search parameter ``q``, by name."""
     own = parameters_of(kind).items()
     return {each.name: each for field, each in own if field in kind.__struct_fields__ and each.name != search.REST}
 
@@ -67,7 +67,7 @@ def _parameter(field: msgspec.structs.FieldInfo) -> Parameter:
 
 
 def _sorting(listing: Listing) -> tuple[Parameter, ...]:
-    """Return the parameter ``sort`` where there is a choice: a field, or ``-`` and a field for descending."""
+    """Return the ``sort`` parameter, or nothing if the list has fewer than two sortable fields."""
     if len(listing.sortable) < 2:
         return ()
     names = [sign + each for each in listing.sortable for sign in ("", "-")]
@@ -82,18 +82,18 @@ def read(
     weigh: Weigh = free,
     within: Scope | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
-    """Return the query of a request, of the struct ``kind``; None where a call has none. ``within`` bounds a list.
+    """Parse query parameters into the struct ``kind``; return None if the endpoint declares no struct.
 
-    Raises InputError naming the parameter that is unknown, given twice, or has a wrong value.
+    ``within`` limits a list to a scope. Raises InputError for an unknown, repeated or invalid parameter.
     """
     parameters = parameters_of(kind)
     known = {each.name: field for field, each in parameters.items()}
     from_text: dict[str, Any] = {}
     if kind is not None and _TEXT.name in known and _TEXT.name in given:
-        given, from_text = _spread(kind, given, now)
-    is_foreign = kind is not None and issubclass(kind, Foreign)
+        given, from_text = _expand_search(kind, given, now)
+    ignores_unknown = kind is not None and issubclass(kind, Foreign)
     for name in given:
-        if not declared_name(name, known) and name not in EVERYWHERE and not is_foreign:
+        if not declared_name(name, known) and name not in EVERYWHERE and not ignores_unknown:
             raise InputError(name, given[name], "the parameters " + (", ".join(sorted(known)) or "(none)"))
     values = _values(parameters, known, given, now)
     if kind is None:
@@ -111,7 +111,7 @@ def read(
 def _values(
     parameters: Mapping[str, Parameter], known: Mapping[str, str], given: MultiDict[str, str], now: float
 ) -> dict[str, Any]:
-    """Return what is ``given``, by field; ``known`` has the field of each parameter's name. Raises InputError."""
+    """Parse the given parameters into values by struct field. ``known`` maps names to fields. Raises InputError."""
     values: dict[str, Any] = {}
     for name, texts in given.lists():
         declared = declared_name(name, known)
@@ -130,18 +130,18 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
 
 
 def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
-    """Yield the query of what ``text`` finds. Raises InputError."""
-    # ``show`` and ``fold`` say which list it is, not what is in it.
+    """Yield the parsed query for the search text of an exclusion filter, unless it is empty. Raises InputError."""
+    # ``show`` and ``fold`` select the kind of list, so they cannot be negated.
     names = {name: each for name, each in named_in_text(kind).items() if name not in (search.NOT, "show", "fold")}
     found = list(search.read(text, names))
     if found:
         yield read(kind, MultiDict(found), now)
 
 
-def _spread(
+def _expand_search(
     kind: type[msgspec.Struct], given: MultiDict[str, str], now: float
 ) -> tuple[MultiDict[str, str], dict[str, Any]]:
-    """Replace ``q`` with the parameters that it stands for. Raises InputError.
+    """Expand the search parameter ``q`` into the individual filter parameters. Raises InputError.
 
     Also returns the fields of the query that only ``q`` can set.
     """
@@ -176,27 +176,24 @@ def read_object(
     weigh: Weigh = free,
     within: Scope | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
-    """Return the query that a JSON object says: what ``read`` does for its fields as parameters.
-
-    Raises InputError.
-    """
+    """Parse a JSON object into a query struct, treating its fields as query parameters. Raises InputError."""
     for name, value in given.items():
         if value is None or isinstance(value, Mapping):
             raise InputError(name, value, "a text, a number, true or false, or a list of them")
-    pairs = [(name, _written(each)) for name, value in given.items() for each in _several(value)]
+    pairs = [(name, _as_text(each)) for name, value in given.items() for each in _as_list(value)]
     return read(kind, MultiDict(pairs), now, weigh, within)
 
 
-def _several(value: object) -> Sequence[object]:
+def _as_list(value: object) -> Sequence[object]:
     return value if isinstance(value, list) else [value]
 
 
-def _written(value: object) -> str:
+def _as_text(value: object) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 def check_encoding(query: bytes) -> None:
-    """Raise InputError naming ``query`` unless it is percent-encoded UTF-8."""
+    """Raise InputError unless the query string is valid percent-encoded UTF-8."""
     try:
         unquote_to_bytes(query).decode()
     except UnicodeDecodeError as error:
@@ -213,11 +210,13 @@ def _value(parameter: Parameter, texts: Sequence[str], now: float) -> Any:  # no
     except AmbiguousDurationError as error:
         raise InputError(parameter.name, texts[0], str(error)) from error
     except (ValueError, OverflowError) as error:
-        raise InputError(parameter.name, texts[0], parameter.allowed + _escape(parameter, texts[0], now)) from error
+        raise InputError(
+            parameter.name, texts[0], parameter.allowed + _plus_sign_hint(parameter, texts[0], now)
+        ) from error
 
 
-def _escape(parameter: Parameter, given: str, now: float) -> str:
-    """Return a hint where ``given`` would be right with the ``+`` that became a blank on its way."""
+def _plus_sign_hint(parameter: Parameter, given: str, now: float) -> str:
+    """Return a hint if the value is invalid only because URL decoding turned a ``+`` into a space."""
     if " " not in given:
         return ""
     try:

@@ -26,7 +26,7 @@ _LOG = logging.getLogger(__name__)
 
 
 def followed(call: Call) -> Response:
-    """Return the answer to a call that writes, with its entry in the trail. Raises what its handler raises."""
+    """Run the handler of a write request, and record the request and its outcome in the audit trail."""
     entry = _entry(call)
     call.ask(audit.add, entry)
     try:
@@ -43,13 +43,13 @@ def _conclude(call: Call, entry: Entry, status: int, reason: str, changes: Mappi
     try:
         call.ask(audit.conclude, entry.id, status, reason, changes)
     except StoreError as error:
-        # What was done is done: the client shall not hear that it was not.
+        # The write has already happened, so the client must not receive an error.
         _LOG.warning("cannot save the outcome of audit entry %s: %s", entry.id, error)
 
 
 @contextmanager
 def login(call: Call, name: str) -> Iterator[None]:
-    """Have a refused login as ``name`` in the trail; a name that no user has may be a password: it is left out."""
+    """Audit a login that fails inside this block. An unknown user name is omitted, because it may be a password."""
     try:
         yield
     except RequestError as error:
@@ -60,13 +60,13 @@ def login(call: Call, name: str) -> Iterator[None]:
 
 
 def logged_in(call: Call, name: str) -> None:
-    """Have in the trail that a user logged in. Raises StoreError."""
+    """Record a successful login on the account and in the audit trail. Raises StoreError."""
     call.ask(users.note_login, name)
     note(call, name, LOGIN)
 
 
 def note(call: Call, user: str, deed: str, status: int = HTTPStatus.OK, reason: str = "") -> None:
-    """Write an entry of what is done, by who proved to be ``user`` only with this call. Raises StoreError."""
+    """Write an audit entry with an explicit user name, for requests such as a login. Raises StoreError."""
     entry = _entry(call)
     entry.user, entry.right, entry.status, entry.reason = user, deed, int(status), bounded(reason)
     call.ask(audit.add, entry)
@@ -85,6 +85,6 @@ def _entry(call: Call) -> Entry:
     )
 
 
-def entry_of(asked: Request, trusted: tuple[Network, ...], **facts: Any) -> Entry:  # noqa: ANN401 - fields of Entry
-    """Return an entry about a request; no key stands in it."""
-    return Entry(address=client_address(asked, trusted), method=asked.method, path=hide_keys(asked.path), **facts)
+def entry_of(req: Request, trusted: tuple[Network, ...], **fields: Any) -> Entry:  # noqa: ANN401 - fields of Entry
+    """Return an audit entry for a request, with any API key in its path masked."""
+    return Entry(address=client_address(req, trusted), method=req.method, path=hide_keys(req.path), **fields)

@@ -18,36 +18,36 @@ from canopsis.core.structs import convert_with_dates, prepare, refusal
 from canopsis.errors import InputError, RequestError
 
 MAX_BODY = 16 << 20
-"""Bytes of the body of a list of events."""
+"""Maximum size of a request body that contains events, in bytes."""
 
 SMALL_BODY = 64 << 10
-"""Bytes of the body of anything else, unless its endpoint says otherwise."""
+"""Default maximum size of any other request body, in bytes."""
 
 SMALL_POST = 16 << 10
-"""Bytes of a body of events that costs next to nothing while it waits."""
+"""A POST of events up to this many bytes counts as small: it uses little memory while it is queued."""
 
 MAX_ELEMENTS = 600_000
-"""Values that a body of JSON may have: each costs more in memory than on the wire, ``[]`` fifty times as much."""
+"""Maximum number of values in a JSON body. Decoded values need more memory than their text, ``[]`` 50 times more."""
 
 ELEMENT_COST, COPIES = 150, 3
-"""Bytes that a value takes once it is decoded, and how often the text of a body is there at once."""
+"""For memory estimates: the bytes per decoded JSON value, and the number of simultaneous copies of a body."""
 
 MAX_DRAINED = 4 * MAX_BODY
-"""Bytes of a body that are read away when nobody wants it."""
+"""Maximum number of bytes to read and discard from the body of a rejected request."""
 
-_MARKS = (b",", b"[", b"{")
-"""One stands before each value of a body, at least."""
+_VALUE_MARKERS = (b",", b"[", b"{")
+"""Counting these characters gives an upper estimate of the number of values in a JSON body."""
 
-_FORM_MARKS = (*_MARKS, b"%2C", b"%2c", b"%5B", b"%5b", b"%7B", b"%7b")
+_FORM_VALUE_MARKERS = (*_VALUE_MARKERS, b"%2C", b"%2c", b"%5B", b"%5b", b"%7B", b"%7b")
 
 _CHUNK = 1 << 16
-_BROKEN = (OSError, ParseException, ClientDisconnected)
+_READ_ERRORS = (OSError, ParseException, ClientDisconnected)
 
 JSON = "application/json"
 FORM = "application/x-www-form-urlencoded"
 TEXT = "text/plain"
 ANY = "*/*"
-"""A body that is taken as it comes, and never parsed."""
+"""The media type for a body that is passed to the handler without being parsed."""
 
 MAX_TEXT = 4096
 
@@ -59,9 +59,11 @@ Struct = TypeVar("Struct", bound=msgspec.Struct)
 
 @dataclass(frozen=True, slots=True)
 class Body:
-    """What the body of an endpoint may be. ``schema`` is of its JSON; ``optional`` lets it be empty.
+    """The request body that an endpoint accepts.
 
-    ``limit`` is how many bytes it may have. ``kind`` is the struct that it is read into, None where the call reads it.
+    Attributes:
+        limit: The maximum size in bytes.
+        kind: The struct to parse it into. If None, the handler parses it, and ``schema`` documents it.
     """
 
     schema: Mapping[str, object] = field(default_factory=dict)
@@ -75,14 +77,14 @@ class Body:
 def text(
     description: str, limit: int = MAX_TEXT, pattern: str = "", allowed: str = "", *, secret: bool = False
 ) -> msgspec.Meta:
-    """Return what the text of a field may be, for ``Annotated`` in the struct of a body.
+    """Return the constraints of a string field in a request body, for use with ``Annotated``.
 
-    ``pattern`` is what it must be unless it is empty; ``allowed`` says it in words. No error repeats a ``secret``.
+    A non-empty value must match ``pattern``, which ``allowed`` describes for users. Errors never echo a ``secret``.
     """
     return msgspec.Meta(
         description=description,
         max_length=limit,
-        # A pattern of a schema also matches before a line feed at the end.
+        # ``$`` also matches before a trailing newline, hence the lookahead.
         pattern=rf"^({pattern})?$(?!\n)" if pattern else r"^[^\u0000]*$",
         extra={"allowed": allowed or f"a text of at most {limit} characters without NUL", "secret": secret},
         extra_json_schema={"writeOnly": True} if secret else None,
@@ -90,20 +92,20 @@ def text(
 
 
 def word(description: str) -> msgspec.Meta:
-    """Return what a name of a thing may be that stands in addresses, for ``Annotated`` in the struct of a body."""
+    """Return the constraints of a body field that holds a URL-safe name, for use with ``Annotated``."""
     return msgspec.Meta(description=description, min_length=1, pattern=rf"^{WORD}$(?!\n)", extra={"allowed": WORDS})
 
 
 def body_of(
     kind: type[msgspec.Struct], *, optional: bool = False, types: tuple[str, ...] = (JSON,), limit: int = 0
 ) -> Body:
-    """Return the body that is an object of the struct ``kind``; ``limit`` is in bytes, 0: what its texts may take."""
+    """Declare a request body of the struct ``kind``. A ``limit`` of 0 derives the size limit from its fields."""
     prepare(kind)
     return Body(types=types, optional=optional, limit=limit or _bytes_of(kind), kind=kind)
 
 
 def _bytes_of(kind: type[msgspec.Struct]) -> int:
-    """Return how many bytes an object may have: what its texts take at most, if it has only texts and switches."""
+    """Return the largest JSON size of a struct of bounded strings and booleans, or the default limit for others."""
     size = 0
     for each in inspected(kind).fields:
         found = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
@@ -117,23 +119,22 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
 
 
 def inspected(kind: type[msgspec.Struct]) -> msgspec.inspect.StructType:
-    """Return what msgspec knows of a struct."""
     return cast(msgspec.inspect.StructType, msgspec.inspect.type_info(kind))
 
 
 @dataclass(slots=True)
 class Content:
-    """The body of a request as it came."""
+    """The raw body of a request, and its media type."""
 
     type: str = ""
     data: bytes = field(default=b"", repr=False)
 
 
 def read(request: Request, body: Body, lease: Lease) -> Content:
-    """Return the content of ``request``; ``lease`` grows by what it costs.
+    """Read a request's body, and reserve the memory that it needs in ``lease``.
 
-    Raises RequestError: 408 when it does not come, 413 when it is too large, 415, 503 when there is
-    no memory for it. Raises InputError when it is empty.
+    Raises InputError if a required body is empty. Raises RequestError if the body is late (408), too large (413) or of
+    an unsupported type (415), or if no memory is available (503).
     """
     data = _bytes(request, body.limit, lease)
     if not data:
@@ -150,13 +151,13 @@ def read(request: Request, body: Body, lease: Lease) -> Content:
     charset = request.mimetype_params.get("charset", "utf-8")
     if charset.lower() not in ("utf-8", "utf8", "us-ascii"):
         raise _unsupported("charset", charset, ("utf-8",))
-    _weigh(data, _FORM_MARKS if request.mimetype == FORM else _MARKS, lease)
+    _reserve_memory(data, _FORM_VALUE_MARKERS if request.mimetype == FORM else _VALUE_MARKERS, lease)
     return Content(request.mimetype, data)
 
 
 def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
     allowed = "a complete body, with Content-Length or chunked"
-    # One byte more than is taken: a body without a length is cut there, and seen to be too long.
+    # One byte above the limit, so that an oversized body without Content-Length is detected instead of truncated.
     request.max_content_length = limit + 1
     parts: list[bytes] = []
     size = 0
@@ -169,10 +170,10 @@ def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
                 break
     except RequestEntityTooLarge as error:
         raise _too_large(f"at most {limit} bytes") from error
-    except _BROKEN as error:
-        _demand_in_time(request)
+    except _READ_ERRORS as error:
+        _raise_if_late(request)
         raise InputError("body", str(error), allowed) from error
-    _demand_in_time(request)
+    _raise_if_late(request)
     if size > limit:
         raise _too_large(f"at most {limit} bytes")
     if request.content_length not in (None, size):
@@ -180,15 +181,15 @@ def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
     return b"".join(parts)
 
 
-def _demand_in_time(request: Request) -> None:
+def _raise_if_late(request: Request) -> None:
     if getattr(request.environ["wsgi.input"], "late", False):
         raise RequestError(
             408, "the body did not arrive in time: send it without pauses", headers={"Connection": "close"}
         )
 
 
-def _weigh(data: bytes, marks: Sequence[bytes], lease: Lease) -> None:
-    """Take the memory that the values of a body will need, before one of them is made. Raises RequestError."""
+def _reserve_memory(data: bytes, marks: Sequence[bytes], lease: Lease) -> None:
+    """Estimate and reserve the memory for the decoded body, before decoding it. Raises RequestError."""
     elements = sum(map(data.count, marks))
     if elements > MAX_ELEMENTS:
         raise _too_large(f"at most {MAX_ELEMENTS} values (commas and brackets are counted); send several requests")
@@ -201,18 +202,18 @@ def _too_large(allowed: str) -> RequestError:
 
 
 def drain(request: Request) -> None:
-    """Read away what is left of a body, within bounds: a client that is still sending would not see its answer."""
+    """Read and discard the rest of a body, up to a limit. A client that is still sending would miss the response."""
     left = MAX_DRAINED
     stream = request.environ["wsgi.input"]
     try:
         while left > 0 and (chunk := stream.read(_CHUNK)):
             left -= len(chunk)
-    except _BROKEN:
-        return  # the client went, or does not speak HTTP: nobody is left to answer
+    except _READ_ERRORS:
+        return  # the client disconnected or sent invalid HTTP
 
 
 def object_in(content: Content) -> dict[str, object]:
-    """Return the object of a body, an empty one of an empty body. Raises InputError naming ``body``."""
+    """Parse a JSON or form body into a dict; an empty body gives an empty dict. Raises InputError."""
     if not content.data:
         return {}
     if content.type == FORM:
@@ -227,7 +228,7 @@ def object_in(content: Content) -> dict[str, object]:
 
 
 def _fields(data: bytes) -> dict[str, object]:
-    """Return the fields of a form; of several with one name the last. Raises InputError naming ``body``."""
+    """Parse a form-encoded body. If a field is repeated, the last value wins. Raises InputError."""
     try:
         return dict(parse_qsl(data.decode(), keep_blank_values=True, errors="strict"))
     except ValueError as error:
@@ -235,7 +236,7 @@ def _fields(data: bytes) -> dict[str, object]:
 
 
 def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:
-    """Return what an object says, as a struct. Raises InputError naming the field."""
+    """Validate a decoded body and convert it to the struct ``kind``. Raises InputError naming the invalid field."""
     try:
         return convert_with_dates(found, kind)
     except msgspec.ValidationError as error:

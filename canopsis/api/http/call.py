@@ -1,4 +1,4 @@
-"""The context of a handler: the call, its endpoint and the site."""
+"""The objects that a handler works with: the request (``Call``), its ``Endpoint``, and the shared state (``Site``)."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ _VERBS: Mapping[str, Verb] = {
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """What an application is made of. ``streams`` has the process that serves them, and no other."""
+    """The state that all requests to one Flask application share. ``streams`` is set only in the webstream process."""
 
     settings: WebSettings
     backend: Backend
@@ -71,27 +71,27 @@ class Site:
     heartbeats: KnownHeartbeats = field(default_factory=KnownHeartbeats)
     counting: RuleCounting = field(default_factory=RuleCounting)
     files: dict[str, File] = field(default_factory=dict)
-    """What is made once."""
+    """Responses that are generated once and then cached, such as the OpenAPI document."""
     streams: Streams | None = None
 
-    def work_with(self, threads: int) -> None:
-        """Say how many threads work in this process."""
+    def set_thread_count(self, threads: int) -> None:
+        """Size the request and stream limits for the number of threads in this process."""
         self.slots.total = threads
         if self.streams is not None:
             self.streams.places.total = max(1, threads - SPARE)
 
     @property
     def providers(self) -> tuple[Provider, ...]:
-        """What tells by a request who asks."""
         return self.login_methods.providers
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A request that may go ahead: who asks, and what they ask, read and checked.
+    """An authorised API request with its parsed parameters, as passed to a handler.
 
-    ``query`` is of the struct that its endpoint declares. ``scope`` has the entities that it may be about, None for
-    all.
+    Attributes:
+        query: The query parameters, as the struct that the endpoint declares.
+        scope: The entities that the caller may access; None for all.
     """
 
     site: Site
@@ -103,16 +103,16 @@ class Call:
     weigh: Weigh = free
     scope: Scope | None = None
     changes: dict[str, Any] = field(default_factory=dict)
-    """What the audit trail shall tell: ``before`` and ``after``, of a call that changes something."""
+    """The ``before`` and ``after`` values for the audit trail. Handlers that write fill them in."""
     foreseen: Callable[[str], Mapping[str, dict[str, Any]]] | None = None
-    """Within a plan: returns the rules of a kind by id, as they will be when this call's change is written."""
+    """Set during a configuration plan. Returns the rules of a kind by id, as they will be after this change."""
 
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Return what ``function`` of ``store`` answers. Raises what it raises, StoreError."""
+        """Call ``function`` with the database handle as first argument, and return its result. Raises StoreError."""
         return self.backend.database.ask(function, *args, **kwargs)
 
     def handle(self) -> Response:
-        """Run the handler of the endpoint within the budget of a request. Raises what it raises, InputError."""
+        """Run the endpoint's handler within the work budget of one request. Raises InputError if it is exceeded."""
         with budget.limited():
             return self.endpoint.handler(self)
 
@@ -121,19 +121,18 @@ class Call:
         return self.site.rules.current(kind, self)
 
     def count(self, counts: Counts) -> None:
-        """Count what rules did. It is written later, and lost with a process that ends before."""
+        """Add rule match counts. They are written to the database later, and are lost if the process exits first."""
         self.site.counting.add(counts, self.backend.database)
 
     @property
     def body(self) -> Any:  # noqa: ANN401 - of the struct that the endpoint declares
-        """What was sent, of the struct that its endpoint declares. Raises InputError naming the field."""
+        """The request body, parsed into the struct that the endpoint declares. Raises InputError naming the field."""
         if self.endpoint.body is None or self.endpoint.body.kind is None:
             return None
         return read_struct(object_in(self.content), self.endpoint.body.kind)
 
     @property
     def backend(self) -> Backend:
-        """The database and the broker."""
         return self.site.backend
 
     @property
@@ -147,12 +146,12 @@ class Call:
         return self.scope
 
     def reaches(self, entity_id: str) -> bool:
-        """Tell whether an entity is in the scope of who asks."""
+        """Return whether an entity is in the caller's scope."""
         return self.scope is None or self.scope.holds(entity_id)
 
     @property
     def user(self) -> str:
-        """The name of who asks."""
+        """The caller's user name; empty for an anonymous request."""
         return self.identity.name if self.identity else ""
 
 
@@ -161,23 +160,27 @@ Handler = Callable[[Call], Response]
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """One call. ``role`` is the lowest shipped role that may use it, None for anybody.
+    """The declaration of one API operation, used for routing, access checks and the OpenAPI document.
 
-    ``service`` is its name in ``[webservices]``. Its right is ``subject`` (by default the service) and ``verb``, where
-    its method does not tell. A call without a service takes no right: whoever is known may use it, as they may use one
-    that is about what is their ``own``. One that is ``bounded`` shows and changes nothing beyond the scope of who
-    asks; others are closed to those who have one. What writes is ``audited`` unless it says otherwise. An answer that
-    is ``shown_once`` has a secret: nothing keeps it.
-
-    ``light`` needs no slot of work: it is answered however busy we are. Small posts to one that ``takes_events`` wait
-    in a queue of their own, large ones while the engines are behind.
-    ``query`` is the struct of its parameters. ``answers`` are the statuses beside those that every call of its kind may
-    have, ``answer`` the type of what stands in ``data`` when it went well, unless ``bare``: then of the whole answer.
-    ``media`` is its media type where it is not JSON; then the answer is a text.
-    ``plain_errors``: they are bare texts, as clients of another product want them.
-    ``own_errors``: the handler words its errors for people, in ``media``.
-    ``shown`` is the path as it is documented, where it differs from the route. ``own_query`` says that the query is for
-    the page that it answers with: any is taken.
+    Attributes:
+        role: The lowest built-in role that may call it; None makes it public.
+        service: Its name in ``[webservices]``. Without a service or subject, any authenticated user may call it.
+        subject: The first half of the required right, ``SUBJECT:VERB``. Defaults to the service.
+        verb: The second half of the right. Defaults to the verb for the HTTP method.
+        own: It concerns only the caller's own data, so it needs no right.
+        bounded: It respects the caller's scope. If false, callers with a scope are denied.
+        audited: Writes are recorded in the audit trail.
+        shown_once: The response contains a secret and must not be stored.
+        light: It needs no request slot, so it responds even under overload.
+        takes_events: It receives events. Small POSTs are queued; large ones are delayed during a backlog.
+        query: The struct of its query parameters.
+        answers: Descriptions of its status codes, in addition to the common ones.
+        answer: The type of the items in ``data``, or of the entire response if ``bare`` is set.
+        media: The media type of a text response that is not JSON.
+        shown: The documented path, if it differs from the route.
+        own_query: The query string is meant for the returned page, so it is not validated.
+        plain_errors: Errors are plain strings, as the clients of another product expect.
+        own_errors: The handler renders its own errors, in ``media``.
     """
 
     method: str
@@ -208,38 +211,37 @@ class Endpoint:
 
     @property
     def parameters(self) -> tuple[Parameter, ...]:
-        """The parameters of its query."""
         return tuple(parameters_of(self.query).values())
 
     @property
     def deed(self) -> str:
-        """What is done to what, as in ``alarms:act``; empty where that is no web service."""
+        """The action as ``SUBJECT:VERB``, such as ``alarms:act``; empty if the endpoint is public or has no subject."""
         subject = self.subject or self.service
         return f"{subject}:{self.verb or _VERBS[self.method]}" if subject and self.role else ""
 
     @property
     def right(self) -> str:
-        """What who uses it must have; empty for nothing."""
+        """The right that a caller needs; empty if none is needed."""
         return "" if self.own else self.deed
 
     @property
     def leaves_entry(self) -> bool:
-        """Whether the audit trail tells of its use."""
+        """Whether requests to this endpoint are recorded in the audit trail."""
         return self.audited and self.method != "GET" and bool(self.deed)
 
     @property
     def is_keyed(self) -> bool:
-        """Whether it makes something anew each time, unless the request has an ``Idempotency-Key``."""
+        """Whether the endpoint supports the ``Idempotency-Key`` header."""
         return self.method == "POST" and bool(self.right) and self.verb != "read" and not self.shown_once
 
     @property
     def shown_path(self) -> str:
-        """The path as OpenAPI writes it."""
+        """The path in OpenAPI notation, with parameters in braces."""
         return self.shown or self.path.replace("<", "{").replace(">", "}")
 
 
 def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
-    """Return the lowest shipped role that has each right. Raises ValueError where two calls of one right differ."""
+    """Return the lowest built-in role for each right. Raises ValueError if two endpoints disagree about a right."""
     found: dict[str, Shipped] = {}
     for each in endpoints:
         if each.right and each.role and found.setdefault(each.right, each.role) != each.role:
@@ -250,7 +252,7 @@ def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
 def attach(
     settings: WebSettings, backend: Backend, endpoints: Sequence[Endpoint], streams: Streams | None = None
 ) -> Site:
-    """Return the site of an application, with the ways to log in that its settings name."""
+    """Create the shared state of an application, including its login methods and roles."""
     login_methods = made(Parts(settings, backend.database, backend.now))
     roles = Roles(backend.database, lowest_of(endpoints))
     readiness = Readiness(backend, settings.chain, logins=LoginServers(login_methods.logins).known)
@@ -262,6 +264,6 @@ def attach(
 
 
 def current_site() -> Site:
-    """Return the site of the application that serves now."""
+    """Return the shared state of the current Flask application."""
     site: Site = current_app.extensions[EXTENSION]
     return site

@@ -1,4 +1,4 @@
-"""Compress responses, and answer 304 if the browser's copy is current."""
+"""Compress responses, and return 304 if the browser's cached copy is current."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from http import HTTPStatus
 from flask import Response, request
 
 NOT_AGAIN = {304: "Not modified: `If-None-Match` matches."}
-"""What the endpoint of a file may answer, too."""
+"""The OpenAPI description of the 304 response, for endpoints that serve a cacheable file."""
 
 SMALL = 4 << 10
-"""Bytes of an answer that is sent as it is."""
+"""Responses up to this many bytes are not compressed."""
 
-_QUICKLY = 1
-"""The level for what is packed for one client: a tenth of the bytes, in a fifth of the time that the best takes."""
+_FAST_LEVEL = 1
+"""The gzip level for dynamic responses. It shrinks them to a tenth, five times faster than the highest level."""
 
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """What is the same for everybody, as it is sent."""
+    """A static response body, with its gzipped form and its ETag."""
 
     data: bytes
     packed: bytes
@@ -31,29 +31,29 @@ class File:
 
 
 def file_of(data: bytes, media: str) -> File:
-    """Return a file with these bytes."""
+    """Compress ``data`` and compute its ETag, for serving as a static file."""
     return File(data, gzip.compress(data, 9, mtime=0), hashlib.sha256(data).hexdigest()[:16], media)
 
 
 def kept(files: dict[str, File], name: str, make: Callable[[], bytes], media: str) -> File:
-    """Return the file ``name`` of ``files``, made when it is first asked for."""
+    """Return the file ``name`` from the cache ``files``, calling ``make`` to generate it on first use."""
     if name not in files:
         files[name] = file_of(make(), media)
     return files[name]
 
 
 def send(found: File) -> Response:
-    """Return a file, which a browser may keep and asks about each time."""
-    packs = _is_packed()
-    response = Response(found.packed if packs else found.data, content_type=found.media)
-    if packs:
+    """Return the response for a static file, gzipped if the client accepts that, or 304 if its ETag matches."""
+    use_gzip = _accepts_gzip()
+    response = Response(found.packed if use_gzip else found.data, content_type=found.media)
+    if use_gzip:
         response.content_encoding = "gzip"
     response.vary.add("Accept-Encoding")
-    return fresh(response, found.etag + ("-gzip" if packs else ""))
+    return fresh(response, found.etag + ("-gzip" if use_gzip else ""))
 
 
 def fresh(response: Response, etag: str) -> Response:
-    """Return ``response``, which a browser may keep and asks about each time; 304 when it has it."""
+    """Set the ETag and require revalidation. The response becomes a 304 if the client's copy is current."""
     response.headers["Cache-Control"] = "no-cache"
     response.set_etag(etag)
     response.make_conditional(request)
@@ -63,20 +63,20 @@ def fresh(response: Response, etag: str) -> Response:
 
 
 def pack(response: Response) -> Response:
-    """Return ``response``, packed where it is large JSON and the client takes that.
+    """Gzip a large JSON response if the client accepts gzip.
 
-    Not one with an ETag: that is of its bytes as they are.
+    A response with an ETag is left alone, because the ETag describes the uncompressed bytes.
     """
     if response.mimetype != "application/json" or response.is_streamed or "ETag" in response.headers:
         return response
     if (response.content_length or 0) <= SMALL:
         return response
     response.vary.add("Accept-Encoding")
-    if _is_packed():
-        response.set_data(gzip.compress(response.get_data(), _QUICKLY, mtime=0))
+    if _accepts_gzip():
+        response.set_data(gzip.compress(response.get_data(), _FAST_LEVEL, mtime=0))
         response.content_encoding = "gzip"
     return response
 
 
-def _is_packed() -> bool:
+def _accepts_gzip() -> bool:
     return request.accept_encodings["gzip"] > 0

@@ -1,7 +1,7 @@
 """CORS: pages from the configured origins may call the API with a key.
 
-No answer allows credentials, so this opens no session, but for live streams to pages of the same host: those come from
-the web server's own port. Not Flask-Cors: it tells methods that are configured, this tells those that an address has.
+Cookies are never allowed, except on live streams for pages of the same host, because streams use a separate port.
+Flask-Cors is not used because it reports a configured list of methods, not the methods of the requested route.
 """
 
 from __future__ import annotations
@@ -24,41 +24,41 @@ SENT = (
     idempotency.HEADER,
     authkey.HEADER,
 )
-"""Headers that a page may send."""
+"""The request headers that a cross-origin page may send."""
 
 SHOWN = ("ETag", "Location", "Retry-After", idempotency.REPLAYED)
-"""Headers of an answer that a page may read, beside those that every page may."""
+"""The response headers that a cross-origin page may read, in addition to the standard ones."""
 
 MAX_AGE = 600
-"""Seconds for which a browser remembers what it was allowed."""
+"""Seconds for which a browser may cache a preflight response."""
 
 
-def allow(app: Flask, origins: Collection[str], *, neighbours: bool = False) -> None:
-    """Have ``app`` tell browsers that pages of ``origins`` (``https://host``) may call it; for none it says nothing.
+def allow(app: Flask, origins: Collection[str], *, allow_same_host: bool = False) -> None:
+    """Enable CORS on ``app`` for the given ``origins``, such as ``https://host``.
 
-    ``neighbours``: so may pages of the same host on another port, and these with its cookies.
+    With ``allow_same_host``, pages on other ports of the same host are allowed too, and may send cookies.
     """
-    if not origins and not neighbours:
+    if not origins and not allow_same_host:
         return
 
     def origin_allowed() -> str | None:
         given = request.headers.get("Origin")
-        return given if given in origins or (neighbours and _is_neighbour(given)) else None
+        return given if given in origins or (allow_same_host and _is_same_host(given)) else None
 
     def before() -> Response | None:
-        refusal = request.routing_exception
-        if request.method != "OPTIONS" or origin_allowed() is None or not isinstance(refusal, MethodNotAllowed):
+        routing_error = request.routing_exception
+        if request.method != "OPTIONS" or origin_allowed() is None or not isinstance(routing_error, MethodNotAllowed):
             return None
-        methods = ", ".join(sorted(refusal.valid_methods or ()))
-        told = {"Access-Control-Allow-Methods": methods, "Access-Control-Allow-Headers": ", ".join(SENT)}
-        return Response(status=204, headers=told | {"Access-Control-Max-Age": str(MAX_AGE)})
+        methods = ", ".join(sorted(routing_error.valid_methods or ()))
+        headers = {"Access-Control-Allow-Methods": methods, "Access-Control-Allow-Headers": ", ".join(SENT)}
+        return Response(status=204, headers=headers | {"Access-Control-Max-Age": str(MAX_AGE)})
 
     def after(response: Response) -> Response:
         response.vary.add("Origin")
         if (origin := origin_allowed()) is not None:
             response.headers["Access-Control-Allow-Origin"] = origin
             response.headers["Access-Control-Expose-Headers"] = ", ".join(SHOWN)
-            if neighbours and _is_neighbour(origin):
+            if allow_same_host and _is_same_host(origin):
                 response.headers["Access-Control-Allow-Credentials"] = "true"
         return response
 
@@ -66,6 +66,6 @@ def allow(app: Flask, origins: Collection[str], *, neighbours: bool = False) -> 
     app.after_request(after)
 
 
-def _is_neighbour(origin: str | None) -> bool:
-    """Tell whether a page comes from the host that is asked, whatever the ports."""
+def _is_same_host(origin: str | None) -> bool:
+    """Return whether an origin has the same host name as the request, ignoring the port."""
     return origin is not None and host_of(origin.partition("://")[2]) == host_of(request.host)

@@ -24,7 +24,7 @@ from canopsis.store.mongo.query import Page, Query
 
 MERGE_PATCH = "application/merge-patch+json"
 KEY = "id"
-"""The field of a body that is the id in its path."""
+"""The body field that holds an item's id, which also appears in its URL."""
 
 S = TypeVar("S", bound=msgspec.Struct)
 Q = TypeVar("Q", bound=Query)
@@ -61,11 +61,11 @@ class Outcome(msgspec.Struct, omit_defaults=True):
     reason: str = ""
 
 
-def _anybody(_call: Call, _sent: msgspec.Struct | None, _found: Document | None) -> None:
-    """Let it be done."""
+def _allow_all(_call: Call, _sent: msgspec.Struct | None, _found: Document | None) -> None:
+    """Allow every write. This is the default for ``Crud.allow``."""
 
 
-def _itself(sent: S, _found: Document | None = None) -> S:
+def _unchanged(sent: S, _found: Document | None = None) -> S:
     return sent
 
 
@@ -75,24 +75,30 @@ def _as_sent(_call: Call, sent: Mapping[str, Any], _found: Document | None) -> M
 
 @dataclass(frozen=True, slots=True)
 class Crud(Generic[S, Q]):
-    """Things of one kind, and the functions of ``store`` for them. What is stored has a ``rev``, 1 of a new one.
+    """The declaration from which the CRUD endpoints of a resource are built. Stored items have a ``rev``, from 1 up.
 
-    ``kind`` is the struct of what is sent, with its ``id``; ``parse`` makes it of an object where types alone do not
-    tell what is wrong (raises InputError). ``written`` returns of what is stored the object that was sent; ``answer``
-    is the type of the whole. ``put`` takes what was sent, its author and the revision that it replaces (None for any,
-    0 for none), and returns what is stored then, None where there is another revision. ``put_all`` takes several of
-    any revision, and returns what was there before and is now of each. ``delete`` takes an id and a revision. A body
-    has at most ``limit`` bytes, where it is given. ``reading`` and ``role`` are the lowest shipped roles that may
-    read and write them; ``bounded`` says that they are open to those who have a perimeter too.
-
-    ``allow`` is told who asks, what was sent (None: it is to be deleted) and what is there. It raises RequestError
-    (403) where rights alone do not tell who may do it. ``fill`` is told the same before anything is parsed, and adds
-    what was left out, even the id. For both, ``get_all`` finds what is there by its ids, even beyond the scope of who
-    asks. ``shown`` adds to an answer what is not stored.
-
-    Configuration as code also uses ``delete_all``; ``masked``, which hides the secrets of a document; ``restored``,
-    which puts the stored ones in place of masks (raises InputError); and ``normal``, which drops the defaults that
-    the struct does not know of.
+    Attributes:
+        kind: The struct of a request body, including its ``id``.
+        answer: The type of an item in responses.
+        put: Stores an item, given its author and the revision to replace (None for any, 0 for a new item). Returns the
+            stored document, or None if the revision does not match.
+        delete: Deletes an item, given its id and the expected revision.
+        written: Converts a stored document back to a request body.
+        parse: Parses a body that needs more validation than its types give. Raises InputError.
+        role: The lowest built-in role that may write.
+        reading: The lowest built-in role that may read.
+        limit: The maximum body size in bytes.
+        bounded: Callers with a scope may use these endpoints too.
+        put_all: Stores several items regardless of revision. Returns the old and new document of each.
+        allow: An extra permission check on the call, the new item (None to delete) and the stored document. Raises
+            RequestError (403).
+        fill: Adds omitted fields, even the id, to a body before it is parsed.
+        get_all: Loads documents by id for ``allow`` and ``fill``, ignoring the caller's scope.
+        shown: Adds computed fields to a response.
+        delete_all: Deletes several items. This and the following fields are for configuration as code.
+        masked: Hides the secrets in a document.
+        restored: Replaces masks with the stored secrets. Raises InputError.
+        normal: Removes default values that the struct does not declare.
     """
 
     path: str
@@ -110,46 +116,46 @@ class Crud(Generic[S, Q]):
     limit: int | None = None
     bounded: bool = False
     put_all: Callable[[Store, Sequence[S], str], Sequence[tuple[Document | None, Document]]] | None = None
-    allow: Callable[[Call, S | None, Document | None], None] = _anybody
+    allow: Callable[[Call, S | None, Document | None], None] = _allow_all
     fill: Callable[[Call, Mapping[str, Any], Document | None], Mapping[str, Any]] = _as_sent
     get_all: Callable[[Store, Collection[str]], Mapping[str, Document]] | None = None
     shown: Shown = as_stored
     delete_all: Callable[[Store, Collection[str]], None] | None = None
     masked: Callable[[Document], Document] = dict
-    restored: Callable[[S, Document], S] = _itself
-    normal: Callable[[S], S] = _itself
+    restored: Callable[[S, Document], S] = _unchanged
+    normal: Callable[[S], S] = _unchanged
 
     def declare(self, resource: Resource) -> None:
-        """Add the list and the calls on one to ``resource``."""
+        """Register the list, read, create, update and delete endpoints on ``resource``."""
         noun, path = self.thing.noun, f"{self.path}/<{self.thing.segment}>"
         body, part = body_of(self.kind), Body({"type": "object"}, (MERGE_PATCH, JSON))
         if self.limit is not None:
             body, part = replace(body, limit=self.limit), replace(part, limit=self.limit)
-        whole = replace(body, kind=with_optional_id(self.kind))
-        new = body if self.fill is _as_sent else whole
-        every: dict[str, Any] = {"answer": self.answer} | ({"bounded": True} if self.bounded else {})
-        read, write = every | {"role": self.reading}, every | {"role": self.role}
+        full = replace(body, kind=with_optional_id(self.kind))
+        new = body if self.fill is _as_sent else full
+        common: dict[str, Any] = {"answer": self.answer} | ({"bounded": True} if self.bounded else {})
+        read, write = common | {"role": self.reading}, common | {"role": self.role}
         on_one = write | {"segments": self.thing.segments}
-        none = {404: self.thing.none, 412: _CHANGED}
+        missing = {404: self.thing.none, 412: _CHANGED}
         resource.listing(self.path, f"List every {noun}.", self.listing, self.query, self.shown, **read)
         resource.item(path, f"Show a {noun}.", self.thing, self.shown, **read)
         declared = (
             (resource.post(self.path, f"Create a {noun}.", body=new, answers=_MADE | _TAKEN, **write), self.create),
-            (resource.put(path, f"Create or replace a {noun}.", body=whole, answers=_PUT, **on_one), self.replace),
-            (resource.patch(path, f"Change a {noun}.", body=part, answers=none | _LATE, **on_one), self.change),
-            (resource.delete(path, f"Delete a {noun}.", answers=none, **on_one | {"answer": Deleted}), self.remove),
+            (resource.put(path, f"Create or replace a {noun}.", body=full, answers=_PUT, **on_one), self.replace),
+            (resource.patch(path, f"Change a {noun}.", body=part, answers=missing | _LATE, **on_one), self.change),
+            (resource.delete(path, f"Delete a {noun}.", answers=missing, **on_one | {"answer": Deleted}), self.remove),
         )
         for declare, handler in declared:
             declare(handler)
         if self.put_all is not None:
             several = replace(body_of(Several), limit=body.limit)
-            facts = write | {"answer": Outcome, "answers": _PARTLY}
-            resource.put(self.path, f"Create or replace several items, each a {noun}.", body=several, **facts)(
+            options = write | {"answer": Outcome, "answers": _PARTLY}
+            resource.put(self.path, f"Create or replace several items, each a {noun}.", body=several, **options)(
                 self.replace_all
             )
 
     def create(self, call: Call) -> Response:
-        """Store a new thing."""
+        """Handle POST: create an item, or fail with 409 if its id exists."""
         sent = self.read(call, object_in(call.content), None)
         self.allow(call, sent, None)
         stored = call.ask(self.put, sent, call.user, 0)
@@ -158,10 +164,10 @@ class Crud(Generic[S, Q]):
             key = getattr(sent, KEY)
             members = {"field": KEY, "value": key, "allowed": f"an unused id; use PUT to replace a {self.thing.noun}"}
             raise RequestError(409, f"{self.thing.noun} {key} already exists", members)
-        return _made(self.shown(call, stored), f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}")
+        return _created(self.shown(call, stored), f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}")
 
     def replace(self, call: Call) -> Response:
-        """Store a thing in place of the one of its id, if there is one."""
+        """Handle PUT: create or replace the item with the id in the path."""
         key = call.path[self.thing.segment]
         found = self.thing.look(call) if self.get_all is None else call.ask(self.get_all, [key]).get(key)
         sent = self.read(call, {KEY: key} | object_in(call.content), found)
@@ -170,18 +176,18 @@ class Crud(Generic[S, Q]):
         demand(request, found)
         before = (found["rev"] if found else 0) if is_conditional(request) else None
         stored = self.shown(call, self.store(call, sent, before, found))
-        return tagged(request, stored) if stored["rev"] > 1 else _made(stored, request.path)
+        return tagged(request, stored) if stored["rev"] > 1 else _created(stored, request.path)
 
     def replace_all(self, call: Call) -> Response:
-        """Store several things at once; what is refused keeps out no other."""
+        """Handle a bulk PUT. Valid items are stored even if others are rejected."""
         good: list[S] = []
         outcomes: list[Outcome] = []
         keys = [str(sent.get(KEY, "")) for sent in call.body.data]
-        there = {} if self.get_all is None else call.ask(self.get_all, keys)
+        existing = {} if self.get_all is None else call.ask(self.get_all, keys)
         for key, sent in zip(keys, call.body.data, strict=True):
             try:
-                parsed = self.read(call, sent, there.get(key))
-                self.allow(call, parsed, there.get(key))
+                parsed = self.read(call, sent, existing.get(key))
+                self.allow(call, parsed, existing.get(key))
             except (InputError, RequestError) as error:
                 outcomes.append(Outcome(key, "refused", str(error)))
             else:
@@ -193,7 +199,7 @@ class Crud(Generic[S, Q]):
         return partly(outcomes, refused) if refused else many(outcomes)
 
     def change(self, call: Call) -> Response:
-        """Store a thing with some of its fields changed, as RFC 7396 tells: null takes one away."""
+        """Handle PATCH: apply a JSON merge patch (RFC 7396), in which null removes a field."""
         found = self.thing.find(call)
         demand(request, found)
         sent = self.read(call, merged(self.written(found), object_in(call.content)), found)
@@ -202,7 +208,6 @@ class Crud(Generic[S, Q]):
         return tagged(request, self.shown(call, self.store(call, sent, found["rev"], found)))
 
     def remove(self, call: Call) -> Response:
-        """Delete a thing."""
         found = self.thing.find(call)
         demand(request, found)
         self.allow(call, None, found)
@@ -213,12 +218,12 @@ class Crud(Generic[S, Q]):
         return one(Deleted(key))
 
     def read(self, call: Call, sent: Mapping[str, Any], found: Document | None) -> S:
-        """Return the thing that is ``sent`` in place of ``found``, filled in and checked. Raises InputError."""
-        whole = self.fill(call, sent, found)
-        return self.parse(whole) if self.parse is not None else read_struct(whole, self.kind)
+        """Fill in and validate a request body. ``found`` is the stored item that it replaces. Raises InputError."""
+        filled = self.fill(call, sent, found)
+        return self.parse(filled) if self.parse is not None else read_struct(filled, self.kind)
 
     def store(self, call: Call, sent: S, rev: int | None, found: Document | None) -> Document:
-        """Store a thing in place of ``found``. Raises RequestError (403, 409, 412), StoreError."""
+        """Check permission, then store a new or changed item. Raises RequestError (403, 409, 412), StoreError."""
         self.allow(call, sent, found)
         stored = call.ask(self.put, sent, call.user, rev)
         if stored is not None:
@@ -231,21 +236,21 @@ class Crud(Generic[S, Q]):
 
 @cache
 def with_optional_id(kind: type[msgspec.Struct]) -> type[msgspec.Struct]:
-    """Return ``kind`` with an id that may be left out: the path names it, or one is made."""
+    """Return a subclass of a struct with an optional id, for ids that come from the path or are generated."""
     [key] = [each.type for each in msgspec.structs.fields(kind) if each.name == KEY]
     return msgspec.defstruct(
         f"{kind.__name__}There", [(KEY, key, msgspec.field(default_factory=str))], bases=(kind,), kw_only=True
     )
 
 
-def _made(stored: Document, path: str) -> Response:
+def _created(stored: Document, path: str) -> Response:
     response = tagged(request, stored, 201)
     response.headers["Location"] = path
     return response
 
 
 def merged(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:
-    """Return ``target`` with a merge patch (RFC 7396) done to it."""
+    """Return a copy of ``target`` with a JSON merge patch (RFC 7396) applied."""
     found = dict(target)
     for name, value in patch.items():
         if value is None:

@@ -22,13 +22,12 @@ from canopsis.store.mongo.query import Weigh, free
 
 Admitted = tuple[Identity | None, Scope | None]
 
-_SMALL_ANSWER = 64 << 10
+_SMALL_RESPONSE = 64 << 10
 _DOCUMENT_COST = 8
-"""Bytes of memory for a byte of a document that is read, decoded, and written as JSON."""
+"""Estimated bytes of memory needed to read, decode and serialise one byte of a database document."""
 
 
 def view_of(endpoint: Endpoint) -> Callable[..., Response]:
-    """Return the Flask view of an endpoint."""
 
     def view(**path: str) -> Response:
         site = current_site()
@@ -46,21 +45,21 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
             call = _call(endpoint, site, (identity, scope), path, lease)
             with site.slots.held(holder):
                 is_keyed = endpoint.is_keyed and idempotency.HEADER in request.headers
-                response = idempotency.once(call, _work) if is_keyed else _work(call)
+                response = idempotency.once(call, _run_handler) if is_keyed else _run_handler(call)
                 visibility.restrict(call, response)
         finally:
             lease.end()
-        return _leased(response, Lease(site.memory, holder))
+        return _with_memory_lease(response, Lease(site.memory, holder))
 
     return view
 
 
-def _work(call: Call) -> Response:
+def _run_handler(call: Call) -> Response:
     return audit.followed(call) if call.endpoint.leaves_entry else call.handle()
 
 
 def _admit(endpoint: Endpoint, site: Site) -> Admitted:
-    """Return who asks, and with which entities they may do this. Raises RequestError (401, 403, 404), StoreError."""
+    """Authenticate and authorise a request; return its identity and scope. Raises RequestError, StoreError."""
     identity = scope = None
     if endpoint.role is not None:
         identity = auth.identify(site.providers, request)
@@ -71,7 +70,7 @@ def _admit(endpoint: Endpoint, site: Site) -> Admitted:
 
 
 def scope_for(endpoint: Endpoint, site: Site, identity: Identity) -> Scope | None:
-    """Return with which entities somebody may use ``endpoint``; None for all. Raises RequestError (403), StoreError."""
+    """Return the entities that a caller may access at an endpoint; None for all. Raises RequestError, StoreError."""
     scope = site.roles.scope(identity, endpoint.right) if endpoint.right else None
     if scope is not None and not endpoint.bounded:
         detail = f"this call covers all entities, but the roles of {identity.name} have a scope"
@@ -80,7 +79,7 @@ def scope_for(endpoint: Endpoint, site: Site, identity: Identity) -> Scope | Non
 
 
 def demand_service(endpoint: Endpoint, site: Site) -> None:
-    """Raise RequestError (404) when the web service of ``endpoint`` is off."""
+    """Raise RequestError (404) if the endpoint's web service is disabled in the configuration."""
     if endpoint.service is not None and endpoint.service not in site.settings.services:
         detail = f"the web service {endpoint.service} is turned off in etc/webserver.conf, section [webservices]"
         raise RequestError(404, detail, {"field": "path", "value": request.path})
@@ -88,7 +87,7 @@ def demand_service(endpoint: Endpoint, site: Site) -> None:
 
 def _call(endpoint: Endpoint, site: Site, admitted: Admitted, path: Mapping[str, str], lease: Lease | None) -> Call:
     check_encoding(request.query_string)
-    weigh = _weigher(lease)
+    weigh = _memory_reserver(lease)
     if endpoint.own_query:
         query = None
     else:
@@ -97,15 +96,15 @@ def _call(endpoint: Endpoint, site: Site, admitted: Admitted, path: Mapping[str,
     return Call(site, endpoint, admitted[0], query, path, content, weigh, admitted[1])
 
 
-def _weigher(lease: Lease | None) -> Weigh:
-    """Return what takes the memory that bytes of documents of the database need. Raises RequestError (503)."""
+def _memory_reserver(lease: Lease | None) -> Weigh:
+    """Return a callback that reserves memory for documents read from the database. It raises RequestError (503)."""
     return free if lease is None else lambda size: lease.grow(size * _DOCUMENT_COST)
 
 
-def _leased(response: Response, lease: Lease) -> Response:
-    """Return ``response``; while it is on its way, its bytes are accounted for."""
+def _with_memory_lease(response: Response, lease: Lease) -> Response:
+    """Count a large response against the memory limit until it has been sent."""
     length = response.content_length or 0
-    if length > _SMALL_ANSWER:
+    if length > _SMALL_RESPONSE:
         lease.grow(length)
         response.call_on_close(lease.end)
     return response

@@ -1,4 +1,4 @@
-"""Endpoints as data: one declaration routes, checks, and documents a call."""
+"""Declares API endpoints. One declaration provides the route, the validation and the documentation."""
 
 from __future__ import annotations
 
@@ -23,22 +23,25 @@ from canopsis.store.mongo.query import Page, Query
 PREFIX = "/api/v1"
 
 Shown = Callable[[Call, Document], Document]
-"""Makes the answer to a call of what is stored."""
+"""A function that converts a stored document to its form in a response."""
 
 
 def as_stored(_call: Call, stored: Document) -> Document:
-    """Show a thing as it is stored."""
+    """Return a stored document unchanged. This is the default conversion for responses."""
     return stored
 
 
 @dataclass(frozen=True, slots=True)
 class Thing:
-    """What a resource has many of. ``segment`` is the name of its id in a path.
+    """Describes how to load one item of an API resource by the id in the request path.
 
-    ``get`` is the function of ``store`` that reads one by its id; ``weighed`` says that it is told who pays for it.
-    ``entity`` is the field with the id of the entity that it is about: who may not see that finds nothing. ``personal``
-    says that ``get`` is told who asks, for not everybody finds the same. Of one that is about several entities,
-    ``lies_in`` tells whether a scope has them all.
+    Attributes:
+        segment: The name of the path parameter that holds the id.
+        get: The store function that reads an item by id.
+        weighed: Pass the request's memory accounting callback to ``get``.
+        entity: The field with the item's entity id. The item is hidden if that entity is outside the caller's scope.
+        personal: Pass the caller's name to ``get``, because the result depends on the user.
+        lies_in: For an item about several entities, returns whether a scope contains them all.
     """
 
     noun: str
@@ -51,27 +54,27 @@ class Thing:
 
     @property
     def segments(self) -> Mapping[str, str]:
-        """The segment of a path, and what it is."""
+        """The path parameter and its description, for the API reference."""
         return {self.segment: f"Id of the {self.noun}."}
 
     @property
     def none(self) -> str:
-        """What 404 means."""
+        """The description of the 404 response, for the API reference."""
         return f"There is no such {self.noun}."
 
     def look(self, call: Call) -> Document | None:
-        """Return the one that a path names, None where who asks finds none. Raises StoreError."""
-        told = [*([call.user] if self.personal else []), *([call.weigh] if self.weighed else [])]
-        found = call.ask(self.get, call.path[self.segment], *told)
-        return found if found is not None and self._is_reached(call, found) else None
+        """Return the item in the request path, or None if it is missing or out of scope. Raises StoreError."""
+        extra_args = [*([call.user] if self.personal else []), *([call.weigh] if self.weighed else [])]
+        found = call.ask(self.get, call.path[self.segment], *extra_args)
+        return found if found is not None and self._is_in_scope(call, found) else None
 
-    def _is_reached(self, call: Call, found: Document) -> bool:
+    def _is_in_scope(self, call: Call, found: Document) -> bool:
         if self.lies_in is not None and call.scope is not None:
             return self.lies_in(call.scope, found)
         return not self.entity or call.reaches(found[self.entity])
 
     def find(self, call: Call) -> Document:
-        """Return the one that a path names. Raises RequestError (404), StoreError."""
+        """Return the item in the request path. Raises RequestError (404) if it is missing or hidden, and StoreError."""
         found = self.look(call)
         if found is None:
             key = call.path[self.segment]
@@ -80,7 +83,7 @@ class Thing:
 
 
 class Resource:
-    """A blueprint that takes endpoints."""
+    """A group of API endpoints, backed by a Flask blueprint."""
 
     def __init__(
         self, name: str, service: str | None = None, prefix: str = PREFIX, *, plain_errors: bool = False
@@ -88,16 +91,16 @@ class Resource:
         self.blueprint = Blueprint(name, __name__, url_prefix=prefix)
         if plain_errors:
             self.blueprint.after_request(error_responses.plain)
-        self._facts = {"service": service, "plain_errors": plain_errors}
+        self._defaults = {"service": service, "plain_errors": plain_errors}
         self.endpoints: list[Endpoint] = []
         self._prefix = prefix
 
     def get(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's
-        """Declare a call that reads; ``facts`` are fields of ``Endpoint``."""
+        """Return a decorator that registers a GET handler. Keyword arguments set fields of ``Endpoint``."""
         return self._declare("GET", path, summary, facts)
 
     def post(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's
-        """Declare a call that writes; ``facts`` are fields of ``Endpoint``."""
+        """Return a decorator that registers a POST handler. Keyword arguments set fields of ``Endpoint``."""
         return self._declare("POST", path, summary, facts)
 
     def listing(
@@ -109,11 +112,11 @@ class Resource:
         shown: Shown = as_stored,
         **facts: Any,  # noqa: ANN401 - Endpoint's
     ) -> None:
-        """Declare the list that ``function`` of ``store`` answers to a ``query``."""
+        """Register a GET endpoint that passes the parsed query to a store function and returns a page of results."""
 
         def listing(call: Call) -> Response:
-            told = [call.user] if query.LIST.personal else []
-            page = call.ask(function, call.query, *told)
+            extra_args = [call.user] if query.LIST.personal else []
+            page = call.ask(function, call.query, *extra_args)
             return page_of(page, [shown(call, each) for each in page.data])
 
         self.get(path, summary, query=query, **{"bounded": bool(query.LIST.entity)} | facts)(listing)
@@ -126,31 +129,31 @@ class Resource:
         shown: Shown = as_stored,
         **facts: Any,  # noqa: ANN401 - Endpoint's
     ) -> None:
-        """Declare the call that shows one ``thing``: ``shown`` makes of what is stored what is answered."""
+        """Register a GET endpoint that returns one item. ``shown`` converts the stored document for the response."""
 
         def show(call: Call) -> Response:
             return tagged(request, shown(call, thing.find(call)))
 
         answers = {304: "Not modified: `If-None-Match` matches.", 404: thing.none}
-        told = {"segments": thing.segments, "answers": answers, "bounded": bool(thing.entity)}
-        self.get(path, summary, **told | facts)(show)
+        defaults = {"segments": thing.segments, "answers": answers, "bounded": bool(thing.entity)}
+        self.get(path, summary, **defaults | facts)(show)
 
     def put(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's
-        """Declare a call that makes or replaces; ``facts`` are fields of ``Endpoint``."""
+        """Return a decorator that registers a PUT handler. Keyword arguments set fields of ``Endpoint``."""
         return self._declare("PUT", path, summary, facts)
 
     def patch(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's
-        """Declare a call that changes a part; ``facts`` are fields of ``Endpoint``."""
+        """Return a decorator that registers a PATCH handler. Keyword arguments set fields of ``Endpoint``."""
         return self._declare("PATCH", path, summary, facts)
 
     def delete(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's
-        """Declare a call that deletes; ``facts`` are fields of ``Endpoint``."""
+        """Return a decorator that registers a DELETE handler. Keyword arguments set fields of ``Endpoint``."""
         return self._declare("DELETE", path, summary, facts)
 
     def _declare(self, method: str, path: str, summary: str, facts: dict[str, Any]) -> Callable[[Handler], Handler]:
         def declare(handler: Handler) -> Handler:
-            endpoint = Endpoint(method, self._prefix + path, summary, handler, **self._facts | facts)
-            parameters_of(endpoint.query)  # what is wrong with it shows at once, and not in a thread
+            endpoint = Endpoint(method, self._prefix + path, summary, handler, **self._defaults | facts)
+            parameters_of(endpoint.query)  # an invalid query struct fails at import time, not during a request
             self.endpoints.append(endpoint)
             self.blueprint.add_url_rule(
                 path,

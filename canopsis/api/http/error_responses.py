@@ -1,4 +1,4 @@
-"""Errors as RFC 9457 problem documents. No answer ever carries a traceback.
+"""Errors as RFC 9457 problem documents. No response ever contains a traceback.
 
 Every status has the same body. For a conflict, a handler raises ``RequestError(409, detail)`` and the client gets::
 
@@ -23,7 +23,7 @@ from canopsis.errors import InputError, RequestError, StoreError, TransportError
 
 MEDIA_TYPE = "application/problem+json"
 RETRY_AFTER = "2"
-"""Seconds after which a client is to try again when the broker or the database is away."""
+"""Seconds after which a client should retry when the broker or the database is unavailable."""
 
 _DEPEND_ON_STORED_DATA = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
 
@@ -31,23 +31,23 @@ _LOG = logging.getLogger(__name__)
 
 
 class Seldom:
-    """Says whether a thing may be logged: once in ``interval`` seconds for each thing."""
+    """Allows an action, usually a log line, at most once per ``interval`` seconds for each key."""
 
     def __init__(self, interval: float = 5.0, clock: Callable[[], float] = time.monotonic) -> None:
         self._interval = interval
         self._clock = clock
         self._last: dict[str, float] = {}
 
-    def allows(self, thing: str) -> bool:
-        """Tell whether ``thing`` was not logged for a while; then it is now."""
+    def allows(self, key: str) -> bool:
+        """Return whether the interval for ``key`` has passed, and if so start a new one."""
         now = self._clock()
-        if now - self._last.get(thing, float("-inf")) < self._interval:
+        if now - self._last.get(key, float("-inf")) < self._interval:
             return False
-        self._last[thing] = now
+        self._last[key] = now
         return True
 
 
-# Each request of an outage is answered 503; a line for each would fill the disk.
+# During an outage every request fails with 503, and logging each one would fill the disk.
 _SELDOM = Seldom()
 
 
@@ -57,13 +57,13 @@ def problem(
     members: Mapping[str, object] | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> Response:
-    """Return the answer with a problem document; ``members`` are its extension members."""
+    """Return an RFC 9457 error response; ``members`` are additional fields of its body."""
     body = msgspec.json.encode(document(status, detail, members))
     return Response(body, status, headers=dict(headers or {}), content_type=MEDIA_TYPE)
 
 
 def document(status: int, detail: str, members: Mapping[str, object] | None = None) -> dict[str, object]:
-    """Return a problem document; ``members`` are its extension members."""
+    """Return the body of an RFC 9457 error response; ``members`` are additional fields."""
     return {
         "type": "about:blank",
         "title": HTTPStatus(status).phrase,
@@ -75,7 +75,7 @@ def document(status: int, detail: str, members: Mapping[str, object] | None = No
 
 
 def plain(response: Response) -> Response:
-    """Reduce a problem document to its detail, as Alertmanager's clients expect, unless the client asks for it."""
+    """Reduce an error body to its message, as Alertmanager clients expect, unless the client accepts problem+json."""
     asks_for_document = any(media == MEDIA_TYPE and quality > 0 for media, quality in request.accept_mimetypes)
     if response.mimetype == MEDIA_TYPE and not asks_for_document:
         response.data = msgspec.json.encode(msgspec.json.decode(response.data)["detail"])
@@ -84,12 +84,12 @@ def plain(response: Response) -> Response:
 
 
 def members_of(error: InputError) -> dict[str, object]:
-    """Return the extension members of an input error."""
+    """Return the fields that an InputError adds to an error response."""
     return {"field": error.field, "value": error.value, "allowed": error.allowed}
 
 
 def install(app: Flask, is_restoring: Callable[[], bool]) -> None:
-    """Let every error of ``app`` come out as a problem document."""
+    """Register error handlers that turn every exception in ``app`` into an RFC 9457 response."""
     app.register_error_handler(InputError, _on_input)
     app.register_error_handler(RequestError, partial(_on_request, is_restoring))
     app.register_error_handler(TransportError, _on_transport)
@@ -112,8 +112,8 @@ def _on_request(is_restoring: Callable[[], bool], error: RequestError) -> Respon
 
 
 def unconfirmed(error: TransportError, results: Sequence[Mapping[str, object]]) -> RequestError:
-    """Return the answer for events that the broker did not confirm: ``results`` say of each under which id it went."""
-    _note("broker", error)
+    """Return the 503 error for events that the broker did not confirm. ``results`` has the id of each, for a retry."""
+    _log_outage("broker", error)
     detail = (
         "the broker did not confirm, so the events may or may not be queued; send them again, each with its "
         "event_id from data, so that each counts once"
@@ -123,18 +123,18 @@ def unconfirmed(error: TransportError, results: Sequence[Mapping[str, object]]) 
 
 
 def _on_transport(error: TransportError) -> Response:
-    _note("broker", error)
+    _log_outage("broker", error)
     detail = "the broker did not confirm, so the request may or may not have taken effect; send it again"
     return problem(503, detail, {"server": "rabbitmq-server"}, {"Retry-After": RETRY_AFTER})
 
 
 def _on_store(error: StoreError) -> Response:
-    _note("database", error)
+    _log_outage("database", error)
     detail = "the database is unavailable: send the request again"
     return problem(503, detail, {"server": "mongodb"}, {"Retry-After": RETRY_AFTER})
 
 
-def _note(server: str, error: Exception) -> None:
+def _log_outage(server: str, error: Exception) -> None:
     if _SELDOM.allows(server):
         _LOG.warning("answering 503, the %s is unavailable: %s", server, error)
 

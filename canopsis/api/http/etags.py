@@ -1,7 +1,7 @@
 """ETags and conditional requests.
 
-A tag is ``"<revision>.<digest>"``. Whether a client has what it would get is told by the whole of it; whether it may
-write over what is there, by the revision alone: counts and times beside it are no reason to refuse.
+An ETag has the form ``"<revision>.<digest>"``. A conditional GET compares the entire tag. A conditional write compares
+only the revision, so that changing counters and timestamps do not cause conflicts.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from canopsis.errors import RequestError
 
 
 def tagged(request: Request, document: Mapping[str, Any], status: int = 200) -> Response:
-    """Return a thing with its tag; 304, and nothing of it, when ``request`` says that the client has it.
+    """Return a response with one item and its ETag, or 304 if ``If-None-Match`` matches.
 
-    One without ``rev`` has the revision 0.
+    A document without ``rev`` has revision 0.
     """
     response = one(document, status)
     tag = f"{document.get('rev', 0)}.{hashlib.sha256(response.data).hexdigest()[:16]}"
@@ -31,12 +31,12 @@ def tagged(request: Request, document: Mapping[str, Any], status: int = 200) -> 
 
 
 def is_conditional(request: Request) -> bool:
-    """Tell whether a write says what it may write over."""
+    """Return whether the request has an ``If-Match`` or ``If-None-Match`` header."""
     return "If-Match" in request.headers or "If-None-Match" in request.headers
 
 
 def demand(request: Request, found: Mapping[str, Any] | None) -> None:
-    """Raise RequestError (412) unless ``found`` (None: there is nothing) is what ``request`` may write over."""
+    """Raise RequestError (412) if ``If-Match`` or ``If-None-Match`` fails for the stored item (None if absent)."""
     if "If-None-Match" in request.headers and found is not None:
         raise refusal(request, "If-None-Match", "it already exists")
     if "If-Match" not in request.headers:
@@ -49,7 +49,7 @@ def demand(request: Request, found: Mapping[str, Any] | None) -> None:
 
 
 def refusal(request: Request, header: str, why: str) -> RequestError:
-    """Return the error (412) of a write whose condition does not hold."""
+    """Return the 412 error for a write whose precondition header does not match."""
     allowed = "the current ETag: read the item again and check that your change still applies"
     members = {"field": header, "value": request.headers.get(header), "allowed": allowed}
     return RequestError(412, f"{header}: {why}; nothing is written", members)

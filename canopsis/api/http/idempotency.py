@@ -1,6 +1,6 @@
 """``Idempotency-Key``: a repeated request takes effect only once.
 
-A client that got no answer sends the same again, and gets the first answer. What failed did nothing, and is done anew.
+A retry gets the stored response of the first request. A failed request is not stored, so its retry runs again.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ HEADER, REPLAYED = "Idempotency-Key", "Idempotency-Replayed"
 KEY = re.compile(r"[!-~]{1,255}")
 ALLOWED = "1 to 255 ASCII letters, digits and punctuation marks"
 
-_KEPT = ("Content-Type", "Location", "ETag")
-"""Headers that belong to an answer, and not to its connection."""
+_STORED_HEADERS = ("Content-Type", "Location", "ETag")
+"""The response headers that are stored and replayed."""
 
 
 def once(call: Call, work: Callable[[Call], Response]) -> Response:
-    """Return the answer of ``work``, or the first one to the same request under its key.
+    """Run ``work`` once per ``Idempotency-Key``, and replay the stored response for a repeated request.
 
-    Raises RequestError: 409 while that is being done, 422 when another request had the key. Raises InputError, and what
-    ``work`` raises.
+    Raises RequestError: 409 while the first request is still running, 422 if a different request used the key.
+    Raises InputError for an invalid key.
     """
     given = request.headers[HEADER]
     if not KEY.fullmatch(given):
@@ -38,17 +38,17 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
     key, digest = _hash(call.user, given), _hash(request.method, request.full_path, call.content.data)
     known = call.ask(idempotency_keys.begin, key, digest, datetime.fromtimestamp(call.now, UTC))
     if known is not None:
-        return _again(known, digest, given)
-    with _forgotten_if_failed(call, key):
+        return _replay(known, digest, given)
+    with _release_key_on_error(call, key):
         response = work(call)
-    headers = {name: response.headers[name] for name in _KEPT if name in response.headers}
-    # It is done: a database that is away now makes no failure of it.
+    headers = {name: response.headers[name] for name in _STORED_HEADERS if name in response.headers}
+    # The work has succeeded, so a database error here must not fail the request.
     with suppress(StoreError):
         call.ask(idempotency_keys.keep, key, Answer(digest, response.status_code, headers, response.data))
     return response
 
 
-def _again(known: Answer, digest: str, given: str) -> Response:
+def _replay(known: Answer, digest: str, given: str) -> Response:
     members = {"field": HEADER, "value": given}
     if known.digest != digest:
         allowed = {"allowed": "a key that no other request used in the last 24 hours"}
@@ -60,7 +60,7 @@ def _again(known: Answer, digest: str, given: str) -> Response:
 
 
 @contextmanager
-def _forgotten_if_failed(call: Call, key: str) -> Iterator[None]:
+def _release_key_on_error(call: Call, key: str) -> Iterator[None]:
     is_done = False
     try:
         yield
@@ -72,7 +72,7 @@ def _forgotten_if_failed(call: Call, key: str) -> Iterator[None]:
 
 
 def _hash(*parts: str | bytes) -> str:
-    """Return one digest of several texts, whatever stands in them."""
+    """Return a SHA-256 digest of several values. Each is prefixed with its length, so boundaries are unambiguous."""
     found = hashlib.sha256()
     for part in parts:
         data = part.encode("utf-8", "surrogatepass") if isinstance(part, str) else part

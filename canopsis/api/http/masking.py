@@ -9,39 +9,39 @@ from canopsis.core.ack_links import mask_tokens
 HIDDEN = "***"
 
 KEY = "authkey"
-"""The parameter that a key may come in."""
+"""The query parameter that can carry an API key."""
 
 _SECRETS = (KEY, "password")
 
 
 def _encoded(word: str) -> str:
-    """Return a pattern of ``word`` in which any letter may be percent-encoded, more than once too."""
+    """Return a regex that matches ``word`` even if its letters are percent-encoded, once or repeatedly."""
     return "".join(f"(?:{letter}|%(?:25)*(?:{ord(letter):02x}|{ord(letter.upper()):02x}))" for letter in word)
 
 
 _NAMED = re.compile(
     rf"((?:{'|'.join(map(_encoded, _SECRETS))})[\"']*\s*(?:[=:]|%(?:25)*3[ad])[\s\"']*)[^&;\s\"'#]*", re.IGNORECASE
 )
-"""A secret after its name, wherever that stands: a sender's ``?`` or ``&`` may be a wrong one."""
+"""Matches ``authkey=…`` or ``password=…`` anywhere in the text, because a client may misplace ``?`` or ``&``."""
 
 _PLAIN = re.compile(r"[\w /.,-]*")
-"""What has no place for a secret: most request lines."""
+"""Matches text without separators such as ``=`` or ``@``, which needs no further masking. Most request lines match."""
 
 _IN_PATH = re.compile(rf"({_encoded('autologin')}(?:/|%(?:25)*2f)+)[^/?\s\"']+", re.IGNORECASE)
-"""A key that is a part of the path."""
+"""Matches an API key in the path of an autologin URL."""
 
-_OF_OTHERS = re.compile(r"((?:^|[?&\s_])(?:key|token|apikey)=)[^&;\s\"'#]*", re.IGNORECASE)
-"""A key under the name that another product has for it."""
+_THIRD_PARTY_KEY = re.compile(r"((?:^|[?&\s_])(?:key|token|apikey)=)[^&;\s\"'#]*", re.IGNORECASE)
+"""Matches an API key under the parameter names that other products use."""
 
-_MADE = re.compile(r"(?<![\w-])[\w-]{43}(?![\w-])", re.ASCII)
-"""What looks like a key that the site made, under whatever name."""
+_GENERATED_KEY = re.compile(r"(?<![\w-])[\w-]{43}(?![\w-])", re.ASCII)
+"""Matches any string in the format of a Canopsis API key, whatever its parameter name."""
 
 _USER = re.compile(r"(//)[^/?#\s@]+@")
 
 
 def hide_keys(text: str) -> str:
-    """Return ``text`` (a URL, a query, a request line) without keys and passwords, however they are encoded."""
-    text = _MADE.sub(HIDDEN, _IN_PATH.sub(rf"\1{HIDDEN}", mask_tokens(text, HIDDEN)))
+    """Mask the API keys and passwords in a URL, query string or request line, even if they are percent-encoded."""
+    text = _GENERATED_KEY.sub(HIDDEN, _IN_PATH.sub(rf"\1{HIDDEN}", mask_tokens(text, HIDDEN)))
     if _PLAIN.fullmatch(text):
         return text
-    return _USER.sub(rf"\1{HIDDEN}@", _NAMED.sub(rf"\1{HIDDEN}", _OF_OTHERS.sub(rf"\1{HIDDEN}", text)))
+    return _USER.sub(rf"\1{HIDDEN}@", _NAMED.sub(rf"\1{HIDDEN}", _THIRD_PARTY_KEY.sub(rf"\1{HIDDEN}", text)))

@@ -1,4 +1,4 @@
-"""Successful answers: ``{"total": n, "success": true, "data": […]}``."""
+"""Builds successful responses, most of which have the form ``{"total": n, "success": true, "data": […]}``."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from flask import Response, request
 from canopsis.store.mongo.query import Page
 
 ENDLESS = "canopsis.endless"
-"""What the environment of a request has whose answer comes in pieces, without an end."""
+"""The WSGI environ key that marks a request whose response is an open-ended stream."""
 
 CALENDAR = "text/calendar"
 
 
 def root_of(path: str) -> str:
-    """Return how the page at ``path`` names the beginning of the site: a proxy may serve it below a path of its own."""
+    """Return the relative URL from ``path`` to the site root, which also works behind a proxy that adds a prefix."""
     return "../" * (path.count("/") - 1)
 
 
-def _foreign(value: object) -> object:
-    # What BSON has and JSON has not: 64-bit integers, bytes, object ids.
+def _encode_bson_value(value: object) -> object:
+    # BSON types that JSON lacks: 64-bit integers, bytes and object ids.
     if isinstance(value, int):
         return int(value)
     if isinstance(value, bytes):
@@ -31,46 +31,46 @@ def _foreign(value: object) -> object:
     return str(value)
 
 
-_ENCODER = msgspec.json.Encoder(enc_hook=_foreign)
+_ENCODER = msgspec.json.Encoder(enc_hook=_encode_bson_value)
 
 
 def encode(value: object) -> bytes:
-    """Return ``value`` as JSON; documents of the database may be in it."""
+    """Encode a value as JSON, including the BSON types in database documents."""
     return _ENCODER.encode(value)
 
 
 def bare(data: object) -> Response:
-    """Return an answer in the form of another product."""
+    """Return a JSON response without the usual envelope, for endpoints that imitate another product's API."""
     return Response(_ENCODER.encode(data), content_type="application/json")
 
 
 def calendar(content: str, name: str) -> Response:
-    """Return an iCalendar file; ``name`` is an id."""
+    """Return an iCalendar download. ``name`` becomes the file name and must be a plain id."""
     headers = {"Content-Disposition": f'attachment; filename="{name}.ics"'}
     return Response(content, content_type=f"{CALENDAR}; charset=utf-8", headers=headers)
 
 
 def endless(pieces: Iterable[bytes], media: str) -> Response:
-    """Return an answer that goes on until ``pieces`` end, the client goes, or this process does.
+    """Return a streaming response that lasts until the iterator ends, the client disconnects or the process stops.
 
-    An empty piece says that there is nothing now: one has to come every few seconds.
+    An idle iterator must yield an empty chunk every few seconds.
     """
     request.environ[ENDLESS] = True
     return Response(pieces, content_type=media)
 
 
 def many(data: Sequence[Any], status: int = 200) -> Response:
-    """Return a list that is whole."""
+    """Return a JSON response with a complete, unpaginated list."""
     return Response(listed(data), status, content_type="application/json")
 
 
 def listed(data: Sequence[Any]) -> bytes:
-    """Return the body of a list that is whole."""
+    """Return the JSON body for a complete, unpaginated list."""
     return _ENCODER.encode({"total": len(data), "success": True, "data": data})
 
 
 def partly(data: Sequence[Any], refused: int) -> Response:
-    """Return the results of what was done for some and refused for others (207)."""
+    """Return a 207 response for a bulk request in which some items were rejected."""
     body = {
         "total": len(data),
         "success": False,
@@ -82,9 +82,9 @@ def partly(data: Sequence[Any], refused: int) -> Response:
 
 
 def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
-    """Return a page of a list, ``data`` in place of its documents; ``exact`` false: there may be more than ``total``.
+    """Return one page of a list as a response. ``data``, if given, replaces the page's documents.
 
-    ``next`` says where to go on when the page ended before its limit.
+    In the body, ``next`` locates the next page, and ``"exact": false`` means that ``total`` is a lower bound.
     """
     body: dict[str, Any] = {"total": page.total, "success": True, "data": page.data if data is None else data}
     body |= page.counts
@@ -96,11 +96,11 @@ def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
 
 
 def part_of(data: Sequence[Any], total: int, older: str | None) -> Response:
-    """Return a part of a list that is read from its end; ``older`` leads to the part before, None for none."""
+    """Return one page of a list that is read backwards. ``older`` is the cursor of the previous page, if any."""
     body = {"total": total, "success": True, "data": data, "older": older}
     return Response(_ENCODER.encode(body), content_type="application/json")
 
 
 def one(data: Mapping[str, Any] | msgspec.Struct, status: int = 200) -> Response:
-    """Return one thing, as a list of one."""
+    """Return a JSON response whose ``data`` list contains a single item."""
     return many([data], status=status)

@@ -1,4 +1,4 @@
-"""Names with ``/`` in a path. WSGI decodes a path before it is routed, which would make two names of ``ops%2Fann``."""
+"""Supports ``%2F`` in path parameters. WSGI decodes paths before routing, which would split ``ops%2Fann`` in two."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 from flask import Blueprint, Flask, request
 from flask.blueprints import BlueprintSetupState
 
-_KEPT = "canopsis.encoded_path"
+_ENCODED_PATH_FLAG = "canopsis.encoded_path"
 
 
 def allow(blueprint: Blueprint, *paths: str) -> None:
-    """Let the names below ``paths`` of ``blueprint`` have a ``/``, written ``%2F``."""
+    """Allow an encoded slash (``%2F``) in the path parameters of the blueprint's routes under ``paths``."""
     below = tuple(f"{blueprint.url_prefix}{path}/" for path in paths)
 
     def wrap(state: BlueprintSetupState) -> None:
@@ -30,14 +30,14 @@ def _keep_encoded(
     app: WSGIApplication, below: tuple[str, ...], environ: WSGIEnvironment, start: StartResponse
 ) -> Iterable[bytes]:
     if environ["PATH_INFO"].startswith(below):
-        written = environ["RAW_URI"].partition("?")[0]
-        if "%2f" in written.lower():
-            # A host or the folder of a proxy may stand before it.
-            begin = min((written.index(path) for path in below if path in written), default=0)
-            environ |= {"PATH_INFO": written[begin:], _KEPT: True}
+        raw_path = environ["RAW_URI"].partition("?")[0]
+        if "%2f" in raw_path.lower():
+            # The raw URI may start with a host or a proxy's path prefix.
+            begin = min((raw_path.index(path) for path in below if path in raw_path), default=0)
+            environ |= {"PATH_INFO": raw_path[begin:], _ENCODED_PATH_FLAG: True}
     return app(environ, start)
 
 
 def _decode(_endpoint: str | None, values: dict[str, Any] | None) -> None:
-    if values and _KEPT in request.environ:
+    if values and _ENCODED_PATH_FLAG in request.environ:
         values.update({name: unquote(value) for name, value in values.items()})

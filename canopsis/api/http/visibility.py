@@ -2,7 +2,7 @@
 
 Scopes are enforced in three places. A route that does not declare ``bounded`` is closed to callers with a scope.
 Lists and lookups read only what is in the scope, which keeps totals and pages right. This module then checks the
-response itself, so an object about a foreign entity stays hidden even if it is nested or a handler overlooked it.
+response itself, so an object about an out-of-scope entity stays hidden even if it is nested or a handler overlooked it.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ _ADDRESS_FIELDS = frozenset(
 _OPAQUE_FIELDS = frozenset(
     {"infos", "extra", "event", "pattern", "settings", "cause", "followers", "maintenance", "trail"}
 )
-"""Fields that belong to the object around them as a whole. Their keys may be a user's own, and mean nothing here."""
+"""Fields that are not filtered internally, because they are part of their parent and may have user-defined keys."""
 
 
 def may_see_addresses(call: Call) -> bool:
-    """Whether the caller may list contacts. They belong to the whole site, so a scope rules that out."""
+    """Return whether the caller may see contact addresses, which needs ``contacts:read`` without a scope."""
     return call.identity is not None and call.site.roles.reach(call.identity, ADDRESS_RIGHT) is None
 
 
 def restrict(call: Call, response: Response) -> None:
-    """Remove foreign entities from ``response``, and mask its addresses, as the caller's roles require."""
+    """Remove out-of-scope entities from a response, and mask contact addresses, as the caller's roles require."""
     endpoint = call.endpoint
     # The response to a write only reports on what the caller sent, often by position.
     is_read = endpoint.method == "GET" or endpoint.verb == "read"

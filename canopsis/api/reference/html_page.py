@@ -32,7 +32,6 @@ _POLICY = "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'n
     answers=compression.NOT_AGAIN,
 )
 def page(_call: Call) -> Response:
-    """Return the page."""
     root = root_of(request.path)
     made = compression.kept(current_site().files, f"page {root}", lambda: _page(root), "text/html; charset=utf-8")
     response = compression.send(made)
@@ -50,7 +49,6 @@ def page(_call: Call) -> Response:
     answers=compression.NOT_AGAIN,
 )
 def style(_call: Call) -> Response:
-    """Return the style sheet."""
     return compression.send(compression.kept(current_site().files, "style", _style, "text/css; charset=utf-8"))
 
 
@@ -67,7 +65,7 @@ def _page(root: str) -> bytes:
             if not call.get("deprecated"):
                 groups.setdefault(call["tags"][0], []).append(_call_of(method.upper(), path, call))
     schemas = {name: schema for name, schema in found["components"]["schemas"].items() if not schema.get("deprecated")}
-    ways = [provider.says for provider in site.providers]
+    ways = [provider.login_hint for provider in site.providers]
     shown = {name: {"title": name, "rows": [*_rows(schema)]} for name, schema in sorted(schemas.items())}
     return render_template("docs.html", groups=groups, schemas=shown, ways=ways, root=root).encode()
 
@@ -75,7 +73,7 @@ def _page(root: str) -> bytes:
 def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
     body = call.get("requestBody", {}).get("content", {})
     answers = [
-        (status, answer["description"], [_kind(each["schema"]) for each in answer.get("content", {}).values()])
+        (status, answer["description"], [_describe_type(each["schema"]) for each in answer.get("content", {}).values()])
         for status, answer in call["responses"].items()
     ]
     return {
@@ -85,7 +83,7 @@ def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
         "summary": call["summary"],
         "role": call.get("x-role"),
         "parameters": [_parameter(each) for each in call["parameters"]],
-        "bodies": [(media, _kind(each["schema"])) for media, each in body.items()],
+        "bodies": [(media, _describe_type(each["schema"])) for media, each in body.items()],
         "answers": answers,
         "curl": _curl(method, path, call, [*body]),
     }
@@ -96,14 +94,14 @@ def _parameter(found: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "name": found["name"],
         "where": found["in"],
-        "kind": _kind(schema),
+        "kind": _describe_type(schema),
         "default": schema.get("default", ""),
         "text": found["description"],
     }
 
 
 def _curl(method: str, path: str, call: Mapping[str, Any], media: list[str]) -> str:
-    """Return a line of the shell that does it; the key and the address are variables of the reader's."""
+    """Return a curl example for an operation, which uses ``$URL`` and ``$KEY``."""
     words = ["curl"] if method == "GET" else ["curl", "-X", method]
     words += ["-H", f'"{authkey.HEADER}: $KEY"'] if call.get("x-role") else []
     words += ["-H", f"'Content-Type: {media[0]}'", "-d", "@body.json"] if media else []
@@ -111,29 +109,29 @@ def _curl(method: str, path: str, call: Mapping[str, Any], media: list[str]) -> 
 
 
 def _rows(schema: Mapping[str, Any]) -> Iterator[tuple[str, Markup, str, bool]]:
-    """Yield name, kind, description of each property of a schema, and whether it must be there."""
+    """Yield a table row for each property of a schema: name, type, description, and whether it is required."""
     required = schema.get("required", ())
     for name, each in schema.get("properties", {}).items():
-        yield name, _kind(each), each.get("description", ""), name in required
+        yield name, _describe_type(each), each.get("description", ""), name in required
 
 
-def _kind(schema: Mapping[str, Any] | bool) -> Markup:
-    """Return what a schema takes in a few words, with links to the schemas that it names."""
+def _describe_type(schema: Mapping[str, Any] | bool) -> Markup:
+    """Return a short HTML description of a schema's type, with links to the schemas that it references."""
     if isinstance(schema, bool):
         return Markup("anything")
     if "$ref" in schema:
         return Markup('<a href="#schema-{0}">{0}</a>').format(schema["$ref"].rpartition("/")[2])
     if "allOf" in schema:
         items = schema.get("properties", {}).get("data", {}).get("items", True)
-        return Markup("{}: {}").format(_kind(schema["allOf"][0]), _kind(items))
+        return Markup("{}: {}").format(_describe_type(schema["allOf"][0]), _describe_type(items))
     if schema.get("type") == "array":
-        return Markup("list of {}").format(_kind(schema.get("items", True)))
+        return Markup("list of {}").format(_describe_type(schema.get("items", True)))
     return Markup(" or ").join(dict.fromkeys(_choices(schema)))
 
 
 def _choices(schema: Mapping[str, Any]) -> Iterator[str]:
     for word in ("anyOf", "oneOf"):
-        yield from map(_kind, schema.get(word, ()))
+        yield from map(_describe_type, schema.get(word, ()))
     yield from map(str, schema.get("enum", ()))
     if not schema.keys() & {"anyOf", "oneOf", "enum"}:
         found = schema.get("const", schema.get("type", "anything"))

@@ -31,15 +31,20 @@ class Listed(msgspec.Struct):
 
 _SUMMARY = "List the calls of this API."
 _VERSION = re.compile(r"/+(?:api|rest)?(?:/*v[0-9.]+)?/*", re.IGNORECASE)
-"""What stands before the name of a resource, here or in another version."""
+"""Matches the API prefix of a path, such as ``/api/v1/`` or ``/rest/``, for any version."""
 
-_MEANT = {"healthcheck": "healthz", "health": "healthz", "ready": "readyz", "perfdata": "metrics", "app-info": "status"}
-_ALIKE = 0.7
+_ALIASES = {
+    "healthcheck": "healthz",
+    "health": "healthz",
+    "ready": "readyz",
+    "perfdata": "metrics",
+    "app-info": "status",
+}
+_CUTOFF = 0.7
 
 
 @resource.get("", _SUMMARY, role=None, light=True, answer=Listed)
 def index(_call: Call) -> Response:
-    """Return method, path and summary of each call."""
     return many([Listed(each.method, each.shown_path, each.summary) for each in _endpoints()])
 
 
@@ -56,18 +61,18 @@ def index(_call: Call) -> Response:
     },
 )
 def start(call: Call) -> Response:
-    """Return the same; lead a browser to what is made for people, with the query that says what is shown there."""
+    """Return the API index, or redirect a browser to the console or the API reference, keeping the query string."""
     wanted = request.accept_mimetypes.best_match(("application/json", "text/html"))
     page = console.PAGE if "console" in call.site.settings.services else html_page.PAGE
     query = request.query_string.decode("latin-1")
-    place = f"{page}?{query}" if query else page
-    response = Response(status=303, headers={"Location": place}) if wanted == "text/html" else index(call)
+    location = f"{page}?{query}" if query else page
+    response = Response(status=303, headers={"Location": location}) if wanted == "text/html" else index(call)
     response.vary.add("Accept")
     return response
 
 
 def missing(_error: NotFound) -> Response:
-    """Answer for an address that is not there; name the one that is meant."""
+    """Return the 404 response for an unknown path, with a suggestion if a similar path exists."""
     everything = f"GET {PREFIX} lists all paths"
     found = meant(request.path, [each.shown_path for each in _endpoints()])
     detail = f"there is no path {request.path}; {f'did you mean {found}? ' if found else ''}{everything}"
@@ -76,11 +81,11 @@ def missing(_error: NotFound) -> Response:
 
 
 def meant(path: str, known: Sequence[str]) -> str:
-    """Return the address of ``known`` that ``path``, one of another version or a mistyped one, most likely means."""
+    """Return the known path closest to a mistyped or outdated one, or an empty string if none is similar."""
     rest = _VERSION.sub("", f"/{path}", count=1).strip("/")
     first, _, more = rest.partition("/")
     names = {each.removeprefix(PREFIX).strip("/").partition("/")[0]: None for each in known if each.startswith(PREFIX)}
-    close = difflib.get_close_matches(_MEANT.get(first.lower(), first.lower()), filter(None, names), 1, _ALIKE)
+    close = difflib.get_close_matches(_ALIASES.get(first.lower(), first.lower()), filter(None, names), 1, _CUTOFF)
     if not close:
         return ""
     candidate = "/".join(filter(None, (PREFIX, close[0], more)))
@@ -88,7 +93,7 @@ def meant(path: str, known: Sequence[str]) -> str:
 
 
 def _fits(path: str, shown: str) -> bool:
-    # Not any word is the id of an entity: /entity/basics of Canopsis 4 means the list.
+    # An entity id must contain a colon, so that /entity/basics of Canopsis 4 leads to the entity list.
     return re.fullmatch(re.sub(r"\{[^}]*\}", "[^/]+", shown.replace("{entity_id}", "[^/]+:[^/]+")), path) is not None
 
 

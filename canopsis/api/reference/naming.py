@@ -12,7 +12,7 @@ Document = dict[str, Any]
 
 _REF_PREFIX = "#/components/schemas/"
 _HANDWRITTEN = ("Event", "Envelope", "Problem")
-"""Schemas that have no class, and are named where they are written."""
+"""The schemas that are written by hand, and so already have their public names."""
 
 
 def operation_id(method: str, path: str) -> str:
@@ -22,7 +22,7 @@ def operation_id(method: str, path: str) -> str:
 
 
 def with_declared_names(document: Document) -> Document:
-    """Return ``document`` with its schemas renamed from their classes, and with the names of earlier releases."""
+    """Return the OpenAPI document with public schema names instead of class names, plus deprecated aliases."""
     names = _schema_names(document)
     renamed: Document = _with_references(document, names)
     schemas = {names[name]: schema for name, schema in renamed["components"]["schemas"].items()}
@@ -63,9 +63,9 @@ def _schema_names(document: Document) -> dict[str, str]:
 
 
 def places(document: Document, names: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Yield each place that refers to a schema, as ``SCHEMA_NAMES`` writes it, and the name that it refers to.
+    """Yield (location, schema name) for each schema reference in the document. Locations are as in ``SCHEMA_NAMES``.
 
-    The fields of a schema are visited once ``names`` has its public name. The caller may add to ``names`` meanwhile.
+    A schema's fields are visited once ``names`` has its public name. The caller may extend ``names`` while iterating.
     """
     for path, operations in document["paths"].items():
         for method, operation in operations.items():

@@ -1,4 +1,4 @@
-"""The OpenAPI 3.1 document, made from the declarations that the handlers use."""
+"""Generates the OpenAPI 3.1 document from the endpoint declarations."""
 
 from __future__ import annotations
 
@@ -34,22 +34,21 @@ Document = Schema
     answers=compression.NOT_AGAIN,
 )
 def openapi(_call: Call) -> Response:
-    """Return the document."""
-    return compression.send(compression.kept(current_site().files, "openapi", _written, "application/json"))
+    return compression.send(compression.kept(current_site().files, "openapi", _encode_document, "application/json"))
 
 
-def _written() -> bytes:
+def _encode_document() -> bytes:
     site = current_site()
     return msgspec.json.encode(document(site.endpoints, schemes_of(site.providers)))
 
 
 def schemes_of(providers: Sequence[Provider]) -> Document:
-    """Return the security schemes of ``providers``."""
+    """Return the OpenAPI security schemes of the authentication providers."""
     return {name: scheme for provider in providers for name, scheme in provider.schemes.items()}
 
 
 def document(endpoints: Sequence[Endpoint], schemes: Mapping[str, object]) -> Document:
-    """Return the OpenAPI document of ``endpoints``, which take any of the security ``schemes``."""
+    """Return the OpenAPI document for ``endpoints``. Protected endpoints accept any of the security ``schemes``."""
     paths: dict[str, Document] = {}
     known = Schemas(endpoints)
     for endpoint in endpoints:
@@ -139,7 +138,7 @@ def _responses(endpoint: Endpoint, known: Schemas) -> Document:
 
 
 def _common(endpoint: Endpoint) -> Iterator[tuple[int, str]]:
-    """Yield what every call of the kind of ``endpoint`` may answer."""
+    """Yield the status code and description of each standard error that the endpoint can return."""
     yield 400, "The request is invalid; see `field`, `value` and `allowed`."
     yield 414, f"The URL is too long. Allowed: {HEAD_LIMITS}."
     yield 431, f"The header is too large. Allowed: {HEAD_LIMITS}."
@@ -171,11 +170,11 @@ def _response(endpoint: Endpoint, status: int, text: str, known: Schemas) -> Doc
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
         return {"description": text}
     if status >= HTTPStatus.BAD_REQUEST:
-        # Those of the server itself, before it knows what is asked for, are documents in any case.
-        text_alone = {"application/json": {"schema": {"type": "string"}}} if endpoint.plain_errors else {}
-        for_people = {endpoint.media: {"schema": {"type": "string"}}} if endpoint.own_errors else {}
+        # Errors that the server raises before routing are always problem documents.
+        plain_text = {"application/json": {"schema": {"type": "string"}}} if endpoint.plain_errors else {}
+        custom_page = {endpoint.media: {"schema": {"type": "string"}}} if endpoint.own_errors else {}
         document = {MEDIA_TYPE: {"schema": {"$ref": REF.format(name="Problem")}}}
-        return {"description": text, "content": text_alone | for_people | document}
+        return {"description": text, "content": plain_text | custom_page | document}
     schema = known.of(endpoint.answer)
     shown = schema if endpoint.bare or endpoint.media else envelope(schema)
     return {"description": text, "content": {endpoint.media or "application/json": {"schema": shown}}}

@@ -1,4 +1,4 @@
-"""JSON schemas of requests and responses. They refuse the same input as the code, where a schema can."""
+"""JSON schemas of requests and responses. They mirror the server's validation as far as JSON Schema allows."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _RESOURCE: Schema = {"anyOf": [_NAME, {"const": ""}, {"type": "null"}]}
 
 
 class Schemas:
-    """The schemas of a document: of the structs that ``endpoints`` take and answer, and of what no struct tells."""
+    """The OpenAPI schemas of all request and response structs, plus handwritten ones for events and errors."""
 
     def __init__(self, endpoints: Sequence[Endpoint]) -> None:
         bodies = [each.body.kind for each in endpoints if each.body is not None and each.body.kind is not None]
@@ -49,12 +49,12 @@ class Schemas:
         self.components: Schema = {**components, "Event": _event(known), "Envelope": _ENVELOPE, "Problem": _PROBLEM}
 
     def of(self, kind: object) -> Schema:
-        """Return the schema of a type that a call takes or answers."""
+        """Return the JSON schema of a request or response type."""
         return next(schema for known, schema in self._schemas if known == kind)
 
 
 def envelope(schema: Schema) -> Schema:
-    """Return the schema of an answer with things of ``schema`` in it."""
+    """Return the schema of a response whose ``data`` list contains items of ``schema``."""
     return {"allOf": [{"$ref": REF.format(name="Envelope")}], "properties": {"data": {"items": schema}}}
 
 
@@ -68,21 +68,21 @@ def _event(own: Mapping[str, Schema]) -> Schema:
         "required": list(subject.REQUIRED),
         "additionalProperties": True,
         "allOf": [
-            *(_needed(each) for each in _FROM_SOURCES if each.required),
-            _when({"source_type": {"const": "resource"}}, _WITH_RESOURCE, there=["source_type"]),
-            _when({"source_type": {"const": "component"}}, _WITHOUT_RESOURCE, there=["source_type"]),
+            *(_required_fields(each) for each in _FROM_SOURCES if each.required),
+            _when({"source_type": {"const": "resource"}}, _WITH_RESOURCE, present=["source_type"]),
+            _when({"source_type": {"const": "component"}}, _WITHOUT_RESOURCE, present=["source_type"]),
         ],
     }
 
 
-def _needed(declared: EventType) -> Schema:
-    """Return what a type of event must have; without a type it is a check."""
-    there = None if declared.name == "check" else ["event_type"]
-    return _when({"event_type": {"const": declared.name}}, {"required": list(declared.required)}, there)
+def _required_fields(declared: EventType) -> Schema:
+    """Return the schema rule for the required fields of an event type. An event without a type is a check."""
+    present = None if declared.name == "check" else ["event_type"]
+    return _when({"event_type": {"const": declared.name}}, {"required": list(declared.required)}, present)
 
 
-def _when(properties: Schema, then: Schema, there: list[str] | None = None) -> Schema:
-    return {"if": {"properties": properties} | ({"required": there} if there else {}), "then": then}
+def _when(properties: Schema, then: Schema, present: list[str] | None = None) -> Schema:
+    return {"if": {"properties": properties} | ({"required": present} if present else {}), "then": then}
 
 
 _FROM_SOURCES = [EVENT_TYPES[name] for name in SENT_BY_SOURCES]
@@ -114,7 +114,7 @@ _ENVELOPE: Schema = {
         "refused": {"type": "integer", "description": "Only in a 207: how many events are refused."},
         "alarms": {
             "type": "integer",
-            "description": "Only in a folded list of alarms: `total` counts its lines, this also the alarms behind.",
+            "description": "Only in a grouped list: the number of alarms, including those grouped under a cause.",
         },
         "exact": {"const": False, "description": "Present if counting stopped early: `total` is a minimum."},
         "next": {

@@ -1,1 +1,1 @@
-"""gunicorn as it serves the API: its worker, connections, limits and logs."""
+"""The gunicorn customisations for the API: worker, connections, limits and logs."""

@@ -15,67 +15,65 @@ from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn
 
 BODY, BYTES_A_SECOND, LONGEST = 10.0, 16 << 10, 120.0
-"""Seconds for a body, and those that what has come takes at so many bytes a second; ``LONGEST`` in all."""
+"""A request body may take 10 seconds, plus one second for each 16 KiB received, up to 120 seconds in total."""
 
 CLOSING = 1.0
-"""Seconds for a client to see its answer before the connection goes."""
+"""Seconds that a client gets to read the response before its connection is closed."""
 
 NEVER = float("inf")
 
 
 class Connection(TConn):  # type: ignore[misc]
-    """A connection. While a thread waits for its peer, ``since`` and ``until`` say from when to when."""
+    """A client connection. While a thread waits for the client, ``since`` is the start and ``until`` the deadline."""
 
     def __init__(self, cfg: Any, sock: socket.socket, client: Any, server: Any) -> None:  # noqa: ANN401 - gunicorn's
         super().__init__(cfg, sock, client, server)
-        self.data_ready = True  # it comes to a thread only with its first bytes
+        self.data_ready = True  # a thread gets the connection only once data has arrived
         self.address: str = client[0] if isinstance(client, tuple) else ""
         self.since = self.until = NEVER
         self.late = False
-        self.answering = False
+        self.responding = False
         self.closed = False
 
-    def waits(self, seconds: float) -> None:
-        """Say that a thread waits for the peer, ``seconds`` at most."""
+    def start_deadline(self, seconds: float) -> None:
+        """Start a deadline of ``seconds``, because a thread is about to wait for the client."""
         self.since = time.monotonic()
         self.until = self.since + seconds
 
-    def works(self) -> None:
-        """Say that nobody waits for the peer."""
+    def clear_deadline(self) -> None:
         self.since = self.until = NEVER
 
-    def is_alone(self) -> bool:
-        """Tell whether the peer has gone."""
+    def peer_has_closed(self) -> bool:
         waiting = select.poll()
         waiting.register(self.sock, select.POLLRDHUP)
         return bool(waiting.poll(0))
 
     def is_plain(self) -> bool:
-        """Tell whether the next request begins in the socket, and can be read there as it is."""
+        """Return whether the next request can be read from the raw socket: no TLS, PROXY protocol or buffered data."""
         is_framed = self.cfg.is_ssl or self.cfg.proxy_protocol != "off"
         return not is_framed and not (self.parser and self.parser.unreader.buf.getvalue())
 
     def send_now(self, data: bytes) -> bytes:
-        """Send what the peer takes without waiting; return the rest."""
+        """Send as much as possible without blocking, and return the unsent bytes."""
         try:
             if self.sock.getblocking():
                 self.sock.setblocking(False)
             return data[self.sock.send(data) :]
         except OSError:
-            return data  # the thread that tries again learns why
+            return data  # the thread that retries will get the error
 
-    def cut(self) -> None:
-        """End the waiting: who reads finds the end, who writes finds nobody."""
+    def abort(self) -> None:
+        """Shut the socket down after a timeout, which unblocks the thread that is reading or writing."""
         self.late = True
-        self.works()
+        self.clear_deadline()
         try:
-            # Not the method of a TLS socket: that would take the encryption away from under its thread.
-            socket.socket.shutdown(self.sock, socket.SHUT_RDWR if self.answering else socket.SHUT_RD)
+            # Bypass SSLSocket.shutdown, which would remove the TLS layer while another thread is using it.
+            socket.socket.shutdown(self.sock, socket.SHUT_RDWR if self.responding else socket.SHUT_RD)
         except OSError:
-            return  # it went by itself
+            return  # already disconnected
 
     def close(self, graceful: bool = False) -> None:
-        """Close, once. The graceful way waits for the peer: never from the loop, which all connections share."""
+        """Close the socket if it is open. A graceful close blocks, so it must not be used in the event loop."""
         if not self.closed:
             self.closed = True
             if graceful:
@@ -86,7 +84,7 @@ class Connection(TConn):  # type: ignore[misc]
 
 
 class Input:
-    """The body of a request. ``late`` says that it did not come in time."""
+    """The ``wsgi.input`` stream: a request body that is read with a deadline."""
 
     def __init__(self, body: Any, connection: Connection) -> None:  # noqa: ANN401 - gunicorn's
         self.connection = connection
@@ -98,28 +96,31 @@ class Input:
 
     @property
     def late(self) -> bool:
-        """Whether the body was cut off because it was late."""
+        """Whether reading the body was aborted by a timeout."""
         return self.connection.late
 
     @property
     def failed(self) -> bool:
-        """Whether what came is no body: nobody knows then where the next request begins."""
+        """Whether the body was late or malformed, so that the start of the next request is unknown."""
         return self.late or bool(self._body.failed)
 
     def read(self, size: int | None = None) -> bytes:
-        """Return up to ``size`` bytes; nothing at the end, or when it is late."""
-        data = self._waited(lambda: self._body.read(size))
+        """Return up to ``size`` bytes, or empty bytes at the end of the body or after a timeout."""
+        data = self._read_with_deadline(lambda: self._body.read(size))
         self._ended = not data and size != 0
         return data
 
-    def whole(self, most: int, length: int | None) -> bytes | None:
-        """Return a body of ``most`` bytes or fewer. Of any other, ``read`` gives all: its bytes, or its error."""
+    def read_if_small(self, max_size: int, length: int | None) -> bytes | None:
+        """Return the entire body if it is complete and at most ``max_size`` bytes.
+
+        Otherwise return None, and leave the data or the error for the next ``read``.
+        """
         try:
-            data = self._waited(lambda: self._body.read(most + 1))
+            data = self._read_with_deadline(lambda: self._body.read(max_size + 1))
         except (OSError, ParseException) as error:
             self._error = error
             return None
-        if len(data) <= most and length in (None, len(data)) and not self.late:
+        if len(data) <= max_size and length in (None, len(data)) and not self.late:
             self._ended = True
             return data
         self._size = 0
@@ -128,8 +129,7 @@ class Input:
         return None
 
     def readline(self, size: int | None = None) -> bytes:
-        """Return a line."""
-        return self._waited(lambda: self._body.readline(size))
+        return self._read_with_deadline(lambda: self._body.readline(size))
 
     def __iter__(self) -> Input:
         return self
@@ -140,7 +140,7 @@ class Input:
             raise StopIteration
         return line
 
-    def _waited(self, read: Callable[[], bytes]) -> bytes:
+    def _read_with_deadline(self, read: Callable[[], bytes]) -> bytes:
         if self._error:
             raise self._error
         if self.late or self._ended:
@@ -148,17 +148,17 @@ class Input:
         now = time.monotonic()
         self._begun = self._begun or now
         seconds = min(BODY + self._size / BYTES_A_SECOND, LONGEST)
-        self.connection.waits(self._begun + seconds - now)
+        self.connection.start_deadline(self._begun + seconds - now)
         try:
             data = read()
         finally:
-            self.connection.works()
+            self.connection.clear_deadline()
         self._size += len(data)
         return data
 
 
 def greediest(connections: Iterable[Connection], count: int) -> list[Connection]:
-    """Return ``count`` connections to give up: the oldest ones, each of the address that has the most then."""
+    """Choose ``count`` connections to drop, each time the oldest of the IP address that has the most."""
     left = sorted(connections, key=lambda conn: conn.timeout or 0.0 if conn.since == NEVER else conn.since)
     chosen: list[Connection] = []
     while left and len(chosen) < count:

@@ -1,6 +1,6 @@
-"""The fast path: posts with recently accepted headers have only their events checked, and share one confirm.
+"""The fast path for POSTs of events: it skips Flask if a request with the same headers was accepted just before.
 
-The application alone decides who may send what, and words every refusal.
+It only validates the events and publishes them in batches. Flask still authorises the caller and reports invalid input.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ from canopsis.api.server.posts import Post
 from canopsis.errors import InputError, RequestError, TransportError
 
 _VARYING = frozenset({"CONTENT-LENGTH", "X-FORWARDED-FOR", "X-REAL-IP", "X-REQUEST-ID", "TRACEPARENT"})
-"""Headers that differ between the posts of one key, and decide nothing about them."""
+"""Headers that vary between requests from the same sender and do not affect authorisation."""
 
-_OF_THE_BODY = ("Content-Length", "Content-Type", "Content-Encoding")
-_MOST_HEADS = 256
-_LONGEST_HEAD = 4096
+_BODY_HEADERS = ("Content-Length", "Content-Type", "Content-Encoding")
+_MAX_CACHED = 256
+_MAX_HEADER_BYTES = 4096
 
 
 class Answer(NamedTuple):
-    """What a post is answered. ``headers`` are lines as they are sent."""
+    """A response from the fast path. ``headers`` holds the raw header lines."""
 
     status: int
     headers: str
@@ -38,7 +38,7 @@ class Answer(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Admission:
-    """What the application made of a head: how to check its events, and the headers of its answer."""
+    """A cached authorisation for the fast path: the event validator, the response headers and the expiry time."""
 
     examine: Examiner
     headers: str
@@ -46,30 +46,30 @@ class Admission:
 
 
 class FastPath:
-    """Remembers heads, and publishes the posts that repeat one."""
+    """Caches the headers of accepted POSTs, and publishes the events of later POSTs that have the same headers."""
 
     def __init__(self, site: Site) -> None:
         self._broker = site.backend.broker
         self._proxies = site.settings.trusted_proxies
         self._admissions: dict[Hashable, Admission] = {}
 
-    def remember(self, post: Post, examine: Examiner, headers: Iterable[tuple[str, str]], asked: float) -> None:
-        """Note that the application, ``asked`` at that moment, accepted ``post`` and answered with ``headers``."""
-        if sum(len(name) + len(value) for name, value in post.request.headers) > _LONGEST_HEAD:
+    def remember(self, post: Post, examine: Examiner, headers: Iterable[tuple[str, str]], checked_at: float) -> None:
+        """Cache that Flask accepted ``post``, so that requests with the same headers can briefly take the fast path."""
+        if sum(len(name) + len(value) for name, value in post.request.headers) > _MAX_HEADER_BYTES:
             return
-        if len(self._admissions) >= _MOST_HEADS:
+        if len(self._admissions) >= _MAX_CACHED:
             self._admissions.clear()
-        kept = _lines((name, value) for name, value in headers if name not in _OF_THE_BODY)
-        self._admissions[self._head(post)] = Admission(examine, kept, asked + REUSED)
+        kept = _lines((name, value) for name, value in headers if name not in _BODY_HEADERS)
+        self._admissions[self._cache_key(post)] = Admission(examine, kept, checked_at + REUSED)
 
     def admission(self, post: Post) -> Admission | None:
-        """Return what lets ``post`` take the fast path now."""
-        found = None if post.failed_fast else self._admissions.get(self._head(post))
+        """Return the cached authorisation for a POST, or None if it must go through Flask."""
+        found = None if post.failed_fast else self._admissions.get(self._cache_key(post))
         return found if found and time.monotonic() < found.until else None
 
     def publish(self, posts: Sequence[tuple[Post, Admission]]) -> dict[Post, Answer]:
-        """Publish the posts that have no refused event; return their answers when the broker has confirmed."""
-        good = [(post, admitted, found) for post, admitted in posts if (found := _faultless(post, admitted))]
+        """Publish the POSTs whose events are all valid, and return their responses once the broker has confirmed."""
+        good = [(post, admitted, found) for post, admitted in posts if (found := _examine_if_valid(post, admitted))]
         try:
             if good:
                 self._broker.publish([message for *_, found in good for message in event_intake.messages(found.taken)])
@@ -82,19 +82,19 @@ class FastPath:
             for post, admitted, found in good
         }
 
-    def _head(self, post: Post) -> Hashable:
+    def _cache_key(self, post: Post) -> Hashable:
         headers = [each for each in post.request.headers if each[0] not in _VARYING]
         return post.request.uri, is_one_of(post.connection.address, self._proxies), *headers
 
 
 def refusal(error: RequestError, headers: str = "") -> Answer:
-    """Return the problem document of ``error``."""
+    """Convert an error to a fast-path response with an RFC 9457 body."""
     found = error_responses.problem(error.status, error.detail, error.members, error.headers)
     del found.headers["Content-Length"]
     return Answer(error.status, _lines(found.headers) + headers, found.data)
 
 
-def _faultless(post: Post, admission: Admission) -> Examined | None:
+def _examine_if_valid(post: Post, admission: Admission) -> Examined | None:
     try:
         found = admission.examine(post.body)
     except InputError:

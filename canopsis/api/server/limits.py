@@ -10,42 +10,42 @@ from contextlib import contextmanager
 from canopsis.errors import RequestError
 
 THREADS = 16
-"""Requests that a process works on at once, unless gunicorn's ``--threads`` says otherwise. Most wait for a server."""
+"""Default number of concurrent requests per process (gunicorn's ``--threads``). Most of them wait for I/O."""
 
 MEMORY = 320 << 20
-"""Bytes that the requests of a process may cost at once: bodies, what is made of them, answers."""
+"""The memory budget in bytes for all requests of a process: bodies, decoded data and responses."""
 
 PATIENCE = 10.0
-"""Seconds that a request waits for its turn: the usual time-out of a client."""
+"""Maximum seconds that a request waits for a free slot, which is a typical client timeout."""
 
 RETRY_AFTER = "2"
 
 
 class Pool:
-    """A number of equal things. Who finds none free waits, for a while and not too many at once.
+    """A semaphore for request slots or memory, with a limit per client and a bounded wait.
 
-    ``share`` is the part of them that one holder may have, ``waiting`` how many may wait.
+    ``share`` is the fraction that one client may hold, ``waiting`` the number of waiters, ``patience`` their timeout.
     """
 
     def __init__(self, name: str, total: int, share: float, waiting: int, patience: float) -> None:
         self._name = name
         self._share = share
-        self._most_waiting = waiting
-        self._patience = patience
+        self._max_waiting = waiting
+        self._timeout = patience
         self._free = threading.Condition()
         self._taken: Counter[str] = Counter()
         self.taken = 0
-        """How many are taken now."""
+        """The number of units in use."""
         self._waiting: Counter[str] = Counter()
         self.total = total
 
     @property
     def most(self) -> int:
-        """How many one holder may have."""
+        """The maximum number of units that one client may hold."""
         return max(1, int(self.total * self._share))
 
     def take(self, holder: str, amount: int = 1) -> None:
-        """Take ``amount``; give it back by ``give``. Raises RequestError (503) when there is none in time."""
+        """Acquire ``amount`` units for a client. Raises RequestError (503) if they are not available in time."""
         with self._free:
             if not self._fits(holder, amount):
                 self._wait(holder, amount)
@@ -53,7 +53,7 @@ class Pool:
             self.taken += amount
 
     def give(self, holder: str, amount: int = 1) -> None:
-        """Give back what was taken."""
+        """Release units that a client acquired with ``take``."""
         with self._free:
             self._taken[holder] -= amount
             self.taken -= amount
@@ -64,7 +64,7 @@ class Pool:
 
     @contextmanager
     def held(self, holder: str) -> Iterator[None]:
-        """Have one. Raises RequestError (503)."""
+        """Hold one unit for the duration of the block. Raises RequestError (503)."""
         self.take(holder)
         try:
             yield
@@ -75,13 +75,13 @@ class Pool:
         return self._taken[holder] + amount <= self.most and self.taken + amount <= self.total
 
     def _wait(self, holder: str, amount: int) -> None:
-        # Half of the places to wait is for others: a holder alone cannot fill them.
-        crowded = self._waiting.total() >= self._most_waiting or self._waiting[holder] * 2 >= self._most_waiting
+        # One client may fill only half of the wait queue.
+        crowded = self._waiting.total() >= self._max_waiting or self._waiting[holder] * 2 >= self._max_waiting
         if crowded or amount > self.most:
             raise busy(self._name)
         self._waiting[holder] += 1
         try:
-            if not self._free.wait_for(lambda: self._fits(holder, amount), self._patience):
+            if not self._free.wait_for(lambda: self._fits(holder, amount), self._timeout):
                 raise busy(self._name)
         finally:
             self._waiting[holder] -= 1
@@ -90,13 +90,13 @@ class Pool:
 
 
 def busy(what: str) -> RequestError:
-    """Return the refusal of a request that found no place among ``what``."""
+    """Return the 503 error for a request that exceeded the named limit."""
     detail = f"too many requests at once ({what}): send the request again"
     return RequestError(503, detail, headers={"Retry-After": RETRY_AFTER})
 
 
 class Lease:
-    """What one request has of a pool; grows as the request does, and ends with it."""
+    """The units that one request has acquired from a pool, to be released together when it ends."""
 
     def __init__(self, pool: Pool, holder: str) -> None:
         self._pool = pool
@@ -104,22 +104,22 @@ class Lease:
         self._amount = 0
 
     def grow(self, amount: int) -> None:
-        """Take ``amount`` more. Raises RequestError (503)."""
+        """Acquire ``amount`` more units. Raises RequestError (503)."""
         self._pool.take(self._holder, amount)
         self._amount += amount
 
     def end(self) -> None:
-        """Give all back; a second time does nothing."""
+        """Release all acquired units. Calling it again does nothing."""
         amount, self._amount = self._amount, 0
         if amount:
             self._pool.give(self._holder, amount)
 
 
 def slots() -> Pool:
-    """Return the slots of work of a process."""
+    """Create the pool that limits the concurrent requests of a process."""
     return Pool("slots", THREADS, share=0.75, waiting=32, patience=PATIENCE)
 
 
 def memory() -> Pool:
-    """Return the memory of a process, in bytes."""
+    """Create the pool that limits the memory used by the requests of a process, in bytes."""
     return Pool("memory", MEMORY, share=0.5, waiting=8, patience=5.0)

@@ -12,11 +12,12 @@ from canopsis.api.server.posts import Post
 _BATCH_BYTES = 256 << 10
 
 GATHER = 0.003
-"""Seconds that a batch waits for the clients just answered. Otherwise busy clients take turns in two half batches."""
+"""Seconds that a batch waits for the clients of the previous one. Otherwise busy clients split into two half batches.
+"""
 
 
 class PostQueue:
-    """The posts of one process; the application works on ``threads`` of them at once. For the loop's thread alone."""
+    """Queues small POSTs for the fast path, or for Flask in up to ``threads`` threads. Not thread-safe."""
 
     def __init__(self, admission: Callable[[Post], Admission | None], threads: int) -> None:
         self._admission = admission
@@ -30,35 +31,35 @@ class PostQueue:
         return bool(self._by_address or self._admitted)
 
     def add(self, post: Post) -> None:
-        """Let a post wait."""
+        """Queue a POST: for the fast path if it is authorised, else for a thread."""
         if not self._admit(post):
             self._by_address.setdefault(post.connection.address, deque()).append(post)
 
     def for_threads(self) -> Iterator[Post]:
-        """Yield a post for each free thread, of one address after the other; ``thread_done`` frees it again."""
+        """Yield one POST per free thread, round-robin by client address. Call ``thread_done`` after each is handled."""
         while self._free and self._by_address:
             address = next(iter(self._by_address))
             waiting = self._by_address.pop(address)
             post = waiting.popleft()
             if waiting:
                 self._by_address[address] = waiting
-            # The first posts of a burst have opened the fast path meanwhile.
+            # An earlier POST of the same burst may have authorised the fast path in the meantime.
             if not self._admit(post):
                 self._free -= 1
                 yield post
 
     def thread_done(self) -> None:
-        """Note that the application has answered a post."""
+        """Mark a thread as free after Flask has handled a POST."""
         self._free += 1
 
     def gathering(self, now: float) -> float | None:
-        """Return the seconds until the next batch is due; None while there is none to start."""
+        """Return the seconds until the next batch is due, or None if nothing is queued or a batch is running."""
         if self._publishing or not self._admitted:
             return None
         return max(0.0, self._until - now) if len(self._admitted) < self._expected else 0.0
 
     def batch(self, now: float) -> list[tuple[Post, Admission]]:
-        """Return what the fast path publishes now; nothing until ``batch_done``, so batches grow with the load."""
+        """Return the next fast-path batch if it is due. Only one runs at a time, so batches grow with the load."""
         if self.gathering(now) != 0:
             return []
         batch, size = [], 0
@@ -69,12 +70,12 @@ class PostQueue:
         return batch
 
     def batch_done(self, now: float) -> None:
-        """Note that the broker has answered for a batch."""
+        """Record that the running batch has finished, so that the next one can start."""
         self._expected, self._until = self._publishing + len(self._admitted), now + GATHER
         self._publishing = 0
 
     def overdue(self, now: float) -> Iterator[Post]:
-        """Yield, and forget, the posts that have waited longer than clients do."""
+        """Remove and yield the POSTs that have waited longer than a typical client timeout."""
         while self._admitted and now - self._admitted[0][0].arrived > PATIENCE:
             yield self._admitted.popleft()[0]
         for address, waiting in list(self._by_address.items()):

@@ -1,4 +1,4 @@
-"""The worker of the API: it takes small posts of events out of the threads, and answers them from its loop."""
+"""The API's gunicorn worker, which handles small POSTs of events in its event loop instead of in threads."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from canopsis.api.server.worker import ANSWER, Application, Start, Worker
 
 
 class PostWorker(Worker):
-    """Threads read what the loop cannot (TLS, a body that follows its head) and hand it to the same queue."""
+    """A worker that queues small POSTs of events. A thread reads those that the event loop cannot (TLS, late body)."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:  # noqa: ANN401 - gunicorn's
         super().__init__(*args, **kwargs)
@@ -41,23 +41,23 @@ class PostWorker(Worker):
         self._queue = PostQueue(self._fast_path.admission, site.slots.most)
 
     def enqueue_req(self, conn: Connection) -> None:
-        """Queue a post that is there whole; give any other request to a thread."""
-        if post := self._reader.without_waiting(conn):
+        """Queue a small POST that has arrived completely; pass any other request to a thread."""
+        if post := self._reader.read_if_buffered(conn):
             self._queue.add(post)
         else:
             super().enqueue_req(conn)
 
     def _respond(self, req: Any, conn: Connection) -> bool:  # noqa: ANN401 - gunicorn's
-        if post := self._reader.after_head(conn, req):
+        if post := self._reader.read_after_headers(conn, req):
             self._read[conn] = post
             return True
         return super()._respond(req, conn)
 
-    def _follows(self, conn: Connection) -> bool:
-        return conn not in self._read and super()._follows(conn)
+    def _next_request_is_ready(self, conn: Connection) -> bool:
+        return conn not in self._read and super()._next_request_is_ready(conn)
 
     def finish_request(self, conn: Connection, fs: Future[Any]) -> None:
-        """Take a connection back from its thread, with the post that it read."""
+        """Take a connection back from its thread, and queue the POST that the thread read, if any."""
         self._release(conn)
         if (post := self._read.pop(conn, None)) and not conn.closed:
             self._busy.discard(conn)
@@ -69,16 +69,16 @@ class PostWorker(Worker):
         if self._served.pop(conn, None):
             self._queue.thread_done()
 
-    def _has_time(self) -> bool:
+    def _may_sleep(self) -> bool:
         return not self._queue
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
-        """Wait for what comes; then start what the queue allows."""
+        """Poll the sockets, then dispatch queued POSTs to free threads and to the fast path."""
         due = self._queue.gathering(time.monotonic())
         super().wait_for_and_dispatch_events(timeout if due is None else min(timeout, due))
         for post in self._queue.for_threads():
             self._served[post.connection] = post
-            self._in_thread(post.connection, partial(self._by_application, post))
+            self._in_thread(post.connection, partial(self._handle_with_flask, post))
         if batch := self._queue.batch(time.monotonic()):
             published = self._publisher.submit(self._fast_path.publish, batch)
             published.add_done_callback(partial(self.method_queue.defer, self._published, batch))
@@ -90,88 +90,88 @@ class PostWorker(Worker):
     def _in_thread(self, conn: Connection, work: Callable[[], bool]) -> None:
         self._busy.add(conn)
         conn.sock.setblocking(True)
-        done = self.tpool.submit(self._watched, conn, work)
+        done = self.tpool.submit(self._run_with_deadlines, conn, work)
         done.add_done_callback(partial(self.method_queue.defer, self.finish_request, conn))
 
-    def _by_application(self, post: Post) -> bool:
+    def _handle_with_flask(self, post: Post) -> bool:
         request, conn = post.request, post.connection
         request.body = post.unread()
         try:
-            # Read to its end now: later that would lift the deadline of the next head.
+            # Drain the body now. Doing it later would clear the deadline for the next request's headers.
             return bool(self._keepalive_after(conn, super()._respond(request, conn)))
         except ParseException as error:
             self.handle_error(request, conn.sock, conn.client, error)
             return False
 
     def _serve(self, application: Application, environ: dict[str, Any], start: Start) -> Iterable[bytes]:
-        post, asked = self._served.get(environ["wsgi.input"].connection), time.monotonic()
+        post, checked_at = self._served.get(environ["wsgi.input"].connection), time.monotonic()
         if post is None:
             return super()._serve(application, environ, start)
 
-        def noting(status: str, headers: list[tuple[str, str]], *error: object) -> object:
+        def start_response(status: str, headers: list[tuple[str, str]], *error: object) -> object:
             if status.startswith("202") and EXAMINER in environ:
-                self._fast_path.remember(post, environ[EXAMINER], headers, asked)
-            # Now: a client that is slow to take its answer must not keep the next post waiting.
+                self._fast_path.remember(post, environ[EXAMINER], headers, checked_at)
+            # Release the slot now, so that a client that reads its response slowly does not delay the next POST.
             self.method_queue.defer(self._release, post.connection)
             return start(status, headers, *error)
 
-        return super()._serve(application, environ, noting)
+        return super()._serve(application, environ, start_response)
 
     def _published(self, batch: Sequence[tuple[Post, Admission]], done: Future[dict[Post, Answer]]) -> None:
         self._queue.batch_done(time.monotonic())
         if bug := done.exception():
             self.log.error("internal error in the fast path", exc_info=bug)
-        answers = {} if bug else done.result()
+        responses = {} if bug else done.result()
         for post, _ in batch:
-            if post not in answers:
+            if post not in responses:
                 post.failed_fast = True
                 self._queue.add(post)
-        self._send(answers)
+        self._send(responses)
 
-    def _send(self, answers: Mapping[Post, Answer]) -> None:
-        stays = self.alive and bool(self.cfg.keepalive) and self.nr_conns < self.max_keepalived
-        for post, answer in answers.items():
-            conn, kept = post.connection, stays and not post.request.should_close()
-            left = conn.send_now(_head(answer, kept) + answer.body)
+    def _send(self, responses: Mapping[Post, Answer]) -> None:
+        allows_keepalive = self.alive and bool(self.cfg.keepalive) and self.nr_conns < self.max_keepalived
+        for post, response in responses.items():
+            conn, keep_alive = post.connection, allows_keepalive and not post.request.should_close()
+            left = conn.send_now(_head(response, keep_alive) + response.body)
             if left:
-                self._in_thread(conn, partial(_send_rest, conn, left, kept))
+                self._in_thread(conn, partial(_send_rest, conn, left, keep_alive))
                 continue
-            if not kept:
+            if not keep_alive:
                 conn.close()
-            self.finish_request(conn, _result(kept))
-        if answers:
-            self.log.answered([_entry(post, answer) for post, answer in answers.items()])
+            self.finish_request(conn, _result(keep_alive))
+        if responses:
+            self.log.answered([_entry(post, response) for post, response in responses.items()])
 
 
-def _send_rest(conn: Connection, data: bytes, kept: bool) -> bool:
-    conn.answering = True
-    conn.waits(ANSWER)
+def _send_rest(conn: Connection, data: bytes, keep_alive: bool) -> bool:
+    conn.responding = True
+    conn.start_deadline(ANSWER)
     conn.sock.sendall(data)
-    return kept
+    return keep_alive
 
 
-def _head(answer: Answer, kept: bool) -> bytes:
-    first = _first_lines(answer.status, kept, int(time.time()))
-    return f"{first}Content-Length: {len(answer.body)}\r\n{answer.headers}\r\n".encode("latin-1")
+def _head(response: Answer, keep_alive: bool) -> bytes:
+    first = _first_lines(response.status, keep_alive, int(time.time()))
+    return f"{first}Content-Length: {len(response.body)}\r\n{response.headers}\r\n".encode("latin-1")
 
 
 @lru_cache(4)
-def _first_lines(status: int, kept: bool, second: int) -> str:
+def _first_lines(status: int, keep_alive: bool, second: int) -> str:
     return (
         f"HTTP/1.1 {status} {HTTPStatus(status).phrase.upper()}\r\nServer: {SERVER}\r\n"
-        f"Date: {util.http_date(second)}\r\nConnection: {'keep-alive' if kept else 'close'}\r\n"
+        f"Date: {util.http_date(second)}\r\nConnection: {'keep-alive' if keep_alive else 'close'}\r\n"
     )
 
 
 @lru_cache(2)
-def _result(kept: bool) -> Future[bool]:
-    """Return what gunicorn expects of a thread that has answered."""
+def _result(keep_alive: bool) -> Future[bool]:
+    """Return a completed future with the keep-alive flag, as gunicorn expects from a request thread."""
     done: Future[bool] = Future()
-    done.set_result(kept)
+    done.set_result(keep_alive)
     return done
 
 
-def _entry(post: Post, answer: Answer) -> Entry:
+def _entry(post: Post, response: Answer) -> Entry:
     request, seconds = post.request, time.monotonic() - post.arrived
     protocol = "HTTP/{}.{}".format(*request.version)
-    return Entry(post.connection.address, "POST", request.uri, protocol, answer.status, len(answer.body), seconds)
+    return Entry(post.connection.address, "POST", request.uri, protocol, response.status, len(response.body), seconds)

@@ -1,4 +1,4 @@
-"""Small, fully received posts of events. They wait without a thread, so a slow client cannot delay them."""
+"""Reads small POST requests of events completely, so that they can be queued without occupying a thread."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from canopsis.api.server.connection import Connection, Input
 
 @dataclass(slots=True, eq=False)
 class Post:
-    """A request as gunicorn parsed it, and its body. ``failed_fast`` says that only the application can answer it."""
+    """A small, fully read POST of events. ``failed_fast`` is set if the fast path passed it back to Flask."""
 
     connection: Connection
     request: Any
@@ -31,19 +31,19 @@ class Post:
     failed_fast: bool = False
 
     def unread(self) -> Input:
-        """Return the body for the application to read."""
+        """Return the body as a new ``wsgi.input`` stream."""
         return Input(Body(io.BytesIO(self.body)), self.connection)
 
 
 class PostReader:
-    """Tells the small posts to endpoints that take events from all other requests."""
+    """Recognises and reads small POST requests to the endpoints that receive events."""
 
     def __init__(self, endpoints: Iterable[Endpoint]) -> None:
         paths = [re.sub("<[^>]+>", "[^/? ]+", re.escape(each.path)) for each in endpoints if each.takes_events]
         self._line = re.compile(f"POST (?:{'|'.join(paths) or '(?!)'})/?[? ]".encode())
 
-    def without_waiting(self, connection: Connection) -> Post | None:
-        """Take a post that lies whole in the socket; leave anything else there, faults too."""
+    def read_if_buffered(self, connection: Connection) -> Post | None:
+        """Read a small POST if all of it is already in the socket buffer. Otherwise consume nothing and return None."""
         if not connection.is_plain():
             return None
         try:
@@ -61,18 +61,18 @@ class PostReader:
         connection.init()
         return Post(connection, request, body)
 
-    def after_head(self, connection: Connection, request: Any) -> Post | None:  # noqa: ANN401 - gunicorn's
-        """Wait for the body of a post whose head a thread has read; None for any other request."""
+    def read_after_headers(self, connection: Connection, request: Any) -> Post | None:  # noqa: ANN401 - gunicorn's
+        """Read the body of a small POST after a thread has parsed its headers. Return None for any other request."""
         line = f"{request.method} {request.uri} ".encode(errors="replace")
         if not self._line.match(line) or (_length(request) or 0) > SMALL_POST:
             return None
         if request._expected_100_continue:
             request._expected_100_continue = False
             connection.sock.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
-        body = request.body.whole(SMALL_POST, _length(request))
+        body = request.body.read_if_small(SMALL_POST, _length(request))
         return None if body is None else Post(connection, request, body)
 
 
 def _length(request: Any) -> int | None:  # noqa: ANN401 - gunicorn's
-    """Return the length that a request declares, which gunicorn has checked."""
+    """Return the request's Content-Length, which gunicorn has already validated, or None."""
     return next((int(value) for name, value in request.headers if name == "CONTENT-LENGTH"), None)

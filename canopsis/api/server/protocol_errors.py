@@ -1,6 +1,6 @@
 """Responses and logs for malformed requests that never reach the application.
 
-What was sent is neither logged nor sent back: a line that is no HTTP may hold a key anywhere in it.
+The malformed input is neither logged nor echoed, because it may contain an API key at any position.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from canopsis.api.http.error_responses import MEDIA_TYPE, document
 
 HEAD_LIMITS = "a request line of at most 8190 bytes, and at most 100 header fields of at most 8190 bytes each"
 
-_ANSWERS: tuple[tuple[type[BaseException], int, str], ...] = (
+_RESPONSES: tuple[tuple[type[BaseException], int, str], ...] = (
     (errors.LimitRequestLine, 414, f"the URL is too long; allowed: {HEAD_LIMITS}"),
     (errors.LimitRequestHeaders, 431, f"the header is too large; allowed: {HEAD_LIMITS}"),
     (errors.ExpectationFailed, 417, "the header Expect is not supported; allowed: 100-continue"),
-    # RFC 9112 would have 501 here. A status of 500 and more says that the fault is ours.
+    # RFC 9112 suggests 501 here, but we reserve 5xx statuses for server faults.
     (errors.UnsupportedTransferCoding, 400, "the header Transfer-Encoding is not supported; allowed: chunked"),
     (
         errors.InvalidRequestLine,
@@ -38,7 +38,7 @@ _ANSWERS: tuple[tuple[type[BaseException], int, str], ...] = (
 
 
 def refuse(worker: Any, req: Any, client: Any, addr: Any, error: BaseException) -> None:  # noqa: ANN401 - gunicorn's
-    """Answer with a problem document, and log who sent what kind of thing."""
+    """Send an RFC 9457 error response for a malformed request, and log the client address and the error type."""
     status, detail = answer_to(error)
     address = addr[0] if isinstance(addr, tuple) else ""
     if status == HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -50,22 +50,21 @@ def refuse(worker: Any, req: Any, client: Any, addr: Any, error: BaseException) 
         req = getattr(error, "req", None)
     if req is not None:
         environ = default_environ(req, client, worker.cfg) | {"REMOTE_ADDR": address}
-        answer = Response(req, client, worker.cfg)
-        answer.status = f"{status} {HTTPStatus(status).phrase}"
-        answer.response_length = len(body)
-        worker.log.access(answer, req, environ, timedelta())
+        response = Response(req, client, worker.cfg)
+        response.status = f"{status} {HTTPStatus(status).phrase}"
+        response.response_length = len(body)
+        worker.log.access(response, req, environ, timedelta())
     try:
         util.write_nonblock(client, _head(status, len(body)) + body)
     except OSError:
-        return  # nobody is left to answer
+        return  # the client has disconnected
 
 
 def answer_to(error: BaseException) -> tuple[int, str]:
-    """Return status and detail for an error of gunicorn's; 500 for one of ours."""
-    for kind, status, detail in _ANSWERS:
-        if isinstance(error, kind) and not isinstance(
-            error, errors.InvalidResponseHeader | errors.InvalidResponseHeaderName
-        ):
+    """Return the HTTP status and message for one of gunicorn's parse errors, or 500 for any other exception."""
+    is_server_fault = isinstance(error, errors.InvalidResponseHeader | errors.InvalidResponseHeaderName)
+    for kind, status, detail in _RESPONSES:
+        if isinstance(error, kind) and not is_server_fault:
             return status, detail
     return 500, "internal error in Canopsis: see the web server's log"
 

@@ -6,19 +6,19 @@ import mmap
 import threading
 
 SLOTS = 64
-"""Processes that count side by side. One that begins goes on where a former one of its slot ended."""
+"""The number of counter slots, one per worker process. A new worker continues the counts already in its slot."""
 
 _WIDTH = 600
-"""Cells of a slot: a count for each status, in cell 0 the seconds that all answers took, in cell 1 connections."""
+"""Cells per slot. Cell 0 is the total response time, cell 1 the connections, and cell N the count of status N."""
 
 _CONNECTIONS = 1
-"""Open ones and one more: 0 is a slot whose process takes none."""
+"""The cell that holds a worker's open connections plus one; 0 means that the worker is not accepting any."""
 
 _CELL = 8
 
 
 class Traffic:
-    """Counts of requests. It is made before the processes are, and each ``takes`` a slot."""
+    """Response and connection counters in shared memory. Created before the fork; each worker writes its own slot."""
 
     def __init__(self) -> None:
         self._cells = memoryview(mmap.mmap(-1, SLOTS * _WIDTH * _CELL)).cast("d")
@@ -26,34 +26,33 @@ class Traffic:
         self._begin = 0
 
     def take(self, number: int) -> None:
-        """Have this process count by itself; ``number`` differs from those of the processes beside it."""
+        """Select the counter slot of this process. ``number`` must be unique among the running workers."""
         self._begin = number % SLOTS * _WIDTH
 
     def leave(self, number: int) -> None:
-        """Forget the connections of a process that takes no more, or has ended."""
+        """Clear the connection count of a worker that is stopping or has exited."""
         self._cells[number % SLOTS * _WIDTH + _CONNECTIONS] = 0
 
-    def hold(self, connections: int) -> None:
-        """Tell the others how many connections this process has."""
+    def set_connections(self, connections: int) -> None:
+        """Publish this worker's number of open connections to the other workers."""
         self._cells[self._begin + _CONNECTIONS] = connections + 1
 
-    def fewest(self) -> int:
-        """Return how many connections the process with the fewest has."""
+    def fewest_connections(self) -> int:
         return int(min(filter(None, self._cells[_CONNECTIONS::_WIDTH]), default=1)) - 1
 
     def count(self, status: int, seconds: float) -> None:
-        """Count an answer. Any thread may."""
+        """Count one response and its duration. Thread-safe."""
         with self._lock:
             self._cells[self._begin + status] += 1
             self._cells[self._begin] += seconds
 
     def answers(self) -> dict[int, int]:
-        """Return how many answers had each status."""
+        """Return the number of responses for each HTTP status, across all workers."""
         sums = {status: int(self._sum(status)) for status in range(100, _WIDTH)}
         return {status: count for status, count in sums.items() if count}
 
     def seconds(self) -> float:
-        """Return how long all answers took together."""
+        """Return the total duration of all responses, in seconds."""
         return self._sum(0)
 
     def _sum(self, cell: int) -> float:
@@ -61,4 +60,4 @@ class Traffic:
 
 
 SHARED = Traffic()
-"""That of this web server: gunicorn imports it before it forks."""
+"""The counters of this web server. gunicorn imports them before it forks, so all workers share them."""

@@ -1,9 +1,8 @@
 """A threaded gunicorn worker that slow clients cannot block.
 
-A thread is given to a connection when its first bytes are there, and waits for the rest of a request no
-longer than a deadline. There are many more threads than slots of work (``limits``), so that those who wait
-for a client hold nobody up; when all are taken all the same, the one that has waited longest for the address
-with the most of them gives way.
+A connection gets a thread only once data has arrived, and the rest of the request has a deadline. There are many more
+threads than request slots (see ``limits``), so waiting for slow clients delays nobody else. If all threads are busy
+anyway, the worker drops the longest-waiting connection of the IP address that has the most.
 """
 
 from __future__ import annotations
@@ -29,27 +28,27 @@ from canopsis.api.server.connection import CLOSING, NEVER, Connection, Input, gr
 from canopsis.api.server.traffic import SHARED
 
 READERS = 56
-"""Threads beside those that work: they wait for clients."""
+"""Extra threads that wait for slow clients, in addition to those that run handlers."""
 
 HEAD = 10.0
-"""Seconds for a connection's first byte, and again for the head of a request (and the TLS handshake)."""
+"""Timeout in seconds for a connection's first byte, and again for the TLS handshake and request headers."""
 
 ANSWER = 60.0
-"""Seconds for a client to take its answer."""
+"""Timeout in seconds for a client to read its response."""
 
 PIECE = 15.0
-"""Seconds for a client to take a piece of an answer that has no end."""
+"""Timeout in seconds for a client to read one chunk of a streaming response."""
 
 FOLLOWING = 0.002
-"""Seconds that a thread waits for the next request of its client, unless half of the threads are taken."""
+"""Seconds that a thread waits for the next request on its connection, unless half of the threads are busy."""
 
 PATIENCE = 1.0
-"""Seconds that a client is waited for in any case, also when others need the thread."""
+"""Seconds that a slow or idle client is always allowed before it can be dropped to make room for others."""
 
 AFTER_YOU = 0.001
-"""Seconds that a process leaves a new connection to those that have fewer: it woke them too."""
+"""Seconds that a worker delays ``accept``, so that a worker with fewer connections can take the new one."""
 
-_SWEEP = 0.25
+_SWEEP_INTERVAL = 0.25
 
 Start = Callable[..., Any]
 Application = Callable[[dict[str, Any], Start], Iterable[bytes]]
@@ -67,13 +66,13 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         self._lacks_files = False
 
     def get_thread_pool(self) -> futures.ThreadPoolExecutor:
-        """Return the threads."""
+        """Return the thread pool, including the extra threads that wait for slow clients."""
         return futures.ThreadPoolExecutor(max_workers=self._threads)
 
     def load_wsgi(self) -> None:
-        """Load the application, and watch its bodies and answers."""
+        """Load the WSGI application, and wrap it to enforce the response deadlines."""
         super().load_wsgi()
-        # gunicorn looks for the value of a setting two dozen times a request, each time by several calls.
+        # Cache the settings as attributes: gunicorn reads about 24 per request, each through several calls.
         self.cfg.__dict__.update({name: each.get() for name, each in self.cfg.settings.items()})
         application: Application = self.wsgi  # type: ignore[has-type]
         if found := getattr(application, "extensions", {}).get(EXTENSION):
@@ -81,33 +80,34 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         self.wsgi = partial(self._serve, application)
 
     def _attach(self, site: Site) -> None:
-        site.work_with(self.cfg.threads)
+        site.set_thread_count(self.cfg.threads)
 
-    def _has_time(self) -> bool:
-        """Tell whether the loop may pause."""
+    def _may_sleep(self) -> bool:
+        """Return whether the event loop may sleep briefly without delaying queued work."""
         return True
 
     def accept(self, listener: socket.socket) -> None:
-        """Accept a connection; a thread gets it when its first bytes are there."""
-        if self.nr_conns > SHARED.fewest() and self._has_time():
+        """Accept a connection. It is passed to a thread only when its first bytes arrive."""
+        if self.nr_conns > SHARED.fewest_connections() and self._may_sleep():
             threading.Event().wait(AFTER_YOU)
         try:
             sock, client = listener.accept()
         except OSError as error:
-            # The peer went, or another process was first; or no file is free, then one of us goes.
+            # The client left, another worker was faster, or file descriptors ran out. In the last case, drop an idle
+            # connection.
             self._lacks_files = error.errno in (errno.EMFILE, errno.ENFILE)
             return
         conn = Connection(self.cfg, sock, client, listener.getsockname())
         self.nr_conns += 1
-        SHARED.hold(self.nr_conns)
+        SHARED.set_connections(self.nr_conns)
         conn.timeout = time.monotonic() + HEAD
         self.pending_conns.append(conn)
         self.poller.register(sock, EVENT_READ, partial(self.on_pending_socket_readable, conn))
 
     def set_accept_enabled(self, enabled: bool) -> None:
-        """Take new connections, or none. A process that ends lets go of the port at once.
+        """Start or stop accepting connections. A worker that is shutting down closes its listening sockets at once.
 
-        Else the kernel goes on taking connections until the last answer is sent, and then cuts them.
+        Otherwise the kernel would keep queueing connections until the last response is sent, and then reset them.
         """
         super().set_accept_enabled(enabled)
         if enabled or self.alive:
@@ -121,48 +121,46 @@ class Worker(ThreadWorker):  # type: ignore[misc]
             listener.close()
 
     def enqueue_req(self, conn: Connection) -> None:
-        """Give a connection to a thread."""
         self._busy.add(conn)
         super().enqueue_req(conn)
 
     def finish_request(self, conn: Connection, fs: futures.Future[Any]) -> None:
-        """Take a connection back from its thread."""
         self._busy.discard(conn)
         super().finish_request(conn, fs)
 
     def handle(self, conn: Connection) -> Any:  # noqa: ANN401 - gunicorn's
-        """Serve a request, and those that follow at once. Runs in a thread."""
-        return self._watched(conn, partial(self._answer_all, conn))
+        """Serve a request, and any that follow immediately on the same connection. Runs in a thread."""
+        return self._run_with_deadlines(conn, partial(self._serve_requests, conn))
 
-    def _answer_all(self, conn: Connection) -> bool:
-        kept = self._answer(conn)
-        while kept and self._follows(conn):
-            kept = self._answer(conn)
-        return kept
+    def _serve_requests(self, conn: Connection) -> bool:
+        keep_alive = self._serve_request(conn)
+        while keep_alive and self._next_request_is_ready(conn):
+            keep_alive = self._serve_request(conn)
+        return keep_alive
 
-    def _watched(self, conn: Connection, work: Callable[[], bool]) -> bool:
-        """Do ``work`` under the deadlines of a connection; it tells whether that stays."""
+    def _run_with_deadlines(self, conn: Connection, work: Callable[[], bool]) -> bool:
+        """Run ``work`` with the connection's deadlines enforced, and close the connection if it returns False."""
         self._started[id(conn)] = conn
         try:
-            kept = work()
-            if not kept:
-                conn.answering = True
-                conn.waits(CLOSING)
+            keep_alive = work()
+            if not keep_alive:
+                conn.responding = True
+                conn.start_deadline(CLOSING)
                 conn.close(graceful=True)
-            return kept
+            return keep_alive
         finally:
-            conn.works()
+            conn.clear_deadline()
             self._started.pop(id(conn), None)
 
-    def _answer(self, conn: Connection) -> bool:
-        """Serve one request; tell whether the connection stays."""
-        conn.answering = False
-        conn.waits(HEAD)
+    def _serve_request(self, conn: Connection) -> bool:
+        """Serve one request, and return whether to keep the connection open."""
+        conn.responding = False
+        conn.start_deadline(HEAD)
         return bool(super().handle(conn)) and not conn.late
 
-    def _follows(self, conn: Connection) -> bool:
-        """Tell whether the next request comes at once: then it need not go through the loop and to another thread."""
-        conn.works()
+    def _next_request_is_ready(self, conn: Connection) -> bool:
+        """Return whether another request arrives at once, so that this thread can serve it without the event loop."""
+        conn.clear_deadline()
         if not self.alive or len(self._busy) * 2 > self._threads:
             return False
         waiting = select.poll()
@@ -170,8 +168,8 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         return bool(waiting.poll(FOLLOWING * 1000))
 
     def handle_request(self, req: Any, conn: Connection) -> Any:  # noqa: ANN401 - gunicorn's
-        """Serve a request whose head is there. Runs in a thread."""
-        conn.works()
+        """Serve a request whose headers have been parsed. Runs in a thread."""
+        conn.clear_deadline()
         req.body = Input(req.body, conn)
         return self._respond(req, conn)
 
@@ -181,56 +179,59 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         return bool(super().handle_request(req, conn))
 
     def handle_error(self, req: Any, client: Any, addr: Any, exc: BaseException) -> None:  # noqa: ANN401 - gunicorn's
-        """Answer a request that is no HTTP, or that broke us."""
+        """Send the error response for a malformed request or an unhandled exception."""
         protocol_errors.refuse(self, req, client, addr, exc)
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
-        """Wait for what comes, and for deadlines."""
+        """Poll the sockets and dispatch their events, then enforce the connection limit and the deadlines."""
         crowded = len(self._busy) >= self._threads or self.nr_conns >= self.worker_connections
-        super().wait_for_and_dispatch_events(min(timeout, _SWEEP) if crowded else timeout)
-        # Not while events are dispatched: one of them may be of the connection that goes.
+        super().wait_for_and_dispatch_events(min(timeout, _SWEEP_INTERVAL) if crowded else timeout)
+        # Done after dispatching, because a pending event may belong to the connection that gets closed.
         if self._lacks_files or self.nr_conns >= self.worker_connections:
-            self._make_room()
+            self._close_idle_connection()
         if self.alive:
-            SHARED.hold(self.nr_conns)
+            SHARED.set_connections(self.nr_conns)
         else:
             SHARED.leave(self.age)
         now = time.monotonic()
-        if now - self._swept >= _SWEEP:
+        if now - self._swept >= _SWEEP_INTERVAL:
             self._swept = now
             self._sweep(now)
 
     def _serve(self, application: Application, environ: dict[str, Any], start: Start) -> Iterable[bytes]:
         connection: Connection = environ["wsgi.input"].connection
-        answer = application(environ, start)
-        connection.answering = True
-        connection.waits(ANSWER)
-        return self._pieces(connection, answer) if ENDLESS in environ else answer
+        response = application(environ, start)
+        connection.responding = True
+        connection.start_deadline(ANSWER)
+        return self._pieces(connection, response) if ENDLESS in environ else response
 
-    def _pieces(self, connection: Connection, answer: Any) -> Iterator[bytes]:  # noqa: ANN401 - werkzeug's
-        """Yield an answer that ends with this process or its client. Who waits for its next piece waits for nobody."""
-        with closing(answer):
-            connection.works()
-            for piece in answer:
-                # Looking for the client lets other threads go first: not while there is something to send.
-                if not self.alive or (not piece and connection.is_alone()):
+    def _pieces(self, connection: Connection, response: Any) -> Iterator[bytes]:  # noqa: ANN401 - werkzeug's
+        """Yield the chunks of a streaming response until the client disconnects or the worker stops.
+
+        The deadline applies only while a chunk is being sent.
+        """
+        with closing(response):
+            connection.clear_deadline()
+            for piece in response:
+                # Polling the socket releases the GIL, so check for a disconnect only when there is nothing to send.
+                if not self.alive or (not piece and connection.peer_has_closed()):
                     return
-                connection.waits(PIECE)
+                connection.start_deadline(PIECE)
                 yield piece
-                connection.works()
+                connection.clear_deadline()
 
     def _sweep(self, now: float) -> None:
         waiting = [conn for conn in self._started.copy().values() if conn.since != NEVER]
         for conn in waiting:
             if now > conn.until:
-                conn.cut()
-        short = len(self._busy) - self._threads
-        patient = [conn for conn in waiting if now - conn.since > PATIENCE and not conn.late]
-        for conn in greediest(patient, short + 1 if short >= 0 else 0):
-            conn.cut()
+                conn.abort()
+        missing_threads = len(self._busy) - self._threads
+        droppable = [conn for conn in waiting if now - conn.since > PATIENCE and not conn.late]
+        for conn in greediest(droppable, missing_threads + 1 if missing_threads >= 0 else 0):
+            conn.abort()
 
-    def _make_room(self) -> None:
-        """Close an idle connection. The senders of a burst are not idle yet: the kernel holds those that follow."""
+    def _close_idle_connection(self) -> None:
+        """Close one idle connection. Recently active ones are spared; new clients wait in the kernel's backlog."""
         self._lacks_files, before = False, time.monotonic() - PATIENCE
         idle = [conn for conn in self.pending_conns if conn.timeout - HEAD < before]
         idle += [conn for conn in self.keepalived_conns if conn.timeout - self.cfg.keepalive < before]

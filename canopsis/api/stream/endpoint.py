@@ -26,11 +26,11 @@ resource = Resource("stream", service="alarms")
 MEDIA = "text/event-stream"
 
 MOST_VIEWS = 30
-"""Lists of alarms that one stream tells of."""
+"""Maximum number of filtered alarm lists that one stream can follow."""
 
 
 class StreamQuery(AlarmQuery, frozen=True):
-    """Which alarms, and where to go on."""
+    """The alarm filters of a live stream, and the position to resume from."""
 
     PAGED: ClassVar[bool] = False
 
@@ -53,12 +53,12 @@ class StreamQuery(AlarmQuery, frozen=True):
     answers={307: "The stream is at another port of this host."},
 )
 def stream(call: Call) -> Response:
-    """Return the stream; where another process serves it, lead there."""
+    """Return the event stream, or redirect to the webstream process if this process does not serve streams."""
     streams = call.site.streams
     if streams is None:
-        return _elsewhere(call)
+        return _redirect_to_stream_port(call)
     position = request.headers.get("Last-Event-ID") or call.query.last_event_id
-    messages = streams.open(_views(call), position, _admission(call))
+    messages = streams.open(_views(call), position, _access_check(call))
     streams.places.take(call.user)
     response = endless(messages, MEDIA)
     response.call_on_close(partial(streams.places.give, call.user))
@@ -67,7 +67,7 @@ def stream(call: Call) -> Response:
 
 
 def _views(call: Call) -> Views:
-    """Return which alarms the client asks for. Raises InputError."""
+    """Return the alarm filters that the client requested: one view, or a tuple of them. Raises InputError."""
     given = call.query.view
     if given is None:
         return View(call.query, call.scope)
@@ -79,21 +79,21 @@ def _views(call: Call) -> Views:
     return tuple(View(arguments.read(AlarmQuery, query, call.now), call.scope) for query in queries)
 
 
-def _elsewhere(call: Call) -> Response:
+def _redirect_to_stream_port(call: Call) -> Response:
     settings = call.site.settings
     scheme = scheme_of(request, settings.trusted_proxies)
-    place = f"{scheme}://{host_of(request.host)}:{settings.stream_port}{request.path}"
+    location = f"{scheme}://{host_of(request.host)}:{settings.stream_port}{request.path}"
     query = request.query_string.decode("ascii", "replace")
-    return Response(status=307, headers={"Location": f"{place}?{query}" if query else place})
+    return Response(status=307, headers={"Location": f"{location}?{query}" if query else location})
 
 
-def _admission(call: Call) -> Callable[[], bool]:
-    """Return what tells whether the client may still see what it sees; while the database is away it may."""
-    site, right, asked = call.site, call.endpoint.right, Request(request.environ)
+def _access_check(call: Call) -> Callable[[], bool]:
+    """Return a function that checks that the client's access is unchanged. It passes during a database outage."""
+    site, right, original_request = call.site, call.endpoint.right, Request(request.environ)
 
     def is_admitted() -> bool:
         try:
-            identity = auth.identify(site.providers, asked)
+            identity = auth.identify(site.providers, original_request)
             return identity.name == call.user and site.roles.scope(identity, right) == call.scope
         except RequestError as error:
             return error.status not in (401, 403)

@@ -13,22 +13,22 @@ from canopsis.store import alarm_changes
 from canopsis.store.alarm_changes import News
 
 BACK = 180.0
-"""Seconds before its start that a process makes known again: clients of the one before it go on with that."""
+"""Seconds of past alarm changes to load at startup, so that clients of the previous process can resume."""
 
 PATIENCE = 10.0
-"""Seconds for which a new stream waits until everything is known."""
+"""Seconds that a new stream waits for the feed to catch up with the database."""
 
 PAUSE = 0.5
-"""Seconds until a database that was away is asked again."""
+"""Seconds between retries while the database is unavailable."""
 
 SILENCE = 2.0
-"""Seconds without an answer after which the database counts as away."""
+"""Seconds without a response after which the database is considered unavailable."""
 
 _LOG = logging.getLogger(__name__)
 
 
 class Feed:
-    """Keeps the history of changes. Its thread begins with the first who joins."""
+    """Reads alarm changes from MongoDB into a ``History``. Its thread starts when the first client connects."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -37,11 +37,11 @@ class Feed:
         self._complete = threading.Event()
         self._paused = threading.Event()
         self._history = History("")
-        self._awaited = ""
-        self._heard = time.monotonic()
+        self._catch_up_position = ""
+        self._last_response_at = time.monotonic()
 
     def join(self) -> History:
-        """Return the history, which goes up to now. Raises StoreError when the database does not tell in time."""
+        """Return the history of alarm changes once it is up to date. Raises StoreError if that takes too long."""
         with self._lock:
             if self._thread is None or not self._thread.is_alive():
                 self._thread = threading.Thread(target=self._run, name="feed", daemon=True)
@@ -51,37 +51,37 @@ class Feed:
         return self._history
 
     def behind(self) -> float:
-        """Return for how many seconds nothing was heard of the database; 0.0 while it answers."""
-        silent = time.monotonic() - self._heard
+        """Return the seconds since the database last responded, or 0.0 if it responded recently."""
+        silent = time.monotonic() - self._last_response_at
         return round(silent, 1) if silent > SILENCE else 0.0
 
     def _run(self) -> None:
-        back = BACK
+        lookback = BACK
         try:
             while True:
-                self._begin(back)
+                self._begin(lookback)
                 self._follow()
                 _LOG.warning("the database cannot resume the change stream: all streams restart")
                 self._end()
-                back = 0.0
+                lookback = 0.0
         finally:
             self._end()
 
-    def _begin(self, back: float) -> None:
+    def _begin(self, lookback: float) -> None:
         while True:
             try:
-                self._awaited = self._database.ask(alarm_changes.before, 0.0)
-                self._history = History(self._database.ask(alarm_changes.before, back))
+                self._catch_up_position = self._database.ask(alarm_changes.before, 0.0)
+                self._history = History(self._database.ask(alarm_changes.before, lookback))
             except StoreError:
                 self._paused.wait(PAUSE)
             else:
                 return
 
     def _follow(self) -> None:
-        """Read on until nobody knows what comes next."""
+        """Follow the change stream, retrying after errors. Return when it can no longer be resumed."""
         while True:
             try:
-                self._database.ask(alarm_changes.follow, self._history.position, self._see)
+                self._database.ask(alarm_changes.follow, self._history.position, self._on_changes)
             except StoreError as error:
                 _LOG.info("the change stream will resume shortly: %s", error)
                 self._paused.wait(PAUSE)
@@ -92,8 +92,8 @@ class Feed:
         self._complete.clear()
         self._history.end()
 
-    def _see(self, news: News) -> None:
-        self._heard = time.monotonic()
+    def _on_changes(self, news: News) -> None:
+        self._last_response_at = time.monotonic()
         self._history.add(news)
-        if news.position >= self._awaited:
+        if news.position >= self._catch_up_position:
             self._complete.set()

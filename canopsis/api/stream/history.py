@@ -1,4 +1,4 @@
-"""Recent changes, one per alarm, so that a client can resume from its last position."""
+"""Keeps the latest change of each recently changed alarm, so that a stream client can resume from its position."""
 
 from __future__ import annotations
 
@@ -18,22 +18,22 @@ from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.operations import Document
 
 KEPT = 32 << 20
-"""Bytes of changes that are remembered."""
+"""Maximum total size of the alarm changes kept in memory, in bytes."""
 
 LARGEST = 8 << 20
-"""Bytes of the changes of a message; who missed more reads the list."""
+"""Maximum size of the changes in one message, in bytes. A client that missed more must reload its list."""
 
-_BESIDE = 300
-"""Bytes of a change beside its JSON."""
+_CHANGE_OVERHEAD = 300
+"""Estimated memory overhead of a stored change, in bytes, in addition to its JSON."""
 
-_LEADS = pattern.compile(alarms.LEADING)
+_IS_ROOT_CAUSE = pattern.compile(alarms.LEADING)
 
 
 class View:
-    """The alarms that a client is told of. Those with equal ``key`` share their messages.
+    """The filter that selects the alarms for a stream client. Views with an equal ``key`` share encoded messages.
 
-    ``scope`` has the entities that the client may see, None for all. A view that folds hides the followers of
-    ``causes``, and holds only as long as those are the causes in its list.
+    ``scope`` is the entities that the client may see, or None for all. A grouped view hides the alarms grouped under
+    the root causes in ``causes``, and is valid only until that set changes.
     """
 
     def __init__(self, query: AlarmQuery, scope: Scope | None, causes: frozenset[str] = frozenset()) -> None:
@@ -46,26 +46,26 @@ class View:
         self.meets = alarms.meets(query, causes)
 
     def is_outdated_by(self, alarm_id: str, alarm: Document | None) -> bool:
-        """Tell whether an alarm has become a cause in the list, or has ceased to be one."""
-        leads = alarm is not None and _LEADS(alarm) and self._is_wanted(alarm) and self.concerns(alarm)
-        return leads != (alarm_id in self._causes)
+        """Return whether an alarm has become, or has stopped being, a root cause in this view."""
+        is_root_cause = alarm is not None and _IS_ROOT_CAUSE(alarm) and self._is_wanted(alarm) and self.concerns(alarm)
+        return is_root_cause != (alarm_id in self._causes)
 
     def concerns(self, alarm: Document) -> bool:
-        """Tell whether the client may see an alarm, and its filter may have found it earlier."""
+        """Return whether an alarm is in the client's scope, and matches the filter or may have matched it earlier."""
         return self._may_meet(alarm) and (self.scope is None or self.scope.holds(alarm["entity_id"]))
 
 
 Views = View | tuple[View, ...]
-"""What one stream tells of: one list of alarms, or several."""
+"""The alarm filters of one stream: a single view or several."""
 
 
 def folding(views: Views) -> list[View]:
-    """Return those of ``views`` that fold."""
+    """Return the views that group alarms under their root causes."""
     return [view for view in ((views,) if isinstance(views, View) else views) if view.query.fold]
 
 
 class ChangedAlarm(NamedTuple):
-    """An alarm that changed before ``position``: its JSON, nothing when it is not there any more."""
+    """An alarm's latest change. ``text`` is the alarm as JSON, or empty if the alarm was deleted."""
 
     alarm_id: str
     position: str
@@ -73,14 +73,14 @@ class ChangedAlarm(NamedTuple):
 
     @property
     def size(self) -> int:
-        """Bytes that it takes, about."""
-        return len(self.text) + _BESIDE
+        """The approximate memory size of this change, in bytes."""
+        return len(self.text) + _CHANGE_OVERHEAD
 
 
 class Batch:
-    """What changed up to ``position``. One for all clients who wait for the same.
+    """The alarm changes up to ``position``, shared by all clients that resume from the same point.
 
-    Not ``whole``: more is missing than a message has, or than is remembered.
+    ``whole`` is false if the missed changes are too large for one message or are no longer in memory.
     """
 
     def __init__(self, position: str, changes: Sequence[ChangedAlarm], *, whole: bool = True) -> None:
@@ -89,22 +89,22 @@ class Batch:
         self._changes = changes
         self._lock = threading.Lock()
         self._alarms: Sequence[Document | None] | None = None
-        self._news: dict[Hashable, bytes] = {}
+        self._payloads: dict[Hashable, bytes] = {}
 
     def message(self, views: Views) -> bytes:
-        """Return what a client with these views is sent; nothing when none of it concerns the client."""
+        """Return the server-sent event for a client with these views, or empty bytes if no change concerns it."""
         if not self._changes:
             return b""
         if isinstance(views, View):
-            news = self._news_of(views)
-            return news and message(self.position, "alarms", news)
-        # One message for all: a client that was cut off between two would go on behind the second.
-        parts = [self._news_of(view) for view in views]
+            payload = self._payload_for(views)
+            return payload and message(self.position, "alarms", payload)
+        # All views share one message. With separate ones, a client that disconnected in between would skip the rest.
+        parts = [self._payload_for(view) for view in views]
         data = b'{"views":[%b]}' % b",".join(part or b"null" for part in parts)
         return message(self.position, "views", data) if any(parts) else b""
 
-    def regroups(self, views: Views) -> bool:
-        """Tell whether a folded list has other causes now: then followers come or go that have not changed."""
+    def changes_grouping(self, views: Views) -> bool:
+        """Return whether the root causes of a grouped view have changed, which can show or hide unchanged alarms."""
         with self._lock:
             return any(
                 view.is_outdated_by(change.alarm_id, alarm) for view in folding(views) for change, alarm in self._read()
@@ -115,17 +115,17 @@ class Batch:
             self._alarms = [msgspec.json.decode(each.text) if each.text else None for each in self._changes]
         return zip(self._changes, self._alarms, strict=True)
 
-    def _news_of(self, view: View) -> bytes:
+    def _payload_for(self, view: View) -> bytes:
         with self._lock:
-            if view.key not in self._news:
-                self._news[view.key] = self._encoded(view)
-            return self._news[view.key]
+            if view.key not in self._payloads:
+                self._payloads[view.key] = self._encoded(view)
+            return self._payloads[view.key]
 
     def _encoded(self, view: View) -> bytes:
         changed, gone = [], []
         for change, alarm in self._read():
             if alarm is None:
-                # Nobody knows any more whose it was: who may not see all is not told.
+                # The entity of a deleted alarm is unknown, so only clients without a scope are notified.
                 gone += [change.alarm_id] if view.scope is None else []
             elif view.meets(alarm) and view.concerns(alarm):
                 changed.append(change.text)
@@ -137,7 +137,7 @@ class Batch:
 
 
 class History:
-    """The alarms that changed after the position ``since``, in the order of their last change. Threads share it."""
+    """The alarms that changed after the position ``since``, ordered by their last change. Thread-safe."""
 
     def __init__(self, since: str) -> None:
         self.position = since
@@ -150,7 +150,7 @@ class History:
         self._batches: dict[str, Batch] = {}
 
     def add(self, news: News) -> None:
-        """Add what changed, and wake those who wait for it."""
+        """Store new alarm changes, and wake the threads that are waiting for them."""
         texts = {alarm_id: encode(alarm) if alarm else b"" for alarm_id, alarm in news.alarms.items()}
         with self._changed:
             self.position = news.position
@@ -166,15 +166,15 @@ class History:
                 self._changed.notify_all()
 
     def end(self) -> None:
-        """Say that nothing more will come: what follows is not known."""
+        """Mark the history as ended because the change stream was lost, and wake the waiting threads."""
         with self._changed:
             self.ended = True
             self._changed.notify_all()
 
-    def after(self, position: str, patience: float) -> Batch:
-        """Return what changed after ``position``; wait for it for ``patience`` seconds, then it may be nothing."""
+    def after(self, position: str, timeout: float) -> Batch:
+        """Return the changes after ``position``, waiting up to ``timeout`` seconds. The batch may be empty."""
         with self._changed:
-            self._changed.wait_for(lambda: self._last > position or self.ended, patience)
+            self._changed.wait_for(lambda: self._last > position or self.ended, timeout)
             if self.ended or position < self._since:
                 return Batch(self.position, (), whole=False)
             if self._last <= position:
@@ -190,7 +190,7 @@ class History:
         return Batch(self.position, found[::-1])
 
     def _forget(self, alarm_id: str) -> str:
-        """Forget a change; return its position."""
+        """Remove an alarm's stored change and return its position, or an empty string if there is none."""
         change = self._changes.pop(alarm_id, None)
         if change is None:
             return ""
@@ -199,5 +199,4 @@ class History:
 
 
 def message(position: str, event: str, data: bytes) -> bytes:
-    """Return a server-sent event."""
     return b"id: %b\nevent: %b\ndata: %b\n\n" % (position.encode(), event.encode(), data)

@@ -1,4 +1,4 @@
-"""The streams of a process: their limit, and the messages sent to each."""
+"""Limits the live alarm streams of a process, and generates the messages for each."""
 
 from __future__ import annotations
 
@@ -15,41 +15,39 @@ from canopsis.store import alarms
 from canopsis.store.alarm_changes import is_position
 
 MOST = 20
-"""Streams of one user."""
 
 SPARE = 20
-"""Threads that no stream takes: they answer who comes in vain, and whether the process is alive."""
+"""Threads that streams may not use, so that health checks and rejected clients still get a response."""
 
 PULSE = 5.0
-"""Seconds between two signs of life; one more comes when the database goes away, and when it is back."""
+"""Seconds between keep-alive messages. One is also sent when the database fails or recovers."""
 
 CHECK = 10.0
-"""Seconds after which it is checked again whether a client may still see what it sees."""
+"""Seconds between checks that a stream's client still has the same access."""
 
 WAKE = 1.0
-"""Seconds after which a stream that has nothing to say looks whether it is to end."""
+"""Seconds between checks of whether an idle stream should end."""
 
 RETRY = 1000
-"""Milliseconds after which a browser that was cut off comes again; its own choice is longer."""
+"""The reconnection delay sent to browsers, in milliseconds. Their default is longer."""
 
 PIECE = 64 << 10
-"""Bytes of a message that are handed on at once: a client has some seconds for each piece."""
+"""Messages are sent in chunks of this many bytes, because the write timeout applies to each chunk."""
 
 
 class Places(Pool):
-    """Places for streams: nobody waits for one."""
+    """Limits the number of open streams. A request over the limit is rejected at once."""
 
     def __init__(self) -> None:
         super().__init__("streams", MOST, share=1.0, waiting=0, patience=0.0)
 
     @property
     def most(self) -> int:
-        """How many one user may have."""
         return MOST
 
 
 class Streams:
-    """What the process ``webstream`` does."""
+    """Serves the live alarm streams of the ``webstream`` process."""
 
     def __init__(self, database: Database) -> None:
         self.places = Places()
@@ -57,11 +55,10 @@ class Streams:
         self._feed = Feed(database)
 
     def open(self, views: Views, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
-        """Return what a client is sent that knows what was up to ``position``; an empty one begins.
+        """Return the server-sent events for a client, resuming after ``position``, or from now if that is empty.
 
-        It ends when ``is_admitted`` says no: who may see something else now begins anew. Nothing (``b""``) comes at
-        least every ``WAKE`` seconds.
-        Raises StoreError when the database does not tell what changed.
+        The stream ends when ``is_admitted`` returns False, so that a client whose access changed starts again. An idle
+        stream yields ``b""`` every ``POLL_INTERVAL`` seconds. Raises StoreError if the change feed is unavailable.
         """
         self._feed.join()
         return self._messages(views, position, is_admitted)
@@ -69,28 +66,28 @@ class Streams:
     def _messages(self, views: Views, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
         now = time.monotonic()
         pulse, check, was_behind = now, now + CHECK, False
-        for known, told in self._told(views, position):
-            yield from (told[begin : begin + PIECE] for begin in range(0, len(told), PIECE))
+        for current_position, data in self._alarm_messages(views, position):
+            yield from (data[begin : begin + PIECE] for begin in range(0, len(data), PIECE))
             now = time.monotonic()
             if now >= check:
                 if not is_admitted():
-                    yield reset(known, "access")
+                    yield reset(current_position, "access")
                     return
                 check = now + CHECK
             behind = self._feed.behind()
             if now >= pulse or was_behind != (behind > 0):
                 pulse, was_behind = now + PULSE, behind > 0
-                yield message(known, "pulse", encode({"at": time.time(), "behind": behind}))
-            elif not told:
+                yield message(current_position, "pulse", encode({"at": time.time(), "behind": behind}))
+            elif not data:
                 yield b""
 
-    def _told(self, views: Views, position: str) -> Iterator[tuple[str, bytes]]:
-        """Yield what there is to tell of alarms, nothing when there is nothing, and the position after it."""
+    def _alarm_messages(self, views: Views, position: str) -> Iterator[tuple[str, bytes]]:
+        """Yield (position, message) for each batch of alarm changes. The message is empty if nothing changed."""
         reason = "too old" if position else "begin"
         if position and folding(views):
-            # Nobody knows which causes the client's list had at that position.
+            # The root causes in the client's list at that position are unknown, so it must reload.
             position, reason = "", "causes"
-        while (history := self._joined()) is not None:
+        while (history := self._history_or_none()) is not None:
             if not is_position(position):
                 position = history.position
                 try:
@@ -100,19 +97,19 @@ class Streams:
                 yield position, reset(position, reason)
             # Another host may be a little ahead of this one.
             position = min(position, history.position)
-            while (batch := history.after(position, WAKE)).whole and not batch.regroups(views):
+            while (batch := history.after(position, WAKE)).whole and not batch.changes_grouping(views):
                 position = batch.position
                 yield position, batch.message(views)
             position, reason = "", "causes" if batch.whole else "too old"
 
     def _with_causes(self, view: View) -> View:
-        """Return a view that folds behind the causes in its list now. Raises StoreError."""
+        """Return the view with its current root causes loaded, if it groups alarms. Raises StoreError."""
         if not view.query.fold:
             return view
         return View(view.query, view.scope, self._database.ask(alarms.causes, view.query, view.scope))
 
-    def _joined(self) -> History | None:
-        """Return the history; None when there is none now, and the client is to come again."""
+    def _history_or_none(self) -> History | None:
+        """Return the history of alarm changes, or None if it is unavailable and the client should reconnect."""
         try:
             return self._feed.join()
         except StoreError:
@@ -120,5 +117,5 @@ class Streams:
 
 
 def reset(position: str, reason: str) -> bytes:
-    """Return the message that tells a client to read the list anew."""
+    """Return the ``reset`` event, which makes the client reload its alarm list."""
     return b"retry: %d\n" % RETRY + message(position, "reset", encode({"reason": reason}))

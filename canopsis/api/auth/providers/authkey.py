@@ -1,4 +1,4 @@
-"""Keys: ``X-Canopsis-Authkey``, ``Authorization: Bearer``, or the parameter ``authkey``."""
+"""Authentication by API key: ``X-Canopsis-Authkey``, ``Authorization: Bearer``, or the parameter ``authkey``."""
 
 from __future__ import annotations
 
@@ -24,22 +24,22 @@ HEADER = "X-Canopsis-Authkey"
 PARAMETER = masking.KEY
 
 LONGEST = 3650 * 86_400
-"""Seconds for which a key that ends by itself may be good."""
+"""Maximum lifetime of an API key that has an expiry date, in seconds."""
 
 _UNKNOWN = "this key is not known, or its user is disabled"
 
 
 def digest(key: str) -> str:
-    """Return what is stored of a key: it is random and long, so one SHA-256 is enough."""
+    """Return the hash to store for an API key. Keys are long and random, so a single SHA-256 is enough."""
     return hashlib.sha256(key.encode("utf-8", "surrogateescape")).hexdigest()
 
 
 def new_key(
     name: str, role: str | None, until: float | None, now: float, state_scale: str | None = None
 ) -> tuple[AuthKey, str]:
-    """Return a new key as it is stored, and its secret, which nothing keeps. Times are in seconds since the epoch.
+    """Generate an API key. Return the record to store and the secret, which is never stored.
 
-    Raises InputError for a scale that there is not.
+    Times are in seconds since the epoch. Raises InputError for an unknown ``state_scale``.
     """
     if state_scale is not None and not is_scale(state_scale):
         raise InputError("state_scale", state_scale, SCALES)
@@ -48,7 +48,7 @@ def new_key(
 
 
 def given_key(request: Request) -> str | None:
-    """Return the key in ``request``, None when it has none."""
+    """Return the API key from the request's headers or query string, or None."""
     if HEADER in request.headers:
         return request.headers[HEADER].strip()
     scheme, _, token = request.headers.get("Authorization", "").partition(" ")
@@ -58,10 +58,8 @@ def given_key(request: Request) -> str | None:
 
 
 class AuthKeys:
-    """The provider ``authkey``."""
-
     challenge: ClassVar[str] = BEARER
-    says: ClassVar[str] = f"the header {HEADER} with a key"
+    login_hint: ClassVar[str] = f"the header {HEADER} with a key"
     schemes: ClassVar[Schemes] = {
         "authkey": {"type": "apiKey", "in": "header", "name": HEADER},
         "authkey_parameter": {"type": "apiKey", "in": "query", "name": PARAMETER},
@@ -74,7 +72,6 @@ class AuthKeys:
         self._uses = uses
 
     def identify(self, request: Request) -> Identity | None:
-        """Return who has the key of the request."""
         given = given_key(request)
         if given is None:
             return None
@@ -82,7 +79,7 @@ class AuthKeys:
         return Identity(user.name, tuple(user.roles), "authkey", key.role, state_scale=key.state_scale)
 
     def holder(self, given: str, request: Request) -> tuple[User, AuthKey]:
-        """Return who has a key that ``request`` came with, and the key. Raises RequestError (401), StoreError."""
+        """Validate an API key, and return its owner and its stored record. Raises RequestError (401), StoreError."""
         sha256 = digest(given)
         user = self._users.get(sha256) if given else None
         if user is None:
@@ -100,5 +97,4 @@ class AuthKeys:
 
 
 def provider(parts: Parts, _passwords: Logins) -> AuthKeys:
-    """Return the provider of an application."""
     return AuthKeys(parts.database, parts.now, KeyUses(parts))

@@ -21,16 +21,14 @@ from canopsis.store.access import users
 from canopsis.store.access.users import User
 
 REMEMBERED = 60.0
-"""Seconds for which a right password is not verified again: that takes a quarter of a second of all processors."""
+"""Seconds to cache a successful password check, because each check uses all processors for a quarter of a second."""
 
-_MOST = 1000
+_MAX_CACHED = 1000
 
 
 class BasicUsers:
-    """The provider ``basic``."""
-
     challenge: ClassVar[str] = 'Basic realm="canopsis", charset="UTF-8"'
-    says: ClassVar[str] = "a name and a password by HTTP Basic"
+    login_hint: ClassVar[str] = "a name and a password by HTTP Basic"
     schemes: ClassVar[Schemes] = {"basic": {"type": "http", "scheme": "basic"}}
 
     def __init__(self, database: Database, logins: Logins, trusted: tuple[Network, ...] = ()) -> None:
@@ -39,11 +37,11 @@ class BasicUsers:
         self._trusted = trusted
         self._secret = secrets.token_bytes(32)
         self._lock = threading.Lock()
-        self._right: dict[bytes, tuple[float, str, str]] = {}
-        """When a name and a password were right, whose they are, and the binding of that user then."""
+        self._verified: dict[bytes, tuple[float, str, str]] = {}
+        """Recent successful checks, by a digest of the credentials: the time, the user name and ``User.binding``."""
 
     def identify(self, request: Request) -> Identity | None:
-        """Return who has the name and the password of the request. Raises as ``Logins.check`` does."""
+        """Return the identity for the request's Basic credentials. Raises the errors of ``PasswordLogin.check``."""
         if request.headers.get("Authorization", "").partition(" ")[0].lower() != "basic":
             return None
         given = request.authorization
@@ -58,19 +56,18 @@ class BasicUsers:
         return Identity(user.name, tuple(user.roles), "basic")
 
     def _remembered(self, key: bytes) -> User | None:
-        """Return whose name and password were right a moment ago, unless the user was changed since."""
-        since, name, binding = self._right.get(key, (float("-inf"), "", ""))
-        # Whoever comes from a directory may type their name in several ways: it is the account that counts.
+        """Return the user if these credentials were verified recently and the account has not changed since."""
+        since, name, binding = self._verified.get(key, (float("-inf"), "", ""))
+        # LDAP users can type their name in several forms, so the cache holds the account name.
         user = self._users.get(name) if time.monotonic() - since < REMEMBERED else None
         return user if user and user.enabled and hmac.compare_digest(binding, user.binding) else None
 
     def _remember(self, key: bytes, user: User) -> None:
         with self._lock:
-            if len(self._right) >= _MOST:
-                self._right.clear()
-            self._right[key] = (time.monotonic(), user.name, user.binding)
+            if len(self._verified) >= _MAX_CACHED:
+                self._verified.clear()
+            self._verified[key] = (time.monotonic(), user.name, user.binding)
 
 
 def provider(parts: Parts, passwords: Logins) -> BasicUsers:
-    """Return the provider of an application."""
     return BasicUsers(parts.database, passwords, parts.settings.trusted_proxies)

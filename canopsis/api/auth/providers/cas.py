@@ -20,52 +20,52 @@ from canopsis.errors import LoginServerError
 from canopsis.http_client import host_of
 from canopsis.store.access.users import User
 
-_SPACE = "{http://www.yale.edu/tp/cas}"
+_NAMESPACE = "{http://www.yale.edu/tp/cas}"
 _VALIDATE = {"2": "serviceValidate", "3": "p3/serviceValidate"}
 
-_ENDED = re.compile(r"<(?:\w+:)?SessionIndex>\s*([!-;=-~]+)\s*</")
-"""The ticket in what the server sends once somebody logs out there. Anybody may send it: it is not parsed as XML."""
+_LOGOUT_TICKET = re.compile(r"<(?:\w+:)?SessionIndex>\s*([!-;=-~]+)\s*</")
+"""Finds the ticket in a CAS single-logout message. The message is unauthenticated, so it is not parsed as XML."""
 
 
 class Cas(RedirectLogin):
-    """The provider ``cas``. A ticket is good for one service: our own address, and the state of the one who left."""
+    """Login by CAS. A ticket is valid only for our callback URL with the ``state`` of one login attempt."""
 
     source: ClassVar[str] = "cas"
 
     def __init__(self, settings: CasSettings, accounts: Accounts) -> None:
         self._settings = settings
         self._accounts = accounts
-        self._asking = Asking(self.source)
+        self._limiter = Asking(self.source)
 
     def leave(self, callback: str, state: str) -> tuple[str, Mapping[str, str]]:
-        """Return the page to log in at."""
+        """Return the URL of the CAS login page, and the service URL that is needed to validate the ticket."""
         service = f"{callback}?{urlencode({'state': state})}"
         return f"{self._settings.url}/login?{urlencode({'service': service})}", {"service": service}
 
     def arrive(self, callback: str, given: Mapping[str, str], kept: Mapping[str, str]) -> User:  # noqa: ARG002
-        """Return whose ticket was given."""
+        """Validate the ticket with the CAS server and return its user."""
         ticket = given.get("ticket", "")
         if not ticket:
             raise unauthorized("the CAS server sent no ticket")
         query = urlencode({"service": kept["service"], "ticket": ticket})
-        with self._asking.place():
-            answer = fetch(f"{self._settings.url}/{_VALIDATE[self._settings.version]}?{query}", self._settings)
-            person = self._person(_parsed(answer.demanded().data))
+        with self._limiter.slot():
+            response = fetch(f"{self._settings.url}/{_VALIDATE[self._settings.version]}?{query}", self._settings)
+            person = self._person(_parse_xml(response.require_ok().data))
         if person is None:
             raise unauthorized("the CAS server does not know this ticket: log in again")
         return self._accounts.of(person)
 
     def login_of(self, given: Mapping[str, str]) -> str:
-        """Return the ticket."""
+        """Return the CAS ticket, which identifies the login in a later single-logout message."""
         return given["ticket"]
 
-    def ended(self, told: str) -> str:
-        """Return the ticket whose login is over."""
-        found = _ENDED.search(told)
+    def ended(self, logout_message: str) -> str:
+        """Return the ticket in a CAS single-logout message, or an empty string."""
+        found = _LOGOUT_TICKET.search(logout_message)
         return found[1] if found else ""
 
     def server(self) -> Server:
-        """Return whether the server answers."""
+        """Check that the CAS server responds, and return its status."""
         hosts = (host_of(self._settings.url),)
         try:
             fetch(f"{self._settings.url}/login", self._settings)
@@ -73,21 +73,23 @@ class Cas(RedirectLogin):
             return Server(self.source, hosts, error=str(error))
         return Server(self.source, hosts)
 
-    def _person(self, answer: Element) -> Person | None:
-        """Return whom the server names, None where it names nobody."""
-        success = answer.find(f"{_SPACE}authenticationSuccess")
-        name = "" if success is None else (success.findtext(f"{_SPACE}user") or "").strip()
+    def _person(self, response: Element) -> Person | None:
+        """Return the user in a CAS validation response, or None if validation failed."""
+        success = response.find(f"{_NAMESPACE}authenticationSuccess")
+        name = "" if success is None else (success.findtext(f"{_NAMESPACE}user") or "").strip()
         if success is None or not name:
             return None
-        told: dict[str, list[str]] = {}
-        for each in success.iterfind(f"{_SPACE}attributes/*"):
-            told.setdefault(each.tag.rpartition("}")[2], []).append((each.text or "").strip())
-        full_name, mail = (next(iter(told.get(key, ())), "") for key in (self._settings.full_name, self._settings.mail))
-        return Person(self.source, name, name, frozenset(told.get(self._settings.groups, ())), full_name, mail)
+        attributes: dict[str, list[str]] = {}
+        for each in success.iterfind(f"{_NAMESPACE}attributes/*"):
+            attributes.setdefault(each.tag.rpartition("}")[2], []).append((each.text or "").strip())
+        full_name, mail = (
+            next(iter(attributes.get(key, ())), "") for key in (self._settings.full_name, self._settings.mail)
+        )
+        return Person(self.source, name, name, frozenset(attributes.get(self._settings.groups, ())), full_name, mail)
 
 
-def _parsed(data: bytes) -> Element:
-    """Return an answer; one with entities or a DTD is none. Raises LoginServerError."""
+def _parse_xml(data: bytes) -> Element:
+    """Parse the XML of a CAS response. Raises LoginServerError if it is invalid or contains a DTD or entities."""
     try:
         found: Element = fromstring(data, forbid_dtd=True)
     except (ParseError, DefusedXmlException, ValueError) as error:
@@ -96,6 +98,5 @@ def _parsed(data: bytes) -> Element:
 
 
 def login(parts: Parts) -> Cas:
-    """Return the way to log in of an application."""
     settings = parts.settings.login(CasSettings)
     return Cas(settings, Accounts(parts.database, settings))

@@ -15,26 +15,25 @@ from canopsis.http_client import Client, host_of
 from canopsis.outbound_proxy import site_proxy
 
 LONGEST = 1 << 20
-"""Bytes of an answer."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fetched:
-    """An answer."""
+    """An HTTP response from a login server."""
 
     url: str
     status: int
     data: bytes
 
     def json(self) -> dict[str, object]:
-        """Return the object that was answered. Raises LoginServerError."""
+        """Return the body as a JSON object. Raises LoginServerError."""
         try:
             return msgspec.json.decode(self.data, type=dict[str, object])
         except msgspec.MsgspecError as error:
             raise LoginServerError(f"{host_of(self.url)} answers {self.status} without a JSON object") from error
 
-    def demanded(self) -> Fetched:
-        """Return the answer when it is a good one. Raises LoginServerError."""
+    def require_ok(self) -> Fetched:
+        """Return this response if its status is 200; otherwise raise LoginServerError."""
         if self.status != HTTPStatus.OK:
             raise LoginServerError(f"{host_of(self.url)} answers {self.status}")
         return self
@@ -43,7 +42,7 @@ class Fetched:
 def fetch(
     url: str, settings: ServerSettings, body: bytes | None = None, headers: Mapping[str, str] | None = None
 ) -> Fetched:
-    """Return what ``url`` answers to GET, or to POST of a ``body``. Raises LoginServerError."""
+    """Send a GET request to a login server, or a POST if there is a ``body``. Raises LoginServerError."""
     if not keeps_secrets(url):
         raise LoginServerError(f"{host_of(url)} is not encrypted; use https")
     client = Client(settings.timeout, settings.ca_file, max_bytes=LONGEST, proxy=site_proxy())

@@ -17,10 +17,10 @@ from canopsis.store.access.users import User
 
 
 class ProxyHeader:
-    """The provider ``header``."""
+    """Authenticates requests by the user name that a trusted reverse proxy puts in a header."""
 
     challenge: ClassVar[str] = ""
-    says: ClassVar[str] = "connect through the login proxy"
+    login_hint: ClassVar[str] = "connect through the login proxy"
     schemes: ClassVar[Schemes] = {}
 
     def __init__(self, settings: HeaderSettings, accounts: Accounts, trusted: tuple[Network, ...]) -> None:
@@ -30,7 +30,7 @@ class ProxyHeader:
         self._users = Lookups(self._account)
 
     def identify(self, request: Request) -> Identity | None:
-        """Return whom the proxy names; None when it names nobody, or no proxy of ours sent the request."""
+        """Return the user named in the header; None if it is missing or the request is not from a trusted proxy."""
         name = _text(request, self._settings.name)
         if not name or not is_one_of(request.remote_addr or "", self._trusted):
             return None
@@ -40,18 +40,17 @@ class ProxyHeader:
             raise unauthorized("the proxy authenticated you, but your account here is disabled")
         return found
 
-    def _account(self, told: str) -> User:
-        name, _, groups = told.partition("\n")
-        theirs = frozenset(group.strip() for group in groups.split(",") if group.strip())
-        return self._accounts.of(Person("header", name, name, theirs))
+    def _account(self, cache_key: str) -> User:
+        name, _, groups = cache_key.partition("\n")
+        group_names = frozenset(group.strip() for group in groups.split(",") if group.strip())
+        return self._accounts.of(Person("header", name, name, group_names))
 
 
 def _text(request: Request, name: str) -> str:
-    """Return a header as the proxy wrote it: in UTF-8, which WSGI hands on as if it were Latin-1."""
+    """Return a header value decoded as UTF-8. WSGI passes all headers as Latin-1."""
     return request.headers.get(name, "").encode("latin-1", "replace").decode("utf-8", "replace").strip()
 
 
 def provider(parts: Parts, _passwords: Logins) -> ProxyHeader:
-    """Return the provider of an application."""
     settings = parts.settings.login(HeaderSettings)
     return ProxyHeader(settings, Accounts(parts.database, settings), parts.settings.trusted_proxies)

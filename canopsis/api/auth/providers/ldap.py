@@ -19,96 +19,94 @@ from canopsis.errors import LoginServerError
 from canopsis.store.access.users import User
 
 IDS = ("entryUUID", "objectGUID", "ipaUniqueID", "nsUniqueId")
-"""Attributes that stay with a person, whatever their name and place become; the first that there is counts."""
+"""LDAP attributes that still identify a user after a rename or move. The first one present is used."""
 
 _PRIMARY = ("objectSid", "primaryGroupID")
-"""Attributes that tell the primary group of somebody in Active Directory: neither ``memberOf`` nor ``member`` does."""
+"""The attributes that give a user's primary group in Active Directory, which ``memberOf`` and ``member`` omit."""
 
-_ANYTHING = "(objectClass=*)"
+_MATCH_ALL = "(objectClass=*)"
 
 MOST_GROUPS = 500
-"""Groups of one person that are looked at."""
+"""Maximum number of LDAP groups that are read for one user."""
 
 
 class Ldap(PasswordChecker):
-    """The provider ``ldap``."""
-
     source: ClassVar[str] = "ldap"
 
     def __init__(self, settings: LdapSettings, accounts: Accounts) -> None:
         self._settings = settings
         self._accounts = accounts
         self._directory = Directory(settings)
-        self._asking = Asking(self.source)
+        self._limiter = Asking(self.source)
 
-    def check(self, name: str, password: str, known: User | None) -> User | None:  # noqa: ARG002 - the directory knows
-        """Return whose name and password these are."""
-        # A directory takes a name without a password for nobody in particular, and lets nobody in.
+    def check(self, name: str, password: str, known: User | None) -> User | None:  # noqa: ARG002 - interface
+        """Return the user if the directory accepts the name and password, else None."""
+        # LDAP treats a bind with an empty password as anonymous, and reports success.
         if not name or not password or "\0" in name + password:
             return None
-        with self._asking.place():
+        with self._limiter.slot():
             person = self._person(name, password)
         return self._accounts.of(person) if person else None
 
     def server(self) -> Server:
-        """Return which servers answer; the search account is tried, where there is one."""
+        """Check which LDAP servers are reachable, and that the search account works if one is used."""
         hosts = self._settings.servers
         missing = self._directory.away()
         if len(missing) == len(hosts):
             return Server(self.source, hosts, error="; ".join(missing.values()))
         try:
             if not self._settings.user_dn:
-                self._demand_base()
+                self._check_base()
         except LoginServerError as error:
             return Server(self.source, hosts, error=str(error))
         return Server(self.source, hosts, away=missing)
 
     def _person(self, name: str, password: str) -> Person | None:
-        """Return who has a name and a password, None when they are wrong. Raises LoginServerError."""
+        """Return the directory user with these credentials, or None if they are wrong. Raises LoginServerError."""
         if self._settings.user_dn:
             dn = self._settings.user_dn.replace(NAME, escape_rdn(name))
-            with self._directory.bound(dn, password) as own:
-                found = own.find(dn, self._settings.filter, self._wanted, below=False) if own else []
-                return self._known(own, found[0], name) if own and found else None
-        with self._searching() as reader:
-            found = self._meant(reader, name)
+            with self._directory.bound(dn, password) as as_user:
+                found = as_user.find(dn, self._settings.filter, self._user_attributes, below=False) if as_user else []
+                return self._person_from_entry(as_user, found[0], name) if as_user and found else None
+        with self._search_connection() as reader:
+            found = self._find_by_login_name(reader, name)
             if len(found) != 1:
                 return None
-            with self._directory.bound(found[0].dn, password) as own:
-                return self._known(reader, found[0], name) if own else None
+            with self._directory.bound(found[0].dn, password) as as_user:
+                return self._person_from_entry(reader, found[0], name) if as_user else None
 
-    def _meant(self, reader: Reader, typed: str) -> list[Entry]:
-        """Return whom a typed name may mean. People of Active Directory also type name@domain."""
-        attribute, whole = self._settings.name, escape_filter_chars(typed)
+    def _find_by_login_name(self, reader: Reader, typed: str) -> list[Entry]:
+        """Return the LDAP entries that match a typed login name, including Active Directory's name@domain form."""
+        attribute, escaped_name = self._settings.name, escape_filter_chars(typed)
         name, _, domain = typed.rpartition("@")
         if not name:
-            return self._named(reader, f"({attribute}={whole})")
-        found = self._named(reader, f"(|({attribute}={whole})(userPrincipalName={whole}))")
+            return self._search_users(reader, f"({attribute}={escaped_name})")
+        found = self._search_users(reader, f"(|({attribute}={escaped_name})(userPrincipalName={escaped_name}))")
         if not found and domain.casefold() == ".".join(_domain(self._settings.base)).casefold():
-            # Accounts without a principal name of their own have this one.
-            return self._named(reader, f"({attribute}={escape_filter_chars(name)})")
+            # An account without an explicit userPrincipalName has the implicit one, name@domain.
+            return self._search_users(reader, f"({attribute}={escape_filter_chars(name)})")
         return found
 
-    def _named(self, reader: Reader, condition: str) -> list[Entry]:
-        return reader.find(self._settings.base, f"(&{condition}{self._settings.filter})", self._wanted)
+    def _search_users(self, reader: Reader, condition: str) -> list[Entry]:
+        return reader.find(self._settings.base, f"(&{condition}{self._settings.filter})", self._user_attributes)
 
     @contextmanager
-    def _searching(self) -> Iterator[Reader]:
-        """Give a connection that may search people. Raises LoginServerError."""
+    def _search_connection(self) -> Iterator[Reader]:
+        """Yield a connection bound as the search account. Raises LoginServerError."""
         with self._directory.bound(self._settings.bind_dn, self._settings.bind_password) as reader:
             if reader is None:
                 raise LoginServerError(f"it rejects bind_dn ({self._settings.bind_dn or 'anonymous'})")
             yield reader
 
-    def _demand_base(self) -> None:
-        """Raise LoginServerError unless people can be searched."""
+    def _check_base(self) -> None:
+        """Raise LoginServerError unless the search account can read the base DN."""
         base = self._settings.base
-        with self._searching() as reader:
-            if not reader.find(base, _ANYTHING, (NO_ATTRIBUTES,), below=False):
+        with self._search_connection() as reader:
+            if not reader.find(base, _MATCH_ALL, (NO_ATTRIBUTES,), below=False):
                 raise LoginServerError(f"there is no base {base}, or bind_dn may not read it")
 
-    def _known(self, reader: Reader, entry: Entry, typed: str) -> Person:
-        """Return the person of an entry, whose name was ``typed``."""
+    def _person_from_entry(self, reader: Reader, entry: Entry, typed: str) -> Person:
+        """Build the user's profile, including groups, from an LDAP entry. ``typed`` is the name entered at login."""
         names = entry.texts(self._settings.name) or [typed]
         name = next((each for each in names if each.casefold() == typed.casefold()), names[0])
         subject = next((entry.attributes[each.lower()][0].hex() for each in IDS if entry.texts(each)), entry.dn)
@@ -117,58 +115,60 @@ class Ldap(PasswordChecker):
         return Person(self.source, subject, name, groups, full_name, mail)
 
     def _groups(self, reader: Reader, entry: Entry, name: str) -> Iterator[str]:
-        """Yield the DNs and the names of the groups that an entry is in, also by way of other groups.
+        """Yield the DN and the name of each LDAP group that a user belongs to, including nested groups.
 
-        Some directories note with a group who is in it, some with a person in which groups they are: both are read.
+        Some directories store membership on the group and others on the user, so both are read.
         """
         seen: set[str] = set()
-        inner, also = [entry], f"(memberUid={escape_filter_chars(name)})"
+        level, extra_filter = [entry], f"(memberUid={escape_filter_chars(name)})"
         for _ in range(self._settings.group_depth):
-            outer = {each.dn.casefold(): each for each in self._around(reader, inner, also)}
-            inner, also = [group for dn, group in outer.items() if dn not in seen][: MOST_GROUPS - len(seen)], ""
-            seen.update(each.dn.casefold() for each in inner)
-            for group in inner:
+            parents = {each.dn.casefold(): each for each in self._parent_groups(reader, level, extra_filter)}
+            level = [group for dn, group in parents.items() if dn not in seen][: MOST_GROUPS - len(seen)]
+            extra_filter = ""
+            seen.update(each.dn.casefold() for each in level)
+            for group in level:
                 yield from (group.dn, *(group.texts("cn") or [parse_dn(group.dn)[0][1]]))
-            if not inner:
+            if not level:
                 return
 
-    def _around(self, reader: Reader, inner: Sequence[Entry], also: str) -> Iterator[Entry]:
-        """Yield the groups in which one of ``inner`` is itself."""
-        wanted = ("cn", "memberOf")
-        members = "".join(_member(each.dn) for each in inner)
-        yield from reader.find(self._settings.group_base or self._settings.base, f"(|{members}{also})", wanted)
-        for dn in dict.fromkeys(dn for each in inner for dn in each.texts("memberOf")):
-            yield from reader.find(dn, _ANYTHING, wanted, below=False) or [Entry(dn, {})]
-        for each in inner:
+    def _parent_groups(self, reader: Reader, entries: Sequence[Entry], extra_filter: str) -> Iterator[Entry]:
+        """Yield the LDAP groups that have any of ``entries`` as a direct member."""
+        attributes = ("cn", "memberOf")
+        members = "".join(_member_filter(each.dn) for each in entries)
+        yield from reader.find(
+            self._settings.group_base or self._settings.base, f"(|{members}{extra_filter})", attributes
+        )
+        for dn in dict.fromkeys(dn for each in entries for dn in each.texts("memberOf")):
+            yield from reader.find(dn, _MATCH_ALL, attributes, below=False) or [Entry(dn, {})]
+        for each in entries:
             if sid := _primary_group(each):
                 root = ",".join(f"dc={label}" for label in _domain(each.dn))
-                yield from reader.find(root, f"(objectSid={escape_bytes(sid)})", wanted)
+                yield from reader.find(root, f"(objectSid={escape_bytes(sid)})", attributes)
 
     @property
-    def _wanted(self) -> Sequence[str]:
+    def _user_attributes(self) -> Sequence[str]:
         return (self._settings.name, self._settings.full_name, self._settings.mail, "memberOf", *_PRIMARY, *IDS)
 
 
-def _member(dn: str) -> str:
+def _member_filter(dn: str) -> str:
     escaped = escape_filter_chars(dn)
     return f"(member={escaped})(uniqueMember={escaped})"
 
 
 def _domain(dn: str) -> list[str]:
-    """Return the labels of the domain that a DN is in."""
+    """Return the domain components (the ``dc`` values) of a DN."""
     return [value for name, value, _ in parse_dn(dn) if name.lower() == "dc"]
 
 
 def _primary_group(entry: Entry) -> bytes:
-    """Return the SID of the primary group of an entry, empty for none.
+    """Return the SID of an Active Directory user's primary group, or empty bytes if there is none.
 
-    It is of the same domain: only the number at the end differs, four bytes with the lowest first.
+    It equals the user's own SID, except for the last four bytes, which hold the group id in little-endian order.
     """
-    own, number = (next(iter(entry.attributes.get(each.lower(), ())), b"") for each in _PRIMARY)
-    return own[:-4] + int(number).to_bytes(4, "little") if own and number else b""
+    user_sid, group_id = (next(iter(entry.attributes.get(each.lower(), ())), b"") for each in _PRIMARY)
+    return user_sid[:-4] + int(group_id).to_bytes(4, "little") if user_sid and group_id else b""
 
 
 def login(parts: Parts) -> Ldap:
-    """Return the way to log in of an application."""
     settings = parts.settings.login(LdapSettings)
     return Ldap(settings, Accounts(parts.database, settings))

@@ -17,63 +17,61 @@ from canopsis.api.login_settings import LdapSettings
 from canopsis.core.addresses import keeps_secrets
 from canopsis.errors import LoginServerError, bounded
 
-_REFUSED = frozenset({19, 32, 34, 48, 49, 50, 53})
-"""Results of a bind that are about who wants to log in: the password is wrong, the account locked or not there."""
+_BIND_REJECTED = frozenset({19, 32, 34, 48, 49, 50, 53})
+"""LDAP result codes that mean the bind credentials were rejected: wrong password, locked or unknown account."""
 
-_ANSWERED = frozenset({0, 4, 32})
-"""Results of a search that are an answer: all entries, the first of many, no such DN."""
+_SEARCH_SUCCEEDED = frozenset({0, 4, 32})
+"""LDAP result codes that are not search failures: success, sizeLimitExceeded and noSuchObject."""
 
 MOST = 1000
-"""Entries that one search returns at most."""
 
 
 class _CheckedTls(Tls):  # type: ignore[misc] # ldap3 has no types
-    """TLS as Python's own library checks it: the chain, the time, and the name of the host."""
+    """TLS for ldap3 with Python's default certificate checks: chain, expiry and host name."""
 
     def __init__(self, ca_file: str) -> None:
         super().__init__(validate=ssl.CERT_REQUIRED)
         self._context = ssl.create_default_context(cafile=ca_file or None)
 
     def wrap_socket(self, connection: ldap3.Connection, do_handshake: bool = False) -> None:  # noqa: ARG002
-        """Encrypt the socket of ``connection``."""
         connection.socket = self._context.wrap_socket(connection.socket, server_hostname=connection.server.host)
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """An entry: its DN, and its attributes by name in small letters."""
+    """An LDAP entry. The attribute names are in lower case."""
 
     dn: str
     attributes: Mapping[str, Sequence[bytes]]
 
     def texts(self, name: str) -> list[str]:
-        """Return the values of an attribute that are texts."""
+        """Return the values of an attribute, decoded as UTF-8."""
         return [value.decode("utf-8", "replace") for value in self.attributes.get(name.lower(), ())]
 
     def text(self, name: str) -> str:
-        """Return the first value of an attribute, empty for none."""
+        """Return the first value of an attribute, or an empty string."""
         return next(iter(self.texts(name)), "")
 
 
 class Reader:
-    """A connection that the directory has let in."""
+    """A bound LDAP connection that can run searches."""
 
     def __init__(self, connection: ldap3.Connection, timeout: int) -> None:
         self._connection = connection
         self._timeout = timeout
 
     def find(self, base: str, condition: str, attributes: Sequence[str], *, below: bool = True) -> list[Entry]:
-        """Return what fulfils a filter: entries ``below`` a DN, or the one that has it; none where there is no such DN.
+        """Search the subtree of the DN ``base`` with an LDAP filter, or only that entry if ``below`` is false.
 
-        Raises LoginServerError.
+        The result is empty if ``base`` does not exist. Raises LoginServerError.
         """
         scope = ldap3.SUBTREE if below else ldap3.BASE
-        with _failures(self._connection.server.host):
+        with _translate_errors(self._connection.server.host):
             self._connection.search(
                 base, condition, scope, attributes=list(attributes), size_limit=MOST, time_limit=self._timeout
             )
         result = self._connection.result
-        if result["result"] not in _ANSWERED:
+        if result["result"] not in _SEARCH_SUCCEEDED:
             raise LoginServerError(f"{self._connection.server.host}: {result['description']} below {base}")
         found = [each for each in self._connection.response or () if each["type"] == "searchResEntry"]
         return [
@@ -83,7 +81,7 @@ class Reader:
 
 
 class Directory:
-    """The servers of a directory. One that does not answer is asked last from then on."""
+    """Connects to the servers of an LDAP directory. An unreachable server moves to the end of the list."""
 
     def __init__(self, settings: LdapSettings) -> None:
         self._ca_file = settings.ca_file
@@ -92,23 +90,23 @@ class Directory:
 
     @contextmanager
     def bound(self, dn: str, password: str) -> Iterator[Reader | None]:
-        """Give a connection as ``dn``, as nobody without one; None when the directory does not let them in.
+        """Yield a connection bound as ``dn`` (anonymous if empty), or None if the credentials are rejected.
 
         Raises LoginServerError.
         """
-        connection = self._opened(dn, password)
+        connection = self._open_any(dn, password)
         try:
-            with _failures(connection.server.host):
-                let_in = connection.bind()
-            if not let_in and connection.result["result"] not in _REFUSED:
+            with _translate_errors(connection.server.host):
+                is_bound = connection.bind()
+            if not is_bound and connection.result["result"] not in _BIND_REJECTED:
                 raise LoginServerError(f"{connection.server.host}: {connection.result['description']}")
-            yield Reader(connection, self._timeout) if let_in else None
+            yield Reader(connection, self._timeout) if is_bound else None
         finally:
             with suppress(LDAPExceptionError):
                 connection.unbind()
 
     def away(self) -> dict[str, str]:
-        """Return which servers cannot be reached now, each with its reason."""
+        """Return the error of each LDAP server that is currently unreachable, by URL."""
         found = {}
         for url in self._urls:
             try:
@@ -117,8 +115,7 @@ class Directory:
                 found[url] = str(error)
         return found
 
-    def _opened(self, dn: str, password: str) -> ldap3.Connection:
-        """Return a connection to the first server that answers."""
+    def _open_any(self, dn: str, password: str) -> ldap3.Connection:
         failures = []
         for url in self._urls:
             try:
@@ -131,9 +128,9 @@ class Directory:
         raise LoginServerError("; ".join(failures))
 
     def _open(self, url: str, dn: str, password: str) -> ldap3.Connection:
-        """Return a connection to one server, encrypted unless it is this host. Raises LoginServerError."""
+        """Connect to one LDAP server, with TLS unless it is on localhost. Raises LoginServerError."""
         parts = urlsplit(url)
-        with _failures(url):
+        with _translate_errors(url):
             server = ldap3.Server(
                 parts.hostname,
                 parts.port or _PORTS[parts.scheme],
@@ -155,7 +152,7 @@ _PORTS = {"ldap": 389, "ldaps": 636}
 
 
 @contextmanager
-def _failures(where: str) -> Iterator[None]:
+def _translate_errors(where: str) -> Iterator[None]:
     try:
         yield
     except (LDAPExceptionError, OSError) as error:

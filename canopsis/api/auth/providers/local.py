@@ -10,17 +10,16 @@ from canopsis.store.access.users import User
 
 
 class LocalUsers(PasswordChecker):
-    """The provider ``local``."""
+    """Checks passwords against the hashes in the Canopsis database."""
 
     source: ClassVar[str] = "local"
 
-    def check(self, name: str, password: str, known: User | None) -> User | None:  # noqa: ARG002 - the name is known
-        """Return the user when the password is theirs. Raises RequestError (503) for too many at once."""
-        # Verified for each name: the time tells nothing of who has a password here.
+    def check(self, name: str, password: str, known: User | None) -> User | None:  # noqa: ARG002 - interface
+        """Return the user if the password matches. Raises RequestError (503) if too many checks are pending."""
+        # Always verify a hash, so that the response time does not reveal which users have a local password.
         own = known if known is not None and known.source == self.source else None
         return own if verify(own.password if own else "", password) else None
 
 
 def login(_parts: Parts) -> LocalUsers:
-    """Return the way to log in of an application."""
     return LocalUsers()

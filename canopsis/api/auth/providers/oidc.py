@@ -30,7 +30,7 @@ _FEWER_GROUPS = (
 
 
 class OpenIdConnect(RedirectLogin):
-    """The provider ``oidc``. No token of the issuer is kept."""
+    """Login by OpenID Connect. The issuer's tokens are not stored."""
 
     source: ClassVar[str] = "oidc"
 
@@ -38,12 +38,12 @@ class OpenIdConnect(RedirectLogin):
         self._settings = settings
         self._accounts = accounts
         self._issuer = Issuer(settings)
-        self._asking = Asking(self.source)
+        self._limiter = Asking(self.source)
 
     def leave(self, callback: str, state: str) -> tuple[str, Mapping[str, str]]:
-        """Return the issuer's page to log in at."""
+        """Return the issuer's authorization URL, and the PKCE verifier and nonce to keep for the callback."""
         kept = {"verifier": secrets.token_urlsafe(48), "nonce": secrets.token_urlsafe(24)}
-        with self._asking.place():
+        with self._limiter.slot():
             page = self._issuer.endpoint("authorization_endpoint")
         url: str = prepare_grant_uri(
             page,
@@ -59,19 +59,19 @@ class OpenIdConnect(RedirectLogin):
         return url, kept
 
     def arrive(self, callback: str, given: Mapping[str, str], kept: Mapping[str, str]) -> User:
-        """Return for whom the issuer gives a token in exchange for the code."""
+        """Exchange the authorization code for tokens, validate the ID token and return the user."""
         if "code" not in given:
             raise unauthorized(f"the issuer refused the login: {shorten(given.get('error', 'it sent no code'))}")
-        with self._asking.place():
-            tokens = self._exchanged(given["code"], callback, kept["verifier"])
+        with self._limiter.slot():
+            tokens = self._exchange_code(given["code"], callback, kept["verifier"])
             claims = self._issuer.read(
                 str(tokens.get("id_token", "")), kept["nonce"], str(tokens.get("access_token", ""))
             )
-            person = self._person(self._whole(claims, tokens))
+            person = self._person(self._with_userinfo(claims, tokens))
         return self._accounts.of(person)
 
     def server(self) -> Server:
-        """Return whether the issuer answers."""
+        """Check that the OpenID Connect issuer responds, and return its status."""
         hosts = (host_of(self._settings.issuer),)
         try:
             self._issuer.check()
@@ -79,28 +79,28 @@ class OpenIdConnect(RedirectLogin):
             return Server(self.source, hosts, error=str(error))
         return Server(self.source, hosts)
 
-    def _exchanged(self, code: str, callback: str, verifier: str) -> Mapping[str, object]:
-        """Return the tokens for a code. Raises RequestError (401), LoginServerError."""
+    def _exchange_code(self, code: str, callback: str, verifier: str) -> Mapping[str, object]:
+        """Exchange an authorization code for tokens. Raises RequestError (401), LoginServerError."""
         client = self._client()
         body = prepare_token_request("authorization_code", redirect_uri=callback, code=code, code_verifier=verifier)
         url, headers, body = client.prepare("POST", self._issuer.endpoint("token_endpoint"), dict(_FORM), body)
-        answer = fetch(url, self._settings, body.encode(), headers)
-        tokens = answer.json()
+        response = fetch(url, self._settings, body.encode(), headers)
+        tokens = response.json()
         if "error" in tokens:
             raise no_proof(shorten(tokens["error"]))
-        return answer.demanded().json()
+        return response.require_ok().json()
 
     def _client(self) -> ClientAuth:
-        """Return how we prove who we are. Raises LoginServerError."""
+        """Return the client authentication for the token endpoint. Raises LoginServerError."""
         name, secret = self._settings.client_id, self._settings.client_secret
-        way = self._issuer.takes_secrets_by() if secret else "none"
-        if way == "client_secret_basic":
+        auth_method = self._issuer.client_auth_method() if secret else "none"
+        if auth_method == "client_secret_basic":
             # Both are form-urlencoded before they are joined (RFC 6749, 2.3.1), which authlib leaves to its caller.
             name, secret = quote_plus(name), quote_plus(secret)
-        return ClientAuth(name, secret, way)
+        return ClientAuth(name, secret, auth_method)
 
-    def _whole(self, claims: Claims, tokens: Mapping[str, object]) -> Claims:
-        """Return claims with what the issuer tells only when asked for it.
+    def _with_userinfo(self, claims: Claims, tokens: Mapping[str, object]) -> Claims:
+        """Add the claims from the userinfo endpoint if the ID token lacks the user name or the groups.
 
         Raises RequestError (401), LoginServerError.
         """
@@ -108,53 +108,52 @@ class OpenIdConnect(RedirectLogin):
         wanted = (self._settings.name, *([self._settings.groups] if self._settings.roles else []))
         if not url or "access_token" not in tokens or all(_claim(claims, name) for name in wanted):
             return claims
-        told = (
-            fetch(url, self._settings, headers={"Authorization": f"Bearer {tokens['access_token']}"}).demanded().json()
-        )
-        if told.get("sub") != claims["sub"]:
+        headers = {"Authorization": f"Bearer {tokens['access_token']}"}
+        userinfo = fetch(url, self._settings, headers=headers).require_ok().json()
+        if userinfo.get("sub") != claims["sub"]:
             raise no_proof("userinfo describes a different user")
-        return {**told, **claims}
+        return {**userinfo, **claims}
 
     def _person(self, claims: Claims) -> Person:
-        """Return who the claims are about. Raises RequestError (403) where they do not say enough."""
+        """Build the user's profile from the claims. Raises RequestError (403) if the name or groups are withheld."""
         name, full_name, mail = (
             next(iter(texts(_claim(claims, each))), "")
             for each in (self._settings.name, self._settings.full_name, self._settings.mail)
         )
         name = name or _verified_mail(claims)
         groups = _groups(claims, self._settings.groups)
-        # An id is of one issuer: another one may give the same to somebody else.
+        # A subject id is unique only within its issuer.
         subject = f"{claims['iss']} {claims['sub']}" if claims["sub"] else ""
         person = Person(self.source, subject, name, groups, full_name, mail)
         if not name:
             missing = f"neither {self._settings.name} nor a verified e-mail address"
             raise refused(person, f"the issuer sends {missing}: set name in [auth:oidc] to a claim that it sends")
-        if self._settings.roles and not groups and _are_left_out(claims, self._settings.groups):
-            # Without them an administrator would come in as what default_role says.
+        if self._settings.roles and not groups and _groups_were_omitted(claims, self._settings.groups):
+            # Without the groups, an administrator would silently get default_role.
             raise refused(person, f"it is in more groups than the issuer sends: {_FEWER_GROUPS}")
         return person
 
 
 def _verified_mail(claims: Claims) -> str:
-    """Return the e-mail address, empty where the issuer does not vouch for it."""
+    """Return the ``email`` claim, or an empty string if the issuer marks it as unverified."""
     is_unverified = claims.get("email_verified") in (False, "false")
     return "" if is_unverified else next(iter(texts(claims.get("email"))), "")
 
 
 def _groups(claims: Claims, path: str) -> frozenset[str]:
-    """Return what gives somebody their roles: an address does only when it is theirs."""
+    """Return the groups in the claim ``path``. If that claim is ``email``, an unverified address is ignored."""
     found = _verified_mail(claims) if path == "email" else _claim(claims, path)
     return frozenset(texts(found))
 
 
-def _are_left_out(claims: Claims, path: str) -> bool:
-    """Tell whether the issuer has groups for the claim ``path`` and keeps them back, as Entra ID does above 200."""
+def _groups_were_omitted(claims: Claims, path: str) -> bool:
+    """Return whether the issuer omitted the groups claim for its size, as Entra ID does above 200 groups."""
     elsewhere = claims.get("_claim_names")
     return (isinstance(elsewhere, dict) and path in elsewhere) or (path == "groups" and bool(claims.get("hasgroups")))
 
 
 def _claim(claims: Claims, path: str) -> object:
-    """Return a claim; one whose name has dots may stand in objects. None for none."""
+    """Return the value of a claim, or None. A dotted ``path`` may refer to a nested claim."""
     if path in claims:
         return claims[path]
     found: Any = claims
@@ -164,6 +163,5 @@ def _claim(claims: Claims, path: str) -> object:
 
 
 def login(parts: Parts) -> OpenIdConnect:
-    """Return the way to log in of an application."""
     settings = parts.settings.login(OidcSettings)
     return OpenIdConnect(settings, Accounts(parts.database, settings))

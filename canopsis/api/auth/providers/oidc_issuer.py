@@ -23,61 +23,61 @@ from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import LoginServerError, RequestError
 
 ALGORITHMS = ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA")
-"""Signatures by a key that the issuer alone has."""
+"""The accepted signature algorithms. All are asymmetric, so only the issuer can sign a token."""
 
 KEPT = 3600.0
-"""Seconds for which it is not asked again what it says of itself."""
+"""Seconds to cache the issuer's discovery document."""
 
 LEEWAY = 60
-"""Seconds that its clock may differ from ours."""
+"""Allowed clock skew between the issuer and this host, in seconds."""
 
 Claims = Mapping[str, Any]
 
 
 class Issuer:
-    """The issuer of the settings, asked when first needed."""
+    """A client for the configured OpenID Connect issuer. It fetches the discovery document on first use."""
 
     def __init__(self, settings: OidcSettings) -> None:
         self._settings = settings
         self._lock = threading.Lock()
-        self._asked = float("-inf")
-        self._facts: Mapping[str, object] = {}
+        self._fetched_at = float("-inf")
+        self._metadata: Mapping[str, object] = {}
         self._keys: KeySet | None = None
 
     def endpoint(self, name: str) -> str:
-        """Return the address that the issuer gives for ``name``, empty for none. Raises LoginServerError."""
-        return _address(self._known(), name)
+        """Return the URL under ``name`` in the discovery document, or an empty string. Raises LoginServerError."""
+        return _address(self._cached_metadata(), name)
 
-    def takes_secrets_by(self) -> str:
-        """Return how the secret of a client is sent: by HTTP Basic, unless the issuer has only the other way.
+    def client_auth_method(self) -> str:
+        """Return how to send the client secret: by HTTP Basic, unless the issuer accepts it only in the POST body.
 
         Raises LoginServerError.
         """
-        ways = texts(self._known().get("token_endpoint_auth_methods_supported"))
-        is_other = "client_secret_post" in ways and "client_secret_basic" not in ways
-        return "client_secret_post" if is_other else "client_secret_basic"
+        methods = texts(self._cached_metadata().get("token_endpoint_auth_methods_supported"))
+        only_post = "client_secret_post" in methods and "client_secret_basic" not in methods
+        return "client_secret_post" if only_post else "client_secret_basic"
 
     def check(self) -> None:
-        """Raise LoginServerError unless the issuer answers now, and so that somebody can log in."""
-        self._signing_keys(self._ask())
+        """Raise LoginServerError unless the issuer responds now and publishes a usable signing key."""
+        self._signing_keys(self._fetch_metadata())
 
-    def _known(self) -> Mapping[str, object]:
-        """Return what the issuer says of itself. Raises LoginServerError."""
+    def _cached_metadata(self) -> Mapping[str, object]:
+        """Return the cached discovery document, fetching it if it has expired. Raises LoginServerError."""
         with self._lock:
-            if time.monotonic() - self._asked > KEPT:
-                self._facts = self._ask()
-                self._asked = time.monotonic()
-            return self._facts
+            if time.monotonic() - self._fetched_at > KEPT:
+                self._metadata = self._fetch_metadata()
+                self._fetched_at = time.monotonic()
+            return self._metadata
 
-    def _ask(self) -> Mapping[str, object]:
-        found = fetch(f"{self._settings.issuer}/.well-known/openid-configuration", self._settings).demanded().json()
+    def _fetch_metadata(self) -> Mapping[str, object]:
+        found = fetch(f"{self._settings.issuer}/.well-known/openid-configuration", self._settings).require_ok().json()
         named = str(found.get("issuer", ""))
         if named.rstrip("/") != self._settings.issuer:
             raise LoginServerError(f"{self._settings.issuer} calls itself {named or '(no name)'}: set issuer to that")
         return found
 
     def read(self, token: str, nonce: str, access_token: str) -> Claims:
-        """Return what an ID token says of somebody who logged in for us, with ``nonce``.
+        """Validate an ID token, including its issuer, audience and nonce, and return its claims.
 
         Raises RequestError (401), LoginServerError.
         """
@@ -95,40 +95,41 @@ class Issuer:
         return dict(claims)
 
     def _decoded(self, token: str) -> jwt.Token:
-        """Return a token that is signed; keys are asked for again when none of the known ones fits."""
+        """Verify a token's signature and decode it. The signing keys are fetched again if no cached key matches."""
         registry = JWSRegistry(algorithms=list(ALGORITHMS), strict_check_header=False)
         keys = self._keys
         if keys is not None:
             with suppress(InvalidKeyIdError, BadSignatureError):
                 return jwt.decode(token, keys, registry=registry)
-        self._keys = keys = self._signing_keys(self._known())
+        self._keys = keys = self._signing_keys(self._cached_metadata())
         return jwt.decode(token, keys, registry=registry)
 
-    def _signing_keys(self, facts: Mapping[str, object]) -> KeySet:
-        """Return the keys that the issuer signs with, asking it now. Raises LoginServerError where there is none."""
-        url = _address(facts, "jwks_uri")
-        told = fetch(url, self._settings).demanded().json().get("keys") if url else None
-        found = [key for each in (told if isinstance(told, list) else ()) if (key := _signing_key(each)) is not None]
+    def _signing_keys(self, metadata: Mapping[str, object]) -> KeySet:
+        """Fetch the issuer's signing keys. Raises LoginServerError if none is usable."""
+        url = _address(metadata, "jwks_uri")
+        published = fetch(url, self._settings).require_ok().json().get("keys") if url else None
+        candidates = published if isinstance(published, list) else ()
+        found = [key for each in candidates if (key := _signing_key(each)) is not None]
         if not found:
             cure = "choose an RSA key (RS256) or an EC key (ES256) there to sign the tokens of this client"
             raise LoginServerError(f"{self._settings.issuer} publishes no supported signing key", cure)
         return KeySet(found)
 
 
-def _address(facts: Mapping[str, object], name: str) -> str:
-    return next(iter(texts(facts.get(name))), "")
+def _address(metadata: Mapping[str, object], name: str) -> str:
+    return next(iter(texts(metadata.get(name))), "")
 
 
-def _signing_key(told: object) -> Key | None:
-    """Return a key of a set; None for one of a kind or a curve that is not known here, or for another use."""
-    if not isinstance(told, dict) or told.get("kty") == "oct" or told.get("use") not in (None, "sig"):
+def _signing_key(jwk: object) -> Key | None:
+    """Import a JSON Web Key; return None if it is symmetric, unsupported or not meant for signatures."""
+    if not isinstance(jwk, dict) or jwk.get("kty") == "oct" or jwk.get("use") not in (None, "sig"):
         return None
     try:
-        return JWKRegistry.import_key(told)
+        return JWKRegistry.import_key(jwk)
     except (JoseError, UnsupportedAlgorithm, LookupError, TypeError, ValueError):
         return None
 
 
 def no_proof(why: str) -> RequestError:
-    """Return the error of a login that the issuer's answer does not prove."""
+    """Return the 401 error for an invalid token from the issuer."""
     return unauthorized(f"the issuer's token is invalid: {why}")
