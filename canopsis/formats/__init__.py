@@ -1,1 +1,1 @@
-"""The files that users supply, as both the API and the commands read them."""
+"""Parsers for user-supplied files, shared by the API and the command line."""

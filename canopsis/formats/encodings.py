@@ -9,17 +9,17 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-_FOREIGN = "canopsis.windows-1252"
+_ERROR_HANDLER = "canopsis.windows-1252"
 
 
-def _of_windows(error: UnicodeError) -> tuple[str, int]:
-    """Return what bytes are that are not UTF-8: letters of Western Europe, as editors there save them."""
+def _decode_as_windows_1252(error: UnicodeError) -> tuple[str, int]:
+    """Codec error handler that decodes invalid UTF-8 bytes as Windows-1252, common in Western Europe."""
     if not isinstance(error, UnicodeDecodeError):
         raise error
     return error.object[error.start : error.end].decode("cp1252", "replace"), error.end
 
 
-codecs.register_error(_FOREIGN, _of_windows)
+codecs.register_error(_ERROR_HANDLER, _decode_as_windows_1252)
 
 
 def _detect_encoding(start: bytes) -> str:
@@ -36,12 +36,12 @@ def _detect_encoding(start: bytes) -> str:
 
 
 def text_of(file: io.BufferedReader[Any]) -> io.TextIOWrapper:
-    """Return the text of ``file``, its line ends as they are."""
-    return io.TextIOWrapper(file, _detect_encoding(file.peek(4)[:4]), _FOREIGN, newline="")
+    """Wrap a binary file in a text stream with the detected encoding. Line endings are not translated."""
+    return io.TextIOWrapper(file, _detect_encoding(file.peek(4)[:4]), _ERROR_HANDLER, newline="")
 
 
 def lines_of(name: str) -> Iterator[str]:
-    """Yield the lines of a file, or of the standard input (``-``), as they come. Raises OSError."""
-    # Not the text of sys.stdin: its encoding follows the locale.
+    """Lazily yield the lines of a file, or of standard input if the name is ``-``. Raises OSError."""
+    # Read bytes, because the encoding of sys.stdin depends on the locale.
     with sys.stdin.buffer if name == "-" else Path(name).open("rb") as file:
         yield from text_of(file if isinstance(file, io.BufferedReader) else io.BufferedReader(file))

@@ -1,4 +1,4 @@
-"""Reads the items of a large JSON file one at a time, each with its line."""
+"""Streams the items of a large JSON file one at a time, with their line numbers."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from typing import Any, NamedTuple
 from canopsis.errors import InputError
 
 LARGEST = 4 << 20
-"""Characters of one item."""
+"""Maximum length of one JSON item, in characters."""
 
-_BLANKS = re.compile(r"[ \t\r\n]*")
+_WHITESPACE = re.compile(r"[ \t\r\n]*")
 _UNFINISHED_NUMBER = re.compile(r"(\.|[eE][+-]?)?")
-"""What the decoder leaves over at the end of a chunk that cuts a number, such as ``1.`` or ``1e-``."""
+"""Matches what the decoder leaves unparsed when a chunk ends inside a number, such as ``1.`` or ``1e-``."""
 
 _DECODER = json.JSONDecoder()
 
 
 class Item(NamedTuple):
-    """A value, and the line on which it begins. ``within`` is the key of the list that it is in, if that has one."""
+    """A JSON value read from a file, with its first line number and the key of its enclosing array, if any."""
 
     line: int
     value: Any
@@ -28,111 +28,110 @@ class Item(NamedTuple):
 
 
 def items(chunks: Iterator[str], lists: Collection[str]) -> Iterator[Item]:
-    """Yield the items of an array, of the ``lists`` in an object, or the objects that follow each other.
+    """Yield the elements of a top-level array, or each object in a sequence of top-level objects.
 
-    Raises InputError naming line and column.
+    If an object has an array under one of the keys in ``lists``, the elements of that array are yielded instead. Raises
+    InputError with the line and column of a syntax error.
     """
-    text = _Text(chunks)
-    while sign := text.peek():
-        if sign == "[":
-            yield from _of_array(text, "")
+    text = _JsonCursor(chunks)
+    while char := text.peek():
+        if char == "[":
+            yield from _array_items(text, "")
         else:
-            yield from _of_object(text, lists)
+            yield from _object_items(text, lists)
 
 
-def _of_array(text: _Text, within: str) -> Iterator[Item]:
+def _array_items(text: _JsonCursor, within: str) -> Iterator[Item]:
     for _ in text.members("[", "]"):
         yield Item(text.line, text.value(), within)
 
 
-def _of_object(text: _Text, lists: Collection[str]) -> Iterator[Item]:
+def _object_items(text: _JsonCursor, lists: Collection[str]) -> Iterator[Item]:
     line, found, has_list = text.line, {}, False
     for _ in text.members("{", "}"):
         if text.peek() != '"':
-            raise text.refusal("a name in double quotes")
+            raise text.syntax_error("a name in double quotes")
         key = text.value()
-        text.take(":")
+        text.expect(":")
         if key in lists and text.peek() == "[":
             has_list = True
-            yield from _of_array(text, key)
+            yield from _array_items(text, key)
         else:
             found[key] = text.value()
     if not has_list:
         yield Item(line, found)
 
 
-class _Text:
-    """A place in a text that comes in chunks; what lies before it is forgotten."""
+class _JsonCursor:
+    """A cursor over text that arrives in chunks. Text before the cursor is discarded."""
 
     def __init__(self, chunks: Iterator[str]) -> None:
         self._chunks = chunks
         self._buffer = ""
-        self._at = 0
+        self._position = 0
         self._column = 1
         self.line = 1
 
     def peek(self) -> str:
-        """Go to the next sign that is no blank, and return it; empty at the end."""
+        """Skip whitespace and return the next character without consuming it, or "" at the end of the file."""
         while True:
-            blanks = _BLANKS.match(self._buffer, self._at)
-            self._go(blanks.end() if blanks else self._at)
-            if self._at < len(self._buffer) or not self._fill():
-                return self._buffer[self._at : self._at + 1]
+            whitespace = _WHITESPACE.match(self._buffer, self._position)
+            self._advance_to(whitespace.end() if whitespace else self._position)
+            if self._position < len(self._buffer) or not self._read_chunk():
+                return self._buffer[self._position : self._position + 1]
 
-    def take(self, *signs: str) -> str:
-        """Pass one of ``signs``, and return it. Raises InputError."""
-        sign = self.peek()
-        if sign not in signs:
-            raise self.refusal(" or ".join(signs))
-        self._go(self._at + 1)
-        return sign
+    def expect(self, *expected: str) -> str:
+        """Consume and return the next character. Raises InputError if it is not one of the expected ones."""
+        char = self.peek()
+        if char not in expected:
+            raise self.syntax_error(" or ".join(expected))
+        self._advance_to(self._position + 1)
+        return char
 
     def members(self, opening: str, closing: str) -> Iterator[None]:
-        """Stop before each member of an array or an object; the caller reads it. Raises InputError."""
-        self.take(opening)
-        is_over = self.peek() == closing
-        if is_over:
-            self.take(closing)
-        while not is_over:
+        """Yield once before each member of an array or object, so that the caller can parse it. Raises InputError."""
+        self.expect(opening)
+        at_end = self.peek() == closing
+        if at_end:
+            self.expect(closing)
+        while not at_end:
             self.peek()
             yield
-            is_over = self.take(",", closing) == closing
-            if not is_over and self.peek() == closing:
-                raise self.refusal(f"JSON without a comma before {closing}")
+            at_end = self.expect(",", closing) == closing
+            if not at_end and self.peek() == closing:
+                raise self.syntax_error(f"JSON without a comma before {closing}")
 
     def value(self) -> Any:  # noqa: ANN401 - JSON is anything
-        """Pass a value, and return it. Raises InputError."""
         self.peek()
         while True:
             try:
-                found, end = _DECODER.raw_decode(self._buffer, self._at)
+                found, end = _DECODER.raw_decode(self._buffer, self._position)
             except json.JSONDecodeError as error:
-                if len(self._buffer) - self._at > LARGEST or not self._fill():
-                    self._go(error.pos)
-                    raise self.refusal(f"JSON in items of at most {LARGEST} characters ({error.msg})") from error
+                if len(self._buffer) - self._position > LARGEST or not self._read_chunk():
+                    self._advance_to(error.pos)
+                    raise self.syntax_error(f"JSON in items of at most {LARGEST} characters ({error.msg})") from error
             except (ValueError, RecursionError) as error:
-                raise self.refusal("JSON with less nesting and shorter numbers") from error
+                raise self.syntax_error("JSON with less nesting and shorter numbers") from error
             else:
                 may_continue = _UNFINISHED_NUMBER.fullmatch(self._buffer, end)
-                if not may_continue or not self._fill():
-                    self._go(end)
+                if not may_continue or not self._read_chunk():
+                    self._advance_to(end)
                     return found
 
-    def refusal(self, allowed: str) -> InputError:
-        """Return the error for what stands here."""
-        found = self._buffer[self._at : self._at + 20] or "the end of the file"
+    def syntax_error(self, allowed: str) -> InputError:
+        found = self._buffer[self._position : self._position + 20] or "the end of the file"
         if found.startswith(("//", "/*", "#")):
             allowed = "JSON, with comments only at the top of the file"
         return InputError(f"line {self.line}, column {self._column}", found, allowed)
 
-    def _go(self, to: int) -> None:
-        last = self._buffer.rfind("\n", self._at, to)
-        self.line += self._buffer.count("\n", self._at, to)
-        self._column = self._column + to - self._at if last < 0 else to - last
-        self._at = to
+    def _advance_to(self, to: int) -> None:
+        last = self._buffer.rfind("\n", self._position, to)
+        self.line += self._buffer.count("\n", self._position, to)
+        self._column = self._column + to - self._position if last < 0 else to - last
+        self._position = to
 
-    def _fill(self) -> bool:
+    def _read_chunk(self) -> bool:
         more = next(self._chunks, "")
         if more:
-            self._buffer, self._at = self._buffer[self._at :] + more, 0
+            self._buffer, self._position = self._buffer[self._position :] + more, 0
         return bool(more)

@@ -1,4 +1,4 @@
-"""Reads spreadsheet exports: separated by commas, semicolons or tabs, with titles and empty rows."""
+"""Parses CSV exported from spreadsheets, detecting the separator and skipping title lines and empty rows."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from canopsis.errors import InputError
 
 SEPARATORS = (",", ";", "\t", "|")
 MOST_ABOVE = 20
-"""Lines above the header."""
+"""Number of lines at the top of a file that are searched for the header."""
 
 _SEPARATOR_HINT = re.compile(r'"?sep=(.)"?', re.IGNORECASE)
-"""The line with which a file tells Excel its separator."""
+"""Matches Excel's ``sep=;`` line, which declares the separator of a CSV file."""
 
 _OPEN_QUOTE = re.compile(r'(?:^|[,;\t|])"(?:[^"]|"")*+\Z')
 _IP_ADDRESS = re.compile(r"\d{1,3}(\.\d{1,3}){3}(/\d+)?")
@@ -25,10 +25,11 @@ IsHeader = Callable[[Sequence[str]], bool]
 
 @dataclass(frozen=True, slots=True)
 class Header:
-    """The header of a sheet.
+    """The header row of a CSV file.
 
-    ``line``: the number of its last line.
-    ``names``: its cells, without the empty ones at the end.
+    Attributes:
+        line: The line number on which the header ends.
+        names: The column names, without trailing empty cells.
     """
 
     line: int
@@ -38,7 +39,7 @@ class Header:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A row that is not empty: its cells by the names in the header. ``problem`` says why it has none."""
+    """A non-empty CSV row, with cells keyed by column name. A malformed row has a ``problem`` and no cells."""
 
     line: int
     cells: dict[str, str]
@@ -56,7 +57,7 @@ class CsvSyntaxError(InputError):
 
 
 def rows(lines: Iterable[str], is_header: IsHeader, allowed: str) -> Iterator[Row]:
-    """Yield the rows below the header, as they come. Raises InputError if there is no header."""
+    """Lazily yield the rows below the CSV header. Raises InputError if there is no valid header."""
     remaining = iter(lines)
     first_line = next(remaining, "")
     header = find_header(chain([first_line], remaining), is_header)
@@ -75,24 +76,24 @@ def rows(lines: Iterable[str], is_header: IsHeader, allowed: str) -> Iterator[Ro
 
 
 def records(header: Header, lines: Iterable[str]) -> Iterator[tuple[int, list[str]]]:
-    """Yield the line number and the trimmed cells of each row. ``lines`` are those below the header.
+    """Yield the line number and the trimmed cells of each CSV row. ``lines`` must start just below the header.
 
-    Empty rows are left out, and so are the repeated headers of exports that were joined. Raises CsvSyntaxError.
+    Skips empty rows, and headers that repeat because several files were concatenated. Raises CsvSyntaxError.
     """
     reader = csv.reader(lines, delimiter=header.separator, strict=True, skipinitialspace=True)
     first_line = header.line + 1
     try:
         for record in reader:
             cells = [cell.strip() for cell in record]
-            if any(cells) and not _repeats(header, cells):
+            if any(cells) and not _is_repeated_header(header, cells):
                 yield first_line, cells
             first_line = header.line + reader.line_num + 1
     except csv.Error as error:
         raise CsvSyntaxError(first_line, str(error)) from error
 
 
-def _repeats(header: Header, cells: Sequence[str]) -> bool:
-    # A joined file may begin with a byte order mark, which also hides the quotes of its first cell from the reader.
+def _is_repeated_header(header: Header, cells: Sequence[str]) -> bool:
+    # A concatenated file may start with a byte order mark, which also stops csv from unquoting its first cell.
     first = cells[0].removeprefix("\ufeff").strip('"')
     return first == header.names[0] and cells[1 : len(header.names)] == header.names[1:]
 
@@ -104,7 +105,7 @@ def fits(header: Header, cells: Sequence[str]) -> bool:
 
 
 def find_header(lines: Iterable[str], is_header: IsHeader) -> Header | None:
-    """Return the first line that ``is_header`` accepts, unless it is a row of data. Reads no line below it."""
+    """Return the first row that ``is_header`` accepts, or None if it looks like data. Later lines are not read."""
     above: list[str] = []
     separators: Sequence[str] = SEPARATORS
     for number, text in _top_rows(lines):
@@ -121,7 +122,7 @@ def find_header(lines: Iterable[str], is_header: IsHeader) -> Header | None:
 
 
 def likely_columns(lines: Sequence[str]) -> list[str]:
-    """Return the names in the first line that is about as wide as the table, for a sheet without a known header."""
+    """Guess the column names of a CSV file with no known header: use the first row that fills most columns."""
     texts = [text for _, text in _top_rows(lines)]
     separator = max(SEPARATORS, key=lambda each: sum(len(_split(text, each)) > 1 for text in texts))
     candidates = [[*filter(None, _split(text, separator))] for text in texts]
@@ -130,7 +131,7 @@ def likely_columns(lines: Sequence[str]) -> list[str]:
 
 
 def _continues_table(text: str, above: Sequence[str], separators: Sequence[str]) -> bool:
-    """Return whether a line above ``text`` fills most of its columns, which a title does not."""
+    """Return whether an earlier line fills most of this row's columns, so the table began above this row."""
     splitting = [each for each in separators if len(_split(text, each)) > 1]
     for separator in splitting or separators:
         width = sum(map(bool, _split(text, separator)))
@@ -144,7 +145,7 @@ def _continues_table(text: str, above: Sequence[str], separators: Sequence[str])
 
 
 def _top_rows(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
-    """Yield the rows in which the header may be, each with its last line number. A quoted cell can span lines."""
+    """Yield the last line number and text of each row that could be the header. A quoted cell can span lines."""
     text = ""
     for number, line in enumerate(islice(lines, MOST_ABOVE), 1):
         text += line
@@ -165,12 +166,11 @@ def _split(text: str, separator: str) -> list[str]:
 
 
 def is_sum(cell: str) -> bool:
-    """Tell whether a cell names the row in which a spreadsheet adds up its columns."""
     return cell.strip(" :").lower() in {"total", "totals", "sum", "gesamt", "summe", "somme", "totaux", "grand total"}
 
 
 def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
-    """Return the rows of a sheet by their first cell, each with its other cells. Raises InputError."""
+    """Parse a CSV lookup table into ``{first cell: {column name: value}}``. Raises InputError."""
     allowed = "unique column names; the first column has the keys"
     found: dict[str, dict[str, str]] = {}
     for row in rows(lines, lambda names: len(names) > 1, allowed):
@@ -179,7 +179,7 @@ def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
             why = row.problem or (f"the key {key} a second time" if key else "no key")
             raise InputError(f"CSV line {row.line}", why, "one row for each key")
         if is_sum(key):
-            cure = "no sum of columns: delete that row, or write the table in YAML if this is a key"
-            raise InputError(f"CSV line {row.line}", key, cure)
+            remedy = "no sum of columns: delete that row, or write the table in YAML if this is a key"
+            raise InputError(f"CSV line {row.line}", key, remedy)
         found[key] = {name: value for name, value in zip([*row.cells][1:], values, strict=True) if value}
     return found

@@ -1,1 +1,1 @@
-"""Configuration as code: export, plan and apply, on top of the routes of each kind."""
+"""Configuration as code: export, plan and apply, using the same checks as the CRUD routes of each item kind."""

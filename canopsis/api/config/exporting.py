@@ -1,4 +1,4 @@
-"""Exports the configuration: one file for each kind."""
+"""Exports the configuration as one file per item kind, such as receivers or notification rules."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.errors import RequestError
 
 
 class ExportQuery(msgspec.Struct, frozen=True):
-    """What to export."""
+    """Query parameters of a configuration export."""
 
     kind: Annotated[
         Sequence[str] | None, several("Only these kinds; default: all that you may read.", kind_names())
@@ -27,7 +27,7 @@ class ExportQuery(msgspec.Struct, frozen=True):
 
 
 class ExportedKind(msgspec.Struct, omit_defaults=True):
-    """The items of one kind, by id; ``name`` is a name for their file."""
+    """The exported items of one kind, sorted by id. ``name`` is a suggested file name."""
 
     kind: str
     name: str
@@ -38,22 +38,22 @@ class ExportedKind(msgspec.Struct, omit_defaults=True):
 
 
 def exported(call: Call, *, secrets: bool) -> list[ExportedKind]:
-    """Return the kinds that the query asks for. Raises RequestError for one that is named and cannot be read."""
+    """Export the requested item kinds. Raises RequestError if an explicitly requested kind is not readable."""
     named = call.query.kind
-    return [_of_kind(call, each, secrets) for each in sections().values() if not named or each.name in named]
+    return [_export_kind(call, each, secrets) for each in sections().values() if not named or each.name in named]
 
 
-def _of_kind(call: Call, section: Section, secrets: bool) -> ExportedKind:
+def _export_kind(call: Call, section: Section, secrets: bool) -> ExportedKind:
     query: ExportQuery = call.query
     name = f"{section.crud.path.removeprefix('/')}.yml"
     try:
-        own = section.admitted(call, "GET")
+        authorized = section.authorize(call, "GET")
     except RequestError as error:
         if query.kind:
             raise
         return ExportedKind(section.name, name, 0, left_out=str(error))
     stored = section.stored(call, 0.0 if query.ended else call.now)
-    forms = (section.stored_form(stored[key]) for key in sorted(stored) if section.sees(own, stored[key]))
+    forms = (section.stored_form(stored[key]) for key in sorted(stored) if section.is_in_scope(authorized, stored[key]))
     items = [Item(section.name, form if secrets else section.crud.masked(form)).document for form in forms]
     if query.format == "json":
         return ExportedKind(section.name, name, len(items), items=items)

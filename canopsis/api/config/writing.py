@@ -1,4 +1,4 @@
-"""Writes the steps of a plan through the store functions of each kind, with entries in the audit trail."""
+"""Writes the steps of a configuration plan to the database and records them in the audit trail."""
 
 from __future__ import annotations
 
@@ -17,38 +17,38 @@ from canopsis.api.http.responses import encode
 from canopsis.store import rules
 from canopsis.store.access.audit import MOST_BYTES
 
-PART = 500
-"""Items in one transaction."""
+MAX_BATCH_ITEMS = 500
 
 
 def write(call: Call, steps: Sequence[Step], *, claim: bool) -> None:
-    """Write the steps that are not refused; ``claim`` lets a later pruning delete the windows that are made.
+    """Write the accepted steps of a plan. With ``claim``, a later prune may delete the new maintenance windows.
 
-    Raises StoreError: the parts before it are written.
+    Raises StoreError. Batches that were written before the error are not rolled back.
     """
-    good = (step for step in steps if step.change.action != "refuse")
-    groups = [(key, list(group)) for key, group in groupby(good, lambda step: (step.change.kind, step.parsed is None))]
-    # Admitted before any write: the steps may change the roles of who asks.
-    calls = [sections()[kind].admitted(call, "DELETE" if deletes else "PUT") for (kind, deletes), _ in groups]
-    for ((kind, deletes), group), own in zip(groups, calls, strict=True):
+    accepted = (step for step in steps if step.change.action != "refuse")
+    by_kind_and_deletion = groupby(accepted, lambda step: (step.change.kind, step.parsed is None))
+    groups = [(key, list(group)) for key, group in by_kind_and_deletion]
+    # Authorize everything before the first write, because the steps may change the caller's own roles.
+    calls = [sections()[kind].authorize(call, "DELETE" if deletes else "PUT") for (kind, deletes), _ in groups]
+    for ((kind, deletes), group), authorized in zip(groups, calls, strict=True):
         section = sections()[kind]
-        for part in _parts(group):
-            handler = partial(_delete, section, part) if deletes else partial(_put, section, part, claim)
-            audit.followed(replace(own, endpoint=replace(own.endpoint, handler=handler), changes={}))
+        for batch in _batches(group):
+            handler = partial(_delete, section, batch) if deletes else partial(_put, section, batch, claim)
+            audit.followed(replace(authorized, endpoint=replace(authorized.endpoint, handler=handler), changes={}))
 
 
-def _parts(steps: Sequence[Step]) -> Iterator[list[Step]]:
-    """Yield ``steps`` in parts that an entry of the audit trail can hold."""
-    part: list[Step] = []
+def _batches(steps: Sequence[Step]) -> Iterator[list[Step]]:
+    """Split the steps into batches that are small enough for one audit trail entry each."""
+    batch: list[Step] = []
     size = 0
     for step in steps:
-        weight = max(len(encode(step.parsed)), len(encode(step.found)))
-        if part and (size + weight > MOST_BYTES // 2 or len(part) == PART):
-            yield part
-            part, size = [], 0
-        part.append(step)
-        size += weight
-    yield part
+        step_size = max(len(encode(step.parsed)), len(encode(step.found)))
+        if batch and (size + step_size > MOST_BYTES // 2 or len(batch) == MAX_BATCH_ITEMS):
+            yield batch
+            batch, size = [], 0
+        batch.append(step)
+        size += step_size
+    yield batch
 
 
 def _put(section: Section, steps: Sequence[Step], claim: bool, call: Call) -> Response:

@@ -1,1 +1,1 @@
-"""Calls that are always on, and those that several web services share."""
+"""Routes that cannot be disabled, and request handling code shared by several API resources."""

@@ -24,7 +24,7 @@ from canopsis.core.structs import prepare
 from canopsis.errors import InputError, RequestError
 
 CONNECTOR, CONNECTOR_NAME = "canopsis", "api"
-"""The source of the events that actions publish."""
+"""The connector fields of the events that alarm actions publish."""
 
 
 _AUTHOR = Meta(
@@ -33,31 +33,31 @@ _AUTHOR = Meta(
     extra={"allowed": "a text of at most 255 characters"},
     extra_json_schema={"deprecated": True},
 )
-"""Programs of the first release send it; no form asks for it."""
+"""Clients of the first release send an ``author`` field. The web console's forms do not offer it."""
 
 
-class Said(msgspec.Struct, forbid_unknown_fields=True):
-    """What an operator says about an alarm."""
+class ActionBody(msgspec.Struct, forbid_unknown_fields=True):
+    """The body of an alarm action, with an optional message."""
 
     message: Annotated[str, text("The reason, shown with the alarm.")] = ""
     author: Annotated[str, _AUTHOR] = ""
 
 
-class Remark(Said, forbid_unknown_fields=True, kw_only=True):
-    """What an operator says, where it is the text that counts."""
+class CommentBody(ActionBody, forbid_unknown_fields=True, kw_only=True):
+    """The body of an alarm action that requires a message."""
 
     message: Annotated[str, text("The comment.")]
 
 
 class Accepted(msgspec.Struct):
-    """An action whose event is queued."""
+    """Confirms that the event for an alarm action was queued."""
 
     alarm_id: str
     event_id: str
     status: Literal["accepted"] = "accepted"
 
 
-_ANSWERS = {
+_RESPONSES = {
     202: "The event is queued; `data` has its `event_id`. The `outcome` of that event gives the result.",
     404: "There is no such alarm.",
     409: "The action does not apply to the alarm in its current state.",
@@ -65,9 +65,9 @@ _ANSWERS = {
 }
 
 
-def parameters_of(action: EventType) -> type[Said]:
-    """Return the struct of what an action takes: its message, and the fields that its event alone has."""
-    base = Remark if "output" in action.required else Said
+def parameters_of(action: EventType) -> type[ActionBody]:
+    """Build the Struct for an action's parameters: the message, plus the fields specific to its event type."""
+    base = CommentBody if "output" in action.required else ActionBody
     known = {each.name: each for each in msgspec.structs.fields(action.struct)}
     fields: list[Any] = []
     for name, own in action.fields.items():
@@ -87,7 +87,6 @@ def _meta(kind: object, description: str, schema: dict[str, Any]) -> Meta:
 
 
 PARAMETERS = {name: parameters_of(action) for name, action in ACTIONS.items()}
-"""What each action takes."""
 
 prepare(*PARAMETERS.values())
 
@@ -115,15 +114,15 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
         alarm = convert(thing.find(call), Alarm)
         cause = members.named_cause(call, given)
         if cause is not None and cause.id == alarm.id:
-            raise InputError("cause", given["cause"], "another alarm: none is its own cause")
-        objects = objection_in_group(action, given, named=[alarm.id], cause=cause)
-        chosen = members.of_lines(call, [alarm], objects) if call.body.with_followers else [alarm]
-        if why := objects(chosen[0]):
+            raise InputError("cause", given["cause"], "another alarm: an alarm cannot be its own cause")
+        rejection_reason = objection_in_group(action, given, named=[alarm.id], cause=cause)
+        chosen = members.of_lines(call, [alarm], rejection_reason) if call.body.with_followers else [alarm]
+        if why := rejection_reason(chosen[0]):
             raise RequestError(409, f"{action.name} does not apply to alarm {alarm.id}: {why}")
-        told = {name: value for name, value in given.items() if name not in ("event_id", "with_followers")}
-        told |= {"cause": cause.id} if cause else {}
-        events = [event_of(action, each, told | members.along(each, [alarm.id]), call, "") for each in chosen]
-        return _published(call, alarm, events)
+        event_fields = {name: value for name, value in given.items() if name not in ("event_id", "with_followers")}
+        event_fields |= {"cause": cause.id} if cause else {}
+        events = [event_of(action, each, event_fields | members.along(each, [alarm.id]), call, "") for each in chosen]
+        return _publish_events(call, alarm, events)
 
     act.__name__ = action.name
     is_optional = all(each.default is not msgspec.NODEFAULT for each in msgspec.structs.fields(kind))
@@ -136,7 +135,7 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
         segments=thing.segments,
         body=body_of(kind, optional=is_optional),
         answer=Accepted,
-        answers=_ANSWERS,
+        answers=_RESPONSES,
     )(act)
 
 
@@ -148,8 +147,8 @@ _EVENT_ID = text(
 )
 
 
-class Lead(Said, forbid_unknown_fields=True):
-    """Why this alarm is the cause."""
+class LeadBody(ActionBody, forbid_unknown_fields=True):
+    """The body of a request that makes this alarm the root cause of its group."""
 
     event_id: Annotated[str, _EVENT_ID] = ""
 
@@ -162,23 +161,22 @@ def _declare_lead(resource: Resource, thing: Thing) -> None:
         verb="act",
         bounded=True,
         segments=thing.segments,
-        body=body_of(Lead, optional=True),
+        body=body_of(LeadBody, optional=True),
         answer=Accepted,
-        answers=_ANSWERS,
+        answers=_RESPONSES,
     )
     def lead(call: Call) -> Response:
-        """The other followers come along by themselves: they still follow the former cause."""
+        """Swap an alarm with its root cause. The rest of the group moves too, as it still points at the old cause."""
         given = call.changes["after"] = msgspec.structs.asdict(call.body)
         alarm = convert(thing.find(call), Alarm)
-        former = members.cause_of(call, alarm)
-        freed = event_of(ACTIONS["ungroup"], alarm, given, call, "")
-        return _published(
-            call, alarm, [freed, event_of(ACTIONS["group"], former, given | {"cause": alarm.id}, call, "")]
-        )
+        former_cause = members.cause_of(call, alarm)
+        ungroup_event = event_of(ACTIONS["ungroup"], alarm, given, call, "")
+        group_event = event_of(ACTIONS["group"], former_cause, given | {"cause": alarm.id}, call, "")
+        return _publish_events(call, alarm, [ungroup_event, group_event])
 
 
-def _published(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) -> Response:
-    """Publish the events of one request. Their ids follow from its ``event_id``, so a retry sends the same ones."""
+def _publish_events(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) -> Response:
+    """Publish a request's events. Their ids derive from its ``event_id``, so a retry sends the same ids."""
     own = call.body.event_id or call.backend.new_id()
     ids = {
         each["alarm_id"]: blake2b(f"{own} {each['alarm_id']}".encode(), digest_size=16).hexdigest() for each in events
@@ -195,9 +193,9 @@ def _published(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) -> Re
 def objection(
     action: EventType, alarm: Alarm, cause: Alarm | None = None, *, fields: Mapping[str, Any] | None = None
 ) -> str:
-    """Return why an action makes no sense for an alarm as it is, an empty text when it does.
+    """Return why an action cannot be applied to an alarm in its current state, or "" if it can.
 
-    ``cause`` is the alarm that the action names as that. ``fields`` are those that its event would have.
+    ``cause`` is the root cause alarm that the action names, if any. ``fields`` are the fields of the action's event.
     """
     if not alarm.open:
         return "it is resolved"
@@ -213,7 +211,7 @@ def objection(
 def objection_in_group(
     action: EventType, parameters: Mapping[str, Any], *, named: Collection[str], cause: Alarm | None
 ) -> Objection:
-    """Return the objection to an action on the ``named`` alarms, which their followers get along with them."""
+    """Return a function that gives the reason to reject an action, for a named alarm or one grouped under it."""
 
     def find_objection(alarm: Alarm) -> str:
         return objection(action, alarm, cause, fields={**parameters, **members.along(alarm, named)})
@@ -222,12 +220,12 @@ def objection_in_group(
 
 
 def signed(message: str, author: str, call: Call) -> str:
-    """Return ``message``, and behind it who says so where that is not who asks."""
+    """Return the message with the author appended in parentheses, unless the author is the current user."""
     return message if author in ("", call.user) else f"{message} ({author})".strip()
 
 
 def event_of(action: EventType, alarm: Alarm, given: dict[str, Any], call: Call, event_id: str) -> dict[str, Any]:
-    """Return the event of an action on an alarm, as a source would send it. Its author is who asks."""
+    """Build the raw event for an action on an alarm, with the current user as its author."""
     event = {
         "connector": CONNECTOR,
         "connector_name": CONNECTOR_NAME,

@@ -1,4 +1,4 @@
-"""API keys: the caller's under ``/me``, and all keys for callers who may manage users."""
+"""Routes for API keys. Users manage their own under ``/me``, and user administrators manage all keys."""
 
 from __future__ import annotations
 
@@ -23,19 +23,18 @@ from canopsis.store.access import accounts, users
 from canopsis.store.access.accounts import KeyQuery, OwnKeyQuery
 from canopsis.store.access.users import MOST_NAME, AuthKey, User
 
-MOST_KEYS = 100
-"""Of one user."""
+MAX_KEYS_PER_USER = 100
 
-_ADDRESS = {"key_id": "Name of the key."}
-_NONE = {404: "There is no such key."}
-_MADE = {
+_KEY_SEGMENT = {"key_id": "Name of the key."}
+_NOT_FOUND = {404: "There is no such key."}
+_CREATE_RESPONSES = {
     201: "The key is created. Its secret is shown only in this response.",
     409: "A key with this name already exists.",
 }
 
 
-class OwnKey(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
-    """A new key. ``role`` limits its rights and ``until`` is its expiry; both are optional."""
+class OwnKeyRequest(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """An API key to create. The optional ``role`` limits its permissions, and the optional ``until`` is its expiry."""
 
     id: Annotated[str, word("Name of the key, such as the tool that uses it.")]
     role: Annotated[str, text("A role that limits the key to fewer rights than its user has.", 64)] = ""
@@ -45,14 +44,14 @@ class OwnKey(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     ] = ""
 
 
-class NewKey(OwnKey, kw_only=True):
-    """A new key for a user."""
+class UserKeyRequest(OwnKeyRequest, kw_only=True):
+    """An API key to create for a given user."""
 
     user: Annotated[str, text("The owner of the key.", MOST_NAME)]
 
 
-class Key(msgspec.Struct, kw_only=True):
-    """An API key. ``last_used`` may be a minute behind."""
+class ApiKey(msgspec.Struct, kw_only=True):
+    """An API key. ``last_used`` may lag by up to a minute."""
 
     id: str
     user: str
@@ -63,73 +62,71 @@ class Key(msgspec.Struct, kw_only=True):
     state_scale: str | None
 
 
-class MadeKey(Key, kw_only=True):
-    """A new key, with its secret."""
+class CreatedApiKey(ApiKey, kw_only=True):
+    """A newly created API key, including its secret."""
 
     authkey: str
 
 
 def declare(resource: Resource) -> None:
-    """Add the calls for keys to ``resource``: whoever may change a user may change their keys."""
+    """Add the API key routes to the users resource. Permission to update a user also covers that user's keys."""
     write: dict[str, Any] = {"verb": "update", "role": "admin"}
-    made: dict[str, Any] = {"answer": MadeKey, "answers": _MADE, "shown_once": True}
-    gone: dict[str, Any] = {"answer": Deleted, "answers": _NONE}
-    whose = {"user_id": "The owner of the key."} | _ADDRESS
-    resource.get("/keys", "List the keys of all users.", role="admin", query=KeyQuery, answer=Key)(keys)
-    resource.post("/keys", "Create a key for a user.", body=body_of(NewKey), **write | made)(make_key)
-    resource.delete("/keys/<user_id>/<key_id>", "Revoke a key.", segments=whose, **write | gone)(revoke_key)
+    creates: dict[str, Any] = {"answer": CreatedApiKey, "answers": _CREATE_RESPONSES, "shown_once": True}
+    revokes: dict[str, Any] = {"answer": Deleted, "answers": _NOT_FOUND}
+    segments = {"user_id": "The owner of the key."} | _KEY_SEGMENT
+    resource.get("/keys", "List the keys of all users.", role="admin", query=KeyQuery, answer=ApiKey)(list_keys)
+    resource.post("/keys", "Create a key for a user.", body=body_of(UserKeyRequest), **write | creates)(create_key)
+    resource.delete("/keys/<user_id>/<key_id>", "Revoke a key.", segments=segments, **write | revokes)(revoke_key)
     own: dict[str, Any] = {"own": True, "verb": "update"}
-    resource.get("/me/keys", "List your own keys.", own=True, query=OwnKeyQuery, answer=Key)(own_keys)
-    resource.post("/me/keys", "Create a key for yourself.", body=body_of(OwnKey), **own | made)(make_own_key)
-    resource.delete("/me/keys/<key_id>", "Revoke one of your keys.", segments=_ADDRESS, **own | gone)(revoke_own_key)
+    resource.get("/me/keys", "List your own keys.", own=True, query=OwnKeyQuery, answer=ApiKey)(list_own_keys)
+    resource.post("/me/keys", "Create a key for yourself.", body=body_of(OwnKeyRequest), **own | creates)(
+        create_own_key
+    )
+    resource.delete("/me/keys/<key_id>", "Revoke one of your keys.", segments=_KEY_SEGMENT, **own | revokes)(
+        revoke_own_key
+    )
 
 
-def keys(call: Call) -> Response:
-    """Return keys of all users."""
+def list_keys(call: Call) -> Response:
     return page_of(call.ask(accounts.keys, call.query))
 
 
-def own_keys(call: Call) -> Response:
-    """Return the keys of who asks."""
+def list_own_keys(call: Call) -> Response:
     return page_of(call.ask(accounts.keys, KeyQuery(user=call.user, paging=call.query.paging)))
 
 
-def make_key(call: Call) -> Response:
-    """Make a key for a user."""
-    wish: NewKey = call.body
-    return _made(call, wish.user, wish)
+def create_key(call: Call) -> Response:
+    requested: UserKeyRequest = call.body
+    return _create(call, requested.user, requested)
 
 
-def make_own_key(call: Call) -> Response:
-    """Make a key for who asks."""
-    return _made(call, call.user, call.body)
+def create_own_key(call: Call) -> Response:
+    return _create(call, call.user, call.body)
 
 
 def revoke_key(call: Call) -> Response:
-    """Take a key of a user away."""
-    return _revoked(call, call.path["user_id"])
+    return _revoke(call, call.path["user_id"])
 
 
 def revoke_own_key(call: Call) -> Response:
-    """Take a key of who asks away."""
-    return _revoked(call, call.user)
+    return _revoke(call, call.user)
 
 
-def _made(call: Call, name: str, wish: OwnKey) -> Response:
-    """Make a key that gives no more than who asks has."""
+def _create(call: Call, name: str, requested: OwnKeyRequest) -> Response:
+    """Create an API key for a user. The key cannot have more permissions than the caller."""
     user = call.ask(users.get, name)
     if user is None:
         raise InputError("user", name, "an existing user")
-    _demand(call, user, wish)
-    until = wish.until.timestamp() if wish.until else None
-    key, secret = new_key(wish.id, wish.role or None, until, call.now, wish.state_scale or None)
-    call.ask(users.change, name, partial(_with, key))
+    _check_key_limits(call, user, requested)
+    until = requested.until.timestamp() if requested.until else None
+    key, secret = new_key(requested.id, requested.role or None, until, call.now, requested.state_scale or None)
+    call.ask(users.change, name, partial(_add_key, key))
     facts = accounts.key_facts(name, key)
     call.changes["after"] = facts
     return one(facts | {"authkey": secret}, 201)
 
 
-def _revoked(call: Call, name: str) -> Response:
+def _revoke(call: Call, name: str) -> Response:
     key_id = call.path["key_id"]
     user = call.ask(users.get, name)
     found = next((key for key in user.authkeys if key.id == key_id), None) if user else None
@@ -140,38 +137,42 @@ def _revoked(call: Call, name: str) -> Response:
     return one(Deleted(key_id))
 
 
-def _with(key: AuthKey, user: User | None) -> User | None:
-    """Return ``user`` with another key. Raises RequestError (409) for one that has its name already."""
+def _add_key(key: AuthKey, user: User | None) -> User | None:
+    """Return the user with the key added. Raises RequestError (409) if the user has a key of that name."""
     if user is None:
         return None
     if any(each.id == key.id for each in user.authkeys):
         members = {"field": "id", "value": key.id, "allowed": "a name that no key of this user has"}
         raise RequestError(409, f"{user.name} already has a key {key.id}: revoke it first", members)
-    if len(user.authkeys) >= MOST_KEYS:
-        raise InputError("id", key.id, f"at most {MOST_KEYS} keys per user: revoke one first")
+    if len(user.authkeys) >= MAX_KEYS_PER_USER:
+        raise InputError("id", key.id, f"at most {MAX_KEYS_PER_USER} keys per user: revoke one first")
     return user.with_key(key)
 
 
-def _demand(call: Call, user: User, wish: OwnKey) -> None:
-    """Raise InputError or RequestError (403) for a key that gives more, or lasts longer, than what it is asked with."""
-    if wish.role:
-        call.site.roles.demand_known({"role": wish.role})
-    if wish.until is not None and not 0 < wish.until.timestamp() - call.now <= LONGEST:
-        raise InputError("until", wish.until.isoformat(), f"a future time, at most {LONGEST // 86400} days from now")
-    roles = tuple(user.roles)
-    call.site.roles.demand_as_much(call.identity, Identity(user.name, roles, "authkey", wish.role or None))
-    end = _end(call)
-    if end is not None and (wish.until is None or wish.until.timestamp() > end):
-        allowed = (
-            f"{datetime.fromtimestamp(end, UTC).isoformat()} at the latest, when the key used for this request expires"
+def _check_key_limits(call: Call, user: User, requested: OwnKeyRequest) -> None:
+    """Reject a new key that would exceed the caller's permissions or outlive the caller's own key.
+
+    Raises InputError, RequestError (403).
+    """
+    if requested.role:
+        call.site.roles.demand_known({"role": requested.role})
+    if requested.until is not None and not 0 < requested.until.timestamp() - call.now <= LONGEST:
+        raise InputError(
+            "until", requested.until.isoformat(), f"a future time, at most {LONGEST // 86400} days from now"
         )
+    roles = tuple(user.roles)
+    call.site.roles.demand_as_much(call.identity, Identity(user.name, roles, "authkey", requested.role or None))
+    caller_expiry = _caller_key_expiry(call)
+    if caller_expiry is not None and (requested.until is None or requested.until.timestamp() > caller_expiry):
+        latest = datetime.fromtimestamp(caller_expiry, UTC).isoformat()
+        allowed = f"{latest} at the latest, when the key used for this request expires"
         raise RequestError(403, f"until: {allowed}", {"field": "until", "allowed": allowed})
 
 
-def _end(call: Call) -> float | None:
-    """Return when the key ends that the request comes with, None for never."""
+def _caller_key_expiry(call: Call) -> float | None:
+    """Return the expiry time of the API key that authenticated this request, or None if there is none."""
     if call.identity is None or call.identity.via != "authkey":
         return None
-    asker = call.ask(users.get, call.user)
+    caller = call.ask(users.get, call.user)
     used = digest(given_key(request) or "")
-    return next((key.until for key in asker.authkeys if key.sha256 == used), None) if asker else None
+    return next((key.until for key in caller.authkeys if key.sha256 == used), None) if caller else None

@@ -32,15 +32,15 @@ from canopsis.store.coordination.tasks import Refused
 from canopsis.store.history import event_log
 from canopsis.store.mongo.operations import Document
 
-MOST_FAILURES = 1000
-"""Failures that an answer names; it counts all."""
+MAX_LISTED_FAILURES = 1000
+"""Maximum number of failures listed in a response. The ``failed`` count includes all of them."""
 
-_CHUNK = 1000
+_CHUNK_SIZE = 1000
 _TASK_IDS = "1 to 50 letters, digits or any of _ : -"
 
 
-class Bulk(msgspec.Struct, forbid_unknown_fields=True):
-    """An action on many alarms: those of ``alarm_ids``, or those that ``filter`` finds, as the list of alarms would."""
+class BulkAction(msgspec.Struct, forbid_unknown_fields=True):
+    """An action to apply to many alarms, selected either by ``alarm_ids`` or by ``filter``."""
 
     action: Annotated[str, Meta(extra_json_schema={"enum": list(ACTIONS)})]
     parameters: Annotated[
@@ -54,7 +54,7 @@ class Bulk(msgspec.Struct, forbid_unknown_fields=True):
     task_id: Annotated[str, text("The id of a task to retry.", 50, r"[A-Za-z0-9_:-]{1,50}", _TASK_IDS)] = ""
 
 
-class Failure(msgspec.Struct):
+class ActionFailure(msgspec.Struct):
     """An alarm that the action did not change, and why."""
 
     alarm_id: str
@@ -63,9 +63,10 @@ class Failure(msgspec.Struct):
 
 
 class Task(msgspec.Struct):
-    """The progress of a task: ``pending`` are published and not handled yet. ``sent`` is false when it was cut off.
+    """The progress of a bulk action.
 
-    Who starts a task ``with_followers`` also gets its ``alarm_ids``.
+    ``pending`` counts the events that are published but not yet processed. ``sent`` is false if publishing was
+    interrupted. ``alarm_ids`` is only present in the response to a request that set ``with_followers``.
     """
 
     task_id: str
@@ -77,13 +78,13 @@ class Task(msgspec.Struct):
     pending: int
     applied: int
     failed: int
-    failures: list[Failure]
+    failures: list[ActionFailure]
     alarm_ids: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
 TASK = Thing("task", "task_id", tasks.get)
 
-_ANSWERS = {
+_RESPONSES = {
     409: "A different task already has this id.",
     202: "The events are queued; `GET /alarms/actions/{task_id}` shows the results.",
     503: "A server is unavailable: retry with the same `task_id`, so that each event counts once.",
@@ -91,16 +92,15 @@ _ANSWERS = {
 
 
 def declare(resource: Resource) -> None:
-    """Declare the calls."""
     resource.post(
         "/alarms/actions",
         "Apply an action to many alarms.",
         role="operator",
         verb="act",
         bounded=True,
-        body=body_of(Bulk, limit=1 << 20),
+        body=body_of(BulkAction, limit=1 << 20),
         answer=Task,
-        answers=_ANSWERS,
+        answers=_RESPONSES,
     )(_start)
     resource.get(
         "/alarms/actions/<task_id>",
@@ -113,42 +113,45 @@ def declare(resource: Resource) -> None:
 
 
 def _start(call: Call) -> Response:
-    given: Bulk = call.body
+    given: BulkAction = call.body
     call.changes["after"] = given
     if given.action not in ACTIONS:
         raise InputError("action", given.action, ", ".join(ACTIONS))
     parameters = msgspec.structs.asdict(read_struct(given.parameters, PARAMETERS[given.action]))
     cause = members.named_cause(call, parameters)
-    task, again = _kept(call, given, parameters, cause)
+    task, is_retry = _ensure_task(call, given, parameters, cause)
+    event_fields = parameters | ({"cause": cause.id} if cause else {})
     try:
-        refused = _Sending(call, task, parameters | ({"cause": cause.id} if cause else {}), cause, again).send()
+        refused = _TaskPublisher(call, task, event_fields, cause, is_retry).send()
     except RequestError as error:
         error.members["task_id"] = task["_id"]
         raise
     call.ask(tasks.sent, task["_id"], refused)
-    shown = _task(call, task | {"sent": True, "refused": msgspec.to_builtins(refused)})
+    shown = _task_progress(call, task | {"sent": True, "refused": msgspec.to_builtins(refused)})
     shown.alarm_ids = task["alarm_ids"] if given.with_followers else msgspec.UNSET
     return one(shown, status=202)
 
 
-def _kept(call: Call, given: Bulk, parameters: Mapping[str, Any], cause: Alarm | None) -> tuple[Document, bool]:
-    """Return the task, and whether it was there before: then it keeps its alarms, whatever its filter finds now."""
+def _ensure_task(
+    call: Call, given: BulkAction, parameters: Mapping[str, Any], cause: Alarm | None
+) -> tuple[Document, bool]:
+    """Return the task and whether it already existed. A retried task keeps its original list of alarms."""
     before = call.ask(tasks.get, given.task_id) if given.task_id else None
     if before is None:
-        new = _new(call, given, parameters, cause)
+        new = _new_task(call, given, parameters, cause)
         before = call.ask(tasks.create, new)
         if before is None:
             return new, False
-    return _same(before, given), True
+    return _check_same_action(before, given), True
 
 
-def _new(call: Call, given: Bulk, parameters: Mapping[str, Any], cause: Alarm | None) -> Document:
-    # A filter may well find the cause that the others are to follow.
-    ids = [each for each in _ids(call, given) if given.filter is None or cause is None or each != cause.id]
+def _new_task(call: Call, given: BulkAction, parameters: Mapping[str, Any], cause: Alarm | None) -> Document:
+    # The filter may also match the root cause, which cannot be grouped under itself.
+    ids = [each for each in _selected_ids(call, given) if given.filter is None or cause is None or each != cause.id]
     if given.with_followers:
         named = set(given.alarm_ids or ())
-        objects = objection_in_group(ACTIONS[given.action], parameters, named=named, cause=cause)
-        ids = _with_followers(call, ids, objects)
+        rejection_reason = objection_in_group(ACTIONS[given.action], parameters, named=named, cause=cause)
+        ids = _with_followers(call, ids, rejection_reason)
     return {
         "_id": given.task_id or call.backend.new_id(),
         "action": given.action,
@@ -160,7 +163,7 @@ def _new(call: Call, given: Bulk, parameters: Mapping[str, Any], cause: Alarm | 
     }
 
 
-def _same(task: Document, given: Bulk) -> Document:
+def _check_same_action(task: Document, given: BulkAction) -> Document:
     if task["action"] != given.action:
         members = {"field": "task_id", "value": given.task_id}
         raise RequestError(409, f"task {given.task_id} already exists: {task['action']} by {task['author']}", members)
@@ -171,52 +174,55 @@ def _show(call: Call) -> Response:
     found = TASK.find(call)
     if call.scope is not None and found["author"] != call.user:
         raise RequestError(404, f"you have no task {found['_id']}", {"field": "task_id", "value": found["_id"]})
-    return one(_task(call, found))
+    return one(_task_progress(call, found))
 
 
-def _ids(call: Call, given: Bulk) -> Sequence[str]:
+def _selected_ids(call: Call, given: BulkAction) -> Sequence[str]:
     if (given.alarm_ids is None) == (given.filter is None):
         raise InputError("alarm_ids", given.alarm_ids, "either alarm_ids or filter")
-    ids = _found(call, given.filter) if given.filter is not None else list(dict.fromkeys(given.alarm_ids or ()))
+    ids = _ids_matching(call, given.filter) if given.filter is not None else list(dict.fromkeys(given.alarm_ids or ()))
     if len(ids) > MOST:
         raise InputError("alarm_ids" if given.filter is None else "filter", f"{len(ids)} alarms", f"at most {MOST}")
     return ids
 
 
-def _with_followers(call: Call, ids: Sequence[str], objects: Objection) -> list[str]:
+def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection) -> list[str]:
     known = {each.id: each for each in call.ask(alarms.standing, ids) if call.reaches(each.entity_id)}
-    found = members.of_lines(call, [known[each] for each in ids if each in known], objects)
+    found = members.of_lines(call, [known[each] for each in ids if each in known], rejection_reason)
     return [each.id for each in found] + [each for each in ids if each not in known]
 
 
-def _found(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
+def _ids_matching(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
     query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.scope)
     return call.ask(alarms.matching, query, MOST + 1)
 
 
 @dataclass(slots=True)
-class _Sending:
-    """Publishes the events of a task. ``again``: some may be on their way, and what they did refuses no other."""
+class _TaskPublisher:
+    """Publishes one event per alarm of a bulk action.
+
+    On a retry, alarm states are not checked, because events from the first attempt may already have changed them.
+    """
 
     call: Call
     task: Document
     parameters: dict[str, Any]
     cause: Alarm | None
-    again: bool
+    is_retry: bool
     refused: list[Refused] = field(default_factory=list)
 
     def send(self) -> list[Refused]:
-        """Publish the events; return for which alarms there is none. Raises RequestError, StoreError."""
-        for begin in range(0, len(self.task["alarm_ids"]), _CHUNK):
+        """Publish the events and return the alarms that were skipped. Raises RequestError, StoreError."""
+        for begin in range(0, len(self.task["alarm_ids"]), _CHUNK_SIZE):
             raws = list(self._events(begin))
             if raws:
                 event_intake.publish(raws, self.call.backend)
         return self.refused
 
     def _events(self, begin: int) -> Iterator[dict[str, Any]]:
-        action, ids = ACTIONS[self.task["action"]], self.task["alarm_ids"][begin : begin + _CHUNK]
+        action, ids = ACTIONS[self.task["action"]], self.task["alarm_ids"][begin : begin + _CHUNK_SIZE]
         known = {each.id: each for each in self.call.ask(alarms.standing, ids) if self.call.reaches(each.entity_id)}
-        given: Bulk = self.call.body
+        given: BulkAction = self.call.body
         named = set(given.alarm_ids or ())
         for number, alarm_id in enumerate(ids, begin):
             alarm = known.get(alarm_id)
@@ -224,23 +230,23 @@ class _Sending:
                 self.refused.append(Refused(alarm_id, "there is no such alarm"))
                 continue
             fields = self.parameters | (members.along(alarm, named) if given.with_followers else {})
-            if not self.again and (why := objection(action, alarm, self.cause, fields=fields)):
+            if not self.is_retry and (why := objection(action, alarm, self.cause, fields=fields)):
                 self.refused.append(Refused(alarm_id, why))
             else:
                 event_id = tasks.event_id(self.task["_id"], number)
                 event = event_of(action, alarm, fields, self.call, event_id)
-                # Sent again it is the same event, and it is looked for at this time.
+                # Use the task's creation time: a retry then sends an identical event, and outcomes are looked up by it.
                 yield event | {"timestamp": self.task["created"].timestamp()}
 
 
-def _task(call: Call, task: Document) -> Task:
+def _task_progress(call: Call, task: Document) -> Task:
     refused = convert(task["refused"], list[Refused])
     ids = {alarm_id: tasks.event_id(task["_id"], number) for number, alarm_id in enumerate(task["alarm_ids"])}
     sent = [ids[each] for each in ids.keys() - {each.alarm_id for each in refused}]
     outcomes = call.ask(event_log.outcomes, sent, task["created"].timestamp())
-    failures = [Failure(each.alarm_id, "", each.reason) for each in refused]
+    failures = [ActionFailure(each.alarm_id, "", each.reason) for each in refused]
     failures += [
-        Failure(alarm_id, event_id, outcomes[event_id])
+        ActionFailure(alarm_id, event_id, outcomes[event_id])
         for alarm_id, event_id in ids.items()
         if outcomes.get(event_id, APPLIED) != APPLIED
     ]
@@ -254,5 +260,5 @@ def _task(call: Call, task: Document) -> Task:
         pending=len(ids) - len(refused) - len(outcomes),
         applied=len(outcomes) + len(refused) - len(failures),
         failed=len(failures),
-        failures=failures[:MOST_FAILURES],
+        failures=failures[:MAX_LISTED_FAILURES],
     )

@@ -16,33 +16,33 @@ from canopsis.errors import RequestError
 resource = Resource("health")
 
 
-class Said(msgspec.Struct):
+class HealthStatus(msgspec.Struct):
     """The result of a health check."""
 
     status: Literal["alive", "ready"]
 
 
-@resource.get("/healthz", "Check that the process is alive.", role=None, light=True, answer=Said)
+@resource.get("/healthz", "Check that the process is alive.", role=None, light=True, answer=HealthStatus)
 def healthz(_call: Call) -> Response:
-    """Answer, whatever else is wrong."""
-    return one(Said("alive"))
+    """Return 200 while the process is running, regardless of the database and the broker."""
+    return one(HealthStatus("alive"))
 
 
 @resource.get(
     "/readyz",
     "Check that this web server is ready for requests.",
     role=None,
-    answer=Said,
+    answer=HealthStatus,
     answers={503: "Not ready; `reasons` says why, and `servers` shows which server is the cause."},
 )
 def readyz(call: Call) -> Response:
-    """Answer 503 when events are not accepted, or not processed. Details are for those who may see ``/status``.
+    """Return 503 if events cannot be accepted or processed. Details are left to ``/status``, which needs a login.
 
-    One engine or one host of several that is away is no reason: another web server would know it no better.
+    One failed engine or cluster node does not count, because switching to another web server would not help.
     """
     reasons = call.site.readiness.refusals()
     if reasons:
         causes = [server.name for server in call.site.readiness.servers() if server.error or server.blocked]
         facts = {"reasons": reasons, "servers": causes}
         raise RequestError(503, f"not ready: {' and '.join(reasons)}", facts, {"Retry-After": RETRY_AFTER})
-    return one(Said("ready"))
+    return one(HealthStatus("ready"))

@@ -1,4 +1,7 @@
-"""Alertmanager's labels and label matchers. A matcher becomes a pattern, so a silence covers what a filter finds."""
+"""Presents alarms as Alertmanager labels, and converts label matchers to Canopsis match patterns.
+
+Silences and alert filters use the same conversion, so they always select the same alarms.
+"""
 
 from __future__ import annotations
 
@@ -25,34 +28,34 @@ from canopsis.store.mongo.query import Paging
 
 Pattern = dict[str, Any]
 
-MOST = 10_000
-"""Alarms of one answer: its readers know no pages."""
+MAX_ALARMS = 10_000
+"""Maximum number of alarms read for one response. Alertmanager clients do not paginate."""
 
 ALLOWED = 'name="text", name!="text", name=~"expression" or name!~"expression"'
 
-_PAGE = 1000
+_PAGE_SIZE = 1000
 _NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
 _QUOTED = r'"((?:[^"\\]|\\.)*)"'
 _MATCHER = re.compile(rf"\s*(?:{_QUOTED}|({_NAME.pattern}))\s*(=~|!~|!=|=)\s*(?:{_QUOTED}|([^\"]*))\s*", re.DOTALL)
-_WORD = r"(?:[^\\.+*?()|\[\]{}^$]|\\[^A-Za-z0-9])+"
-_WORDS = re.compile(rf"{_WORD}(?:\|{_WORD})*")
+_LITERAL = r"(?:[^\\.+*?()|\[\]{}^$]|\\[^A-Za-z0-9])+"
+_LITERALS = re.compile(rf"{_LITERAL}(?:\|{_LITERAL})*")
 _GROUPED = re.compile(r"\^?\((?:\?:)?(.*)\)\$?|\^(.*)\$")
 _ANCHOR = re.compile(r"(^|(?<!\\)(?:\||\((?:\?[a-zA-Z]*[:)])?))\^")
 
-_ALWAYS = {"alertname": ("resource", "component"), "instance": ("component",)} | {
+_BUILTINS = {"alertname": ("resource", "component"), "instance": ("component",)} | {
     name: (name,) for name in (*SOURCE_NAMES, "entity_id")
 }
-"""The labels that every alarm has, and the fields that they come from: the first one that is set."""
+"""Maps each label that every alarm has to the alarm fields that supply it. The first non-empty field wins."""
 
-_PEOPLE = ("team", "owner")
+_OWNERSHIP_LABELS = ("team", "owner")
 _SEVERITY = "severity"
 
 _ENTITY_LABELS = ("instance", "alertname")
-"""Labels whose exact values also name the host and the service of an alarm, whatever was sent."""
+"""Labels for which an exact-value matcher also matches the alarm's host or service name, regardless of sent labels."""
 
 
 class Matcher(msgspec.Struct, frozen=True, rename="camel"):
-    """A condition on a label."""
+    """An Alertmanager label matcher."""
 
     name: str
     value: str
@@ -60,43 +63,46 @@ class Matcher(msgspec.Struct, frozen=True, rename="camel"):
     is_equal: bool = True
 
     def text(self) -> str:
-        """Return it as ``read`` takes it."""
+        """Format the matcher in Alertmanager syntax, such as ``name=~"value"``."""
         operator = ("=~" if self.is_equal else "!~") if self.is_regex else "=" if self.is_equal else "!="
         return f"{self.name if _NAME.fullmatch(self.name) else _quoted(self.name)}{operator}{_quoted(self.value)}"
 
     def test(self) -> Callable[[str], bool]:
-        """Return what tells whether a label's value passes. Raises InputError for a wrong expression."""
+        """Return a predicate that tests a label value against this matcher. Raises InputError for an invalid regex."""
         if listed := set(self.listed() or ()):
             return lambda value: (value in listed) == self.is_equal
-        # Alone first: in brackets, a)|(b would pass.
+        # Compile it unwrapped first, because wrapping in parentheses would make a)|(b valid.
         regex.compile(self.value, self.name)
         expression = regex.compile(f"^(?:{self.value})$", self.name)
         return lambda value: expression.found_in(value) == self.is_equal
 
     def listed(self) -> list[str] | None:
-        """Return the values that it names, if it names whole ones: lists can be indexed and held against a scope."""
+        """Return the literal values of the matcher (``a|b`` gives both), or None if it needs a real regex.
+
+        Literal values can use an index, and can be checked against a user's scope.
+        """
         if not self.is_regex:
             return [self.value]
         grouped = _GROUPED.fullmatch(self.value)
         inner = self.value if grouped is None else grouped[1] or grouped[2] or ""
-        return [_unescaped(each) for each in re.findall(_WORD, inner)] if _WORDS.fullmatch(inner) else None
+        return [_unescaped(each) for each in re.findall(_LITERAL, inner)] if _LITERALS.fullmatch(inner) else None
 
 
 def one_of(name: str, values: Sequence[str]) -> Matcher:
-    """Return the matcher of these values."""
+    """Return a matcher that accepts exactly the given values of a label."""
     if len(values) == 1:
         return Matcher(name, values[0])
     return Matcher(name, "|".join(re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", each) for each in values), is_regex=True)
 
 
 def read(given: str) -> Matcher:
-    """Return the matcher that a text is. Raises InputError."""
+    """Parse a matcher in Alertmanager syntax, such as ``name="value"``. Raises InputError."""
     found = _MATCHER.fullmatch(given)
     if found is None:
         raise InputError("filter", given, ALLOWED)
     quoted_name, name, operator, quoted, bare = found.groups()
-    about = name if quoted_name is None else _unescaped(quoted_name)
-    return Matcher(about, bare if quoted is None else _unescaped(quoted), "~" in operator, operator[0] == "=")
+    label = name if quoted_name is None else _unescaped(quoted_name)
+    return Matcher(label, bare if quoted is None else _unescaped(quoted), "~" in operator, operator[0] == "=")
 
 
 def _quoted(text: str) -> str:
@@ -108,7 +114,7 @@ def _unescaped(text: str) -> str:
 
 
 def labels_of(alarm: Alarm) -> dict[str, str]:
-    """Return the labels of an alarm: those that its worst alert was sent with, and derived ones for other names."""
+    """Return an alarm's labels: those sent with its most severe alert, plus labels derived from its fields."""
     alert = worst(alarm.alerts)
     sent = labels_by_name(alert.labels if alert else ())
     ever_sent = labels_by_name(alarm.alert_labels or ()).keys() - set(_ENTITY_LABELS)
@@ -117,11 +123,11 @@ def labels_of(alarm: Alarm) -> dict[str, str]:
 
 
 def _derived_labels(alarm: Alarm) -> dict[str, str]:
-    """Return the labels that follow from an alarm's own fields, then from its infos, then from its tags."""
-    found = {name: next(filter(None, (getattr(alarm, each) for each in own)), "") for name, own in _ALWAYS.items()}
+    """Derive labels from an alarm's own fields, custom attributes (infos) and tags, in that order of precedence."""
+    found = {name: next(filter(None, (getattr(alarm, each) for each in own)), "") for name, own in _BUILTINS.items()}
     found[_SEVERITY] = STATES[alarm.state]
     more = [
-        *((name, getattr(alarm, name)) for name in _PEOPLE if getattr(alarm, name)),
+        *((name, getattr(alarm, name)) for name in _OWNERSHIP_LABELS if getattr(alarm, name)),
         *((name, _label_of(value)) for name, value in alarm.infos.items()),
         *(tag.split(":", 1) for tag in alarm.tags if ":" in tag),
     ]
@@ -138,12 +144,12 @@ def _label_of(info: object) -> str:
 
 
 def pattern_of(matchers: Sequence[Matcher]) -> Pattern:
-    """Return the pattern of the alarms whose labels pass all matchers. Raises InputError."""
+    """Convert label matchers to a pattern that selects the alarms matching all of them. Raises InputError."""
     return _all_of([_clause(each) for each in matchers])
 
 
 def derived_pattern_of(matchers: Sequence[Matcher]) -> Pattern:
-    """Return the pattern that ignores the sent labels, as earlier releases stored it. Raises InputError."""
+    """Convert matchers to the pattern that earlier releases stored, which ignores sent labels. Raises InputError."""
     return _all_of([_derived_clause(each) for each in matchers])
 
 
@@ -152,7 +158,7 @@ def _all_of(clauses: list[Pattern]) -> Pattern:
 
 
 def _clause(matcher: Matcher) -> Pattern:
-    """Return the condition on the label as it was sent, or on the derived label if none of that name was sent."""
+    """Convert a matcher to a condition on the label that the source sent, falling back to the derived label."""
     derived = _derived_clause(matcher)
     prefix = f"{matcher.name}="
     has_label = {"$regex": f"^{re.escape(prefix)}"}
@@ -178,24 +184,24 @@ def _derived_clause(matcher: Matcher) -> Pattern:
         found = {field: _condition(matcher, field, prefix)}
         choices.append(unset | found)
         unset[field] = {"$not": {"$regex": f"^{re.escape(prefix)}"}} if prefix else {"$exists": False}
-    # A label that an alarm lacks is the empty text.
-    if matcher.name not in _ALWAYS and passes("") == matcher.is_equal:
+    # As in Alertmanager, a missing label counts as an empty string.
+    if matcher.name not in _BUILTINS and passes("") == matcher.is_equal:
         choices.append(unset)
-    whole = {"$or": choices} if len(choices) > 1 else choices[0]
-    return whole if matcher.is_equal else {"$not": whole}
+    clause = {"$or": choices} if len(choices) > 1 else choices[0]
+    return clause if matcher.is_equal else {"$not": clause}
 
 
 def _sources(label: str) -> list[tuple[str, str]]:
-    """Return the fields that a label may come from, in order, each with what stands before its value."""
-    if label in _ALWAYS:
-        return [(field, "") for field in _ALWAYS[label]]
-    return [*([(label, "")] if label in _PEOPLE else []), (f"{INFOS}.{label}", ""), ("tags", f"{label}:")]
+    """Return the alarm fields that can supply a label, as (field, value prefix) pairs in order of precedence."""
+    if label in _BUILTINS:
+        return [(field, "") for field in _BUILTINS[label]]
+    return [*([(label, "")] if label in _OWNERSHIP_LABELS else []), (f"{INFOS}.{label}", ""), ("tags", f"{label}:")]
 
 
 def _condition(matcher: Matcher, field: str, prefix: str) -> object:
     listed = matcher.listed()
     if listed is None:
-        # Behind a prefix, ^ would never match.
+        # A ^ anchor would never match after the prefix, so remove it.
         expression = _ANCHOR.sub(r"\1", matcher.value) if prefix else matcher.value
         return {"$regex": f"^{re.escape(prefix)}(?:{expression})$"}
     values: list[object] = [prefix + each for each in listed]
@@ -207,11 +213,12 @@ def _condition(matcher: Matcher, field: str, prefix: str) -> object:
 
 
 def burning(call: Call, wanted: Sequence[Matcher]) -> Iterator[Alarm]:
-    """Yield the alarms that all matchers match, but for those that are back to OK. Raises InputError, StoreError."""
+    """Yield the open, non-OK alarms that satisfy all label matchers. Raises InputError, StoreError."""
     matches = patterns.compile(pattern_of(wanted))
     count, after = 0, ""
-    while count < MOST:
-        page = call.ask(alarms.listing, AlarmQuery(paging=Paging(0, _PAGE, "created", call.weigh, after, call.scope)))
+    while count < MAX_ALARMS:
+        paging = Paging(0, _PAGE_SIZE, "created", call.weigh, after, call.scope)
+        page = call.ask(alarms.listing, AlarmQuery(paging=paging))
         yield from (alarm for alarm in msgspec.convert(page.data, list[Alarm]) if alarm.state and matches(alarm))
         if page.next is None:
             return
@@ -219,5 +226,5 @@ def burning(call: Call, wanted: Sequence[Matcher]) -> Iterator[Alarm]:
 
 
 def time_text(seconds: float) -> str:
-    """Return a time as Alertmanager writes it."""
+    """Format a Unix timestamp as Alertmanager does: RFC 3339 in UTC, with milliseconds."""
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"

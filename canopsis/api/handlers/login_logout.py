@@ -1,4 +1,4 @@
-"""Password login, logout, and the current user."""
+"""Routes for password login, logout and showing the current user."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ class Login(msgspec.Struct, forbid_unknown_fields=True):
 class Me(msgspec.Struct):
     """The current user, their rights and their login method.
 
-    ``bounded`` are the rights that a scope limits: they open only the calls that are about entities one by one,
-    ``x-bounded`` in the description of the API.
+    ``bounded`` lists the rights that are limited to a scope of entities. These rights apply only to the operations
+    marked ``x-bounded`` in the OpenAPI document.
     """
 
     name: str
@@ -43,11 +43,11 @@ class Me(msgspec.Struct):
     bounded: Sequence[str]
     via: Via
     role: str = ""
-    """The first of the roles, for programs that know of one."""
+    """The user's first role, for clients that expect a single role."""
 
 
 class Done(msgspec.Struct):
-    """The result of a request."""
+    """Confirms that a request was carried out."""
 
     status: str
 
@@ -71,7 +71,6 @@ ANSWERS = {
     answers=ANSWERS,
 )
 def login(call: Call) -> Response:
-    """Begin a session."""
     if not call.site.login_methods.take_passwords:
         raise RequestError(404, "logging in with a password is turned off in etc/webserver.conf, section [auth]")
     given: Login = call.body
@@ -82,18 +81,18 @@ def login(call: Call) -> Response:
 
 
 def welcome(call: Call, user: User) -> Response:
-    """Begin a session for who just proved to be ``user``, and say who they are.
+    """Start a session for an authenticated user, and return a response with their profile and the cookie.
 
-    Raises RequestError: 401 when they were changed meanwhile, 403 when they are disabled. Raises StoreError.
+    Raises StoreError, and RequestError: 401 if the account changed during the login, 403 if it is disabled.
     """
     identity, cookie = begun(call, user)
-    return with_session(call, one(shown(call, identity)), cookie)
+    return with_session(call, one(describe_user(call, identity)), cookie)
 
 
 def begun(call: Call, user: User, login: str = "") -> tuple[Identity, str]:
-    """Begin a session as ``welcome`` does; return who it is of, and its cookie.
+    """Start a session for an authenticated user, and return their identity and the session cookie.
 
-    ``login`` is what a login server calls it, which may end it later.
+    ``login`` is the single sign-on server's id for this login, with which that server can end the session later.
     """
     with audit.login(call, user.name):
         if not user.enabled:
@@ -105,24 +104,24 @@ def begun(call: Call, user: User, login: str = "") -> tuple[Identity, str]:
 
 
 def with_session(call: Call, response: Response, cookie: str) -> Response:
-    """Return ``response`` with the cookie of a session; an empty one takes it away."""
+    """Set the session cookie on a response and return it. An empty value deletes the cookie."""
     set_cookie(response, cookie, secure=scheme_of(request, call.site.settings.trusted_proxies) == "https")
     return response
 
 
 class Logout(msgspec.Struct, frozen=True):
-    """What is to end."""
+    """Query parameters of a logout."""
 
     everywhere: Annotated[bool, flag("End all sessions of this user, in every browser.")] = False
 
 
 @resource.post("/logout", "End the current session.", role=None, query=Logout, answer=Done, answers=OFF)
 def logout(call: Call) -> Response:
-    """End a session; without one there is nothing to do."""
-    wish: Logout = call.query
+    """End the current session. Succeeds even if there is no session."""
+    query: Logout = call.query
     sessions = call.site.login_methods.session()
     owner = sessions.identify(request)
-    sessions.end(request, everywhere=wish.everywhere)
+    sessions.end(request, everywhere=query.everywhere)
     if owner is not None:
         audit.note(call, owner.name, audit.LOGOUT)
     return with_session(call, one(Done("logged out")), "")
@@ -130,12 +129,10 @@ def logout(call: Call) -> Response:
 
 @resource.get("/me", "Show the current user.", answer=Me)
 def me(call: Call) -> Response:
-    """Return name, roles, rights and provider of who asks."""
-    return one(shown(call, call.identity) if call.identity else {})
+    return one(describe_user(call, call.identity) if call.identity else {})
 
 
-def shown(call: Call, identity: Identity) -> Me:
-    """Return what somebody is told of themselves."""
+def describe_user(call: Call, identity: Identity) -> Me:
     rights = call.site.roles.rights(identity)
     bounded = [right for right, scope in rights.items() if scope is not None]
     first = next(iter(identity.roles), "")

@@ -1,6 +1,6 @@
-"""Single sign-on: redirect the browser to a login server and verify the reply.
+"""Single sign-on: redirects the browser to a login server and verifies the reply.
 
-Each departure has a state that is good once, for ten minutes, on all web hosts, in the browser that left.
+Each attempt has a single-use ``state`` token, valid for ten minutes on any web host, and only in the same browser.
 """
 
 from __future__ import annotations
@@ -31,26 +31,25 @@ from canopsis.store.access import login_states
 resource = Resource("redirects")
 
 _PATH = re.compile(r"/(?![/\\])[!-\[\]-~]{0,1000}")
-"""A path of this site: browsers read two slashes, and a backslash, as the beginning of another host."""
+r"""Matches a local URL path. Browsers treat a leading ``//`` or ``/\`` as the start of another host name."""
 
 
-class Way(msgspec.Struct):
-    """A login method: at ``url`` with GET by a browser, or with POST of name and password."""
+class LoginMethodInfo(msgspec.Struct):
+    """A login method. For ``redirect``, open ``url`` in a browser. For ``password``, POST the credentials to it."""
 
     name: str
     kind: Literal["password", "redirect"]
     url: str
 
 
-@resource.get("/login", "List the login methods.", role=None, answer=Way)
-def ways(call: Call) -> Response:
-    """Return what a page to log in has to offer."""
+@resource.get("/login", "List the login methods.", role=None, answer=LoginMethodInfo)
+def list_login_methods(call: Call) -> Response:
     found = []
     for each in call.site.login_methods.logins:
         if isinstance(each, PasswordChecker):
-            found.append(Way(each.source, "password", f"{PREFIX}/login"))
+            found.append(LoginMethodInfo(each.source, "password", f"{PREFIX}/login"))
         else:
-            found.append(Way(each.source, "redirect", f"{PREFIX}/login/{each.source}"))
+            found.append(LoginMethodInfo(each.source, "redirect", f"{PREFIX}/login/{each.source}"))
     return many(found)
 
 
@@ -69,13 +68,13 @@ _NEXT = Parameter(
 
 
 class LoginTarget(msgspec.Struct, frozen=True):
-    """Where somebody wants to go."""
+    """Query parameters that start a single sign-on login."""
 
     next: Annotated[str, _NEXT] = "/"
 
 
 _SEGMENTS = {"provider": "Name of a login method whose kind is `redirect`."}
-_NONE = "There is no such login method."
+_NOT_FOUND = "There is no such login method."
 
 
 @resource.get(
@@ -84,18 +83,18 @@ _NONE = "There is no such login method."
     role=None,
     query=LoginTarget,
     segments=_SEGMENTS,
-    answers={303: "Redirect to the login page.", 404: _NONE, 503: "The login server does not answer."},
+    answers={303: "Redirect to the login page.", 404: _NOT_FOUND, 503: "The login server does not answer."},
 )
-def leave(call: Call) -> Response:
-    """Send a browser away, and remember it."""
+def start_login(call: Call) -> Response:
+    """Store a new state token, set it as a cookie, and redirect the browser to the login server."""
     provider = _provider(call)
     state = secrets.token_urlsafe(32)
-    url, kept = provider.leave(_callback(call, provider), state)
+    url, kept = provider.leave(_callback_url(call, provider), state)
     call.ask(login_states.add, digest(state), provider.source, {"next": call.query.next, "kept": dict(kept)})
     response = Response(status=303, headers={"Location": url})
     secure = scheme_of(request, call.site.settings.trusted_proxies) == "https"
     response.set_cookie(
-        _cookie(state),
+        _state_cookie_name(state),
         state,
         int(login_states.LASTS),
         path=_path(provider),
@@ -106,8 +105,8 @@ def leave(call: Call) -> Response:
     return response
 
 
-class Arrival(Foreign, frozen=True):
-    """What a login server sends back; each sends more."""
+class CallbackQuery(Foreign, frozen=True):
+    """Query parameters of the single sign-on callback. Each protocol adds parameters of its own."""
 
     state: Annotated[str, text("The state value issued when the login began.", limit=100)] = ""
 
@@ -116,37 +115,36 @@ class Arrival(Foreign, frozen=True):
     "/login/<provider>/callback",
     "Complete a login at a login server; the response sets the session cookie.",
     role=None,
-    query=Arrival,
+    query=CallbackQuery,
     segments=_SEGMENTS,
     answers={
         303: "Logged in.",
         401: "The login server's reply is invalid or was already used.",
         403: "The login server knows the user, who is disabled here or has no role.",
-        404: _NONE,
+        404: _NOT_FOUND,
         503: "The login server does not answer.",
     },
 )
 def arrive(call: Call) -> Response:
-    """Begin a session for who comes back."""
     provider = _provider(call)
     state = call.query.state
-    # Somebody could lead a browser here with a proof of their own, and it would be logged in as them.
-    is_same = hmac.compare_digest(request.cookies.get(_cookie(state), "").encode(), state.encode())
-    facts = call.ask(login_states.take, digest(state), provider.source) if state and is_same else None
+    # Prevent login CSRF: an attacker could send a victim here with the attacker's own ticket or code.
+    state_matches = hmac.compare_digest(request.cookies.get(_state_cookie_name(state), "").encode(), state.encode())
+    facts = call.ask(login_states.take, digest(state), provider.source) if state and state_matches else None
     if facts is None:
-        again = f"{call.site.settings.url}{_path(provider)}"
+        login_url = f"{call.site.settings.url}{_path(provider)}"
         raise unauthorized(
-            f"this login has expired, was already used or began in another browser: start again at {again}"
+            f"this login has expired, was already used or began in another browser: start again at {login_url}"
         )
     with audit.login(call, ""):
-        user = provider.arrive(_callback(call, provider), request.args.to_dict(), facts["kept"])
-    _, cookie = begun(call, user, _login(provider, provider.login_of(request.args)))
+        user = provider.arrive(_callback_url(call, provider), request.args.to_dict(), facts["kept"])
+    _, cookie = begun(call, user, _login_key(provider, provider.login_of(request.args)))
     response = with_session(call, Response(status=303, headers={"Location": facts["next"]}), cookie)
-    response.delete_cookie(_cookie(state), path=_path(provider))
+    response.delete_cookie(_state_cookie_name(state), path=_path(provider))
     return response
 
 
-class Ended(msgspec.Struct):
+class CasLogoutRequest(msgspec.Struct):
     """The request that a CAS server sends when a user logs out there."""
 
     message: Annotated[str, field_text("A `samlp:LogoutRequest`; its `SessionIndex` is the ticket.")] = msgspec.field(
@@ -158,16 +156,16 @@ class Ended(msgspec.Struct):
     "/login/<provider>/callback",
     "End the session of a user who logged out at the login server.",
     role=None,
-    query=Arrival,
+    query=CallbackQuery,
     segments=_SEGMENTS,
-    body=body_of(Ended, types=(FORM,)),
+    body=body_of(CasLogoutRequest, types=(FORM,)),
     answer=Done,
-    answers={404: _NONE},
+    answers={404: _NOT_FOUND},
 )
-def end(call: Call) -> Response:
-    """End a session; without one there is nothing to do."""
+def single_logout(call: Call) -> Response:
+    """Handle single logout from a CAS server. Succeeds even if there is no matching session."""
     provider = _provider(call)
-    login = _login(provider, provider.ended(call.body.message))
+    login = _login_key(provider, provider.ended(call.body.message))
     user = call.site.login_methods.session().end_login(login) if login else None
     if user is None:
         return one(Done("no session of this login is open"))
@@ -175,8 +173,8 @@ def end(call: Call) -> Response:
     return one(Done("logged out"))
 
 
-def _login(provider: RedirectLogin, name: str) -> str:
-    """Return what a session keeps of the ``name`` that a login server has for a login; empty for none."""
+def _login_key(provider: RedirectLogin, name: str) -> str:
+    """Return the key that links a session to a login at the single sign-on server, or "" if it has no id."""
     return f"{provider.source} {name}" if name else ""
 
 
@@ -192,10 +190,10 @@ def _path(provider: RedirectLogin) -> str:
     return f"{PREFIX}/login/{provider.source}"
 
 
-def _callback(call: Call, provider: RedirectLogin) -> str:
+def _callback_url(call: Call, provider: RedirectLogin) -> str:
     return f"{call.site.settings.url}{_path(provider)}/callback"
 
 
-def _cookie(state: str) -> str:
-    """Return the name of the cookie of one departure: a browser may have left in several windows."""
+def _state_cookie_name(state: str) -> str:
+    """Return the cookie name for one login attempt. Attempts in several tabs must not overwrite each other."""
     return f"canopsis_login_{digest(state)[:12]}"

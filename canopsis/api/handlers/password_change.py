@@ -1,4 +1,4 @@
-"""Password changes: users confirm their old password; callers who may manage users can set any."""
+"""The route with which users change their own password, after confirming the old one."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from canopsis.store.access.users import User
 
 
 def new_password(description: str) -> msgspec.Meta:
-    """Return what the text of a new password may be; an empty one is none."""
+    """Return the msgspec constraints for a field that holds a new password. An empty string means no password."""
     allowed = f"{MIN_LENGTH} to {MAX_LENGTH} characters without NUL"
     return text(description, MAX_LENGTH, rf"[^\u0000]{{{MIN_LENGTH},}}", allowed, secret=True)
 
 
-class Passwords(msgspec.Struct, forbid_unknown_fields=True):
+class PasswordChange(msgspec.Struct, forbid_unknown_fields=True):
     """The current password and the new one."""
 
     old: Annotated[str, text("The current password.", MAX_LENGTH, secret=True)]
@@ -34,31 +34,29 @@ class Passwords(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def declare(resource: Resource) -> None:
-    """Add the call to ``resource``."""
     resource.put(
         "/me/password",
         "Change your password. This ends all your sessions, including this one.",
         own=True,
-        body=body_of(Passwords),
+        body=body_of(PasswordChange),
         answer=Done,
         answers={403: "The old password is wrong.", 409: "An external provider manages your password."},
     )(change_password)
 
 
 def change_password(call: Call) -> Response:
-    """Change the password of who asks."""
-    given: Passwords = call.body
+    given: PasswordChange = call.body
     user = call.ask(users.get, call.user)
     if user is None or user.source != "local":
         raise RequestError(409, f"an external provider manages the password of {call.user}: change it there")
-    _demand_right(call, user, given.old)
+    _verify_password(call, user, given.old)
     new = hash_password(given.password)
     call.ask(users.change, user.name, lambda old: old and msgspec.structs.replace(old, password=new))
     return one(Done("changed: log in again"))
 
 
-def _demand_right(call: Call, user: User, password: str) -> None:
-    """Raise RequestError: 403 for a wrong password, 429 after too many of them. Raises StoreError."""
+def _verify_password(call: Call, user: User, password: str) -> None:
+    """Verify the current password. Raises RequestError (403 if wrong, 429 after too many failures), StoreError."""
     throttle = Throttle(call.backend.database)
     address = client_address(request, call.site.settings.trusted_proxies)
     throttle.check(user.name, address)

@@ -1,4 +1,4 @@
-"""``POST /<rules>/try``: shows what rules of any kind would do, and changes nothing."""
+"""Implements ``POST /<rules>/try``, a dry run that shows what rules would do without saving them."""
 
 from __future__ import annotations
 
@@ -22,13 +22,12 @@ from canopsis.errors import InvalidRule
 from canopsis.store.mongo.operations import Document
 
 MOST_TRIED = 200
-"""Rules, events, payloads or alarms in one trial."""
 
 Few = Annotated[list[dict[str, Any]], msgspec.Meta(max_length=MOST_TRIED)]
 
 
 class TrialBody(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
-    """The rules of a trial. A subclass adds what they are tried on, and ``tables`` if its rules read tables."""
+    """Base body of a dry run. Subclasses add the sample input, and ``tables`` if their rules use lookup tables."""
 
     rules: Annotated[Few, msgspec.Meta(description="New rules, or replacements for stored ones.")] = []
     alone: Annotated[bool, msgspec.Meta(description="Ignore the stored rules.")] = False
@@ -36,7 +35,7 @@ class TrialBody(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class TrialRoute(Generic[R, A]):
-    """The trial of one kind of rule. ``run`` applies the rules to the call's body and yields each ``answer``."""
+    """The dry-run route for one kind of rule. ``run`` applies the rules to the request's input and yields results."""
 
     kind: Kind[R, A]
     body: type[TrialBody]
@@ -44,17 +43,17 @@ class TrialRoute(Generic[R, A]):
     run: Callable[[Call, RuleSet[R, A]], Iterable[object]]
 
     def declare(self, resource: Resource, summary: str, limit: int = 0) -> None:
-        """Add the route to ``resource``; ``limit`` is the largest body in bytes, 0 for the default."""
+        """Add the route to a resource. ``limit`` is the maximum body size in bytes, or 0 for the default."""
         path, body = f"/{self.kind.path}/try", body_of(self.body, limit=limit)
         route = resource.post(path, summary, role="operator", audited=False, verb="act", body=body, answer=self.answer)
         route(self.attempt)
 
     def attempt(self, call: Call) -> Response:
-        """Run the rules that would be in force if those of the request were saved."""
+        """Run the rules that would be active if the submitted rules were saved."""
         sent = call.body
-        given = {self.kind.name: _checked(self.kind, sent.rules, "rules")}
+        given = {self.kind.name: _validate_rules(self.kind, sent.rules, "rules")}
         if "tables" in self.body.__struct_fields__:
-            given[table.KIND.name] = _checked(table.KIND, sent.tables, "tables")
+            given[table.KIND.name] = _validate_rules(table.KIND, sent.tables, "tables")
         for name, stored in ({} if sent.alone else stored_rules(call, *given)).items():
             replaced = {each["id"] for each in given[name]}
             given[name] = [*(each for each in stored if each["id"] not in replaced), *given[name]]
@@ -62,8 +61,8 @@ class TrialRoute(Generic[R, A]):
         return many(list(self.run(call, rules)))
 
 
-def _checked(kind: DeclaredKind[Any], documents: Sequence[Document], field: str) -> Sequence[Document]:
-    """Return ``documents``. Raises InvalidRule for one that is unusable; a rule's own tests are not run."""
+def _validate_rules(kind: DeclaredKind[Any], documents: Sequence[Document], field: str) -> Sequence[Document]:
+    """Validate and return submitted rules, without running their embedded tests. Raises InvalidRule."""
     for place, document in enumerate(documents):
         rule = parse(kind.struct, document, f"{field}[{place}]")
         kind.demand_good(rule, proven=False)

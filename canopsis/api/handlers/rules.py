@@ -1,4 +1,4 @@
-"""The routes that create, read, update and delete rules of any kind."""
+"""Builds the CRUD routes for any kind of rule."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ from canopsis.store.mongo.query import Page
 from canopsis.store.rules import Replaced, RuleQuery, Stored, written
 
 LARGEST = 8 << 20
-"""Bytes of a rule or a table; a document of the database holds 16 MiB."""
+"""Maximum size of a rule or a lookup table, in bytes. A MongoDB document is limited to 16 MiB."""
 
 D = TypeVar("D", bound=Declared)
 
 
-class Failure(msgspec.Struct):
-    """The last failure of a rule: the reason and the event."""
+class RuleFailure(msgspec.Struct):
+    """The most recent failure of a rule, with its reason and the event that caused it."""
 
     reason: str
     event_id: str
@@ -44,12 +44,12 @@ class RuleCounts(msgspec.Struct):
     dropped: int
     failed: int
     last: datetime | None = None
-    failure: Failure | None = None
+    failure: RuleFailure | None = None
 
 
 _Unusable = Annotated[str, msgspec.Meta(description="The reason why this release cannot use the stored rule.")]
 _Ambiguous = Annotated[str, msgspec.Meta(description="A value of the stored rule that may not mean what was intended.")]
-_ADDED = (
+_READ_ONLY_FIELDS = (
     ("rev", int),
     ("author", str),
     ("created", datetime),
@@ -61,7 +61,10 @@ _ADDED = (
 
 
 class Masked(Stored[D]):
-    """Rules with secrets. ``shown`` hides them; ``restored`` puts the stored ones back into what was sent."""
+    """Storage for rules that contain secrets. Every rule that it returns has its secrets masked.
+
+    ``shown`` masks the secrets of a document. ``restored`` replaces the masks in a submitted rule with stored values.
+    """
 
     def __init__(self, kind: str, shown: Callable[[Document], Document], restored: Callable[[D, Document], D]) -> None:
         super().__init__(kind)
@@ -69,39 +72,35 @@ class Masked(Stored[D]):
         self.restored = restored
 
     def listing(self, db: Store, query: RuleQuery) -> Page:
-        """Return a page without secrets."""
         page = super().listing(db, query)
         return replace(page, data=[self.shown(each) for each in page.data])
 
     def get(self, db: Store, rule_id: str) -> Document | None:
-        """Return a rule without its secrets."""
         found = super().get(db, rule_id)
         return None if found is None else self.shown(found)
 
     def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
-        """Store a rule; return it without its secrets."""
         stored = super().put(db, rule, author, rev)
         return None if stored is None else self.shown(stored)
 
     def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
-        """Store rules; return them without their secrets."""
         return [(old and self.shown(old), self.shown(new)) for old, new in super().put_all(db, rules, author)]
 
     def whole(self, db: Store, rule: D) -> D:
-        """Return ``rule`` with the stored secrets where it has them as they are shown."""
+        """Return the rule with each masked secret replaced by the stored value."""
         if MASK.encode() not in msgspec.json.encode(rule):
             return rule
         return self.restored(rule, super().get(db, rule.id) or {})
 
 
 def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, RuleQuery]:
-    """Return the calls for what is stored of ``kind``; what is not good is refused."""
+    """Build the CRUD routes for one kind of rule. Rules are validated before they are stored."""
     stored: Stored[D] = masked or Stored(kind.name)
     crud = Crud(
         f"/{kind.path}",
         Thing(kind.noun or kind.name, "rule_id", stored.get),
         kind.struct,
-        msgspec.defstruct(f"Shown{kind.struct.__name__}", _ADDED, bases=(kind.struct,), kw_only=True),
+        msgspec.defstruct(f"Shown{kind.struct.__name__}", _READ_ONLY_FIELDS, bases=(kind.struct,), kw_only=True),
         query=RuleQuery,
         listing=stored.listing,
         put=stored.put,
@@ -116,7 +115,7 @@ def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, R
 
 
 def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
-    """Return the rule of ``kind`` that is ``sent``: one that can be used, and that the database can hold.
+    """Parse a submitted rule, and check that it is valid, unambiguous and storable in MongoDB.
 
     Raises InvalidRule, InputError.
     """
@@ -130,12 +129,12 @@ def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
 
 
 def stored_rule(call: Call, kind: str, rule_id: str) -> Document | None:
-    """Return a stored rule, or None; within a plan, as it will be. Raises StoreError."""
+    """Return a stored rule or None. During a configuration plan, return the planned version. Raises StoreError."""
     return call.ask(rules.get, kind, rule_id) if call.foreseen is None else call.foreseen(kind).get(rule_id)
 
 
 def stored_rules(call: Call, *kinds: str) -> dict[str, Sequence[Document]]:
-    """Return the stored rules of ``kinds``, by kind; within a plan, as they will be. Raises StoreError."""
+    """Return stored rules by kind. During a configuration plan, return the planned versions. Raises StoreError."""
     if call.foreseen is not None:
         return {kind: list(call.foreseen(kind).values()) for kind in kinds}
     found = call.ask(rules.changed, kinds, {})

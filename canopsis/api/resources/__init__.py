@@ -1,7 +1,7 @@
-"""The web services, one module each: its name is that of the service in ``[webservices]`` of ``webserver.conf``.
+"""The API's web services, one per module. The module name is the key in ``[webservices]`` of ``webserver.conf``.
 
-A module that is put here is served: ``app`` takes every ``Resource`` that it declares. Nothing is imported to know the
-names: commands and configuration ask for them too.
+The app registers every ``Resource`` that these modules declare. The names are listed without importing the modules,
+because the command line and the configuration code also need them.
 """
 
 from __future__ import annotations
@@ -15,4 +15,4 @@ MODULES = {
 }
 
 SERVICES = tuple(sorted(MODULES))
-"""The web services that ``[webservices]`` turns on and off; one that is not named there is on."""
+"""The web services that ``[webservices]`` can enable or disable. They are enabled by default."""

@@ -1,4 +1,4 @@
-"""Routes behind the acknowledgement link of a message. The token in the path is their only credential."""
+"""Routes for the acknowledgement links in notifications. The token in the URL is their only credential."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ MAX_NAME_LENGTH = 64
 TypedName = Annotated[
     str,
     text(
-        "Who acts, if the link was not sent to a user.",
+        "Your name, if the link was not sent to a user.",
         MAX_NAME_LENGTH,
         f"[^{UNSEEN}]*",
         f"at most {MAX_NAME_LENGTH} visible characters",
@@ -56,7 +56,7 @@ resource = Resource("ack_links", service="ack_links")
 
 
 class AckLinkForm(msgspec.Struct, forbid_unknown_fields=True):
-    """The choice on the page of a link. Without fields, the alarm is acknowledged."""
+    """The form on the page of an acknowledgement link. If it is empty, the alarm is acknowledged."""
 
     snooze: Annotated[SnoozeSeconds | None, msgspec.Meta(description="Snooze for this many seconds instead.")] = None
     name: TypedName = ""
@@ -87,7 +87,6 @@ class KeyPress(msgspec.Struct):
     answers=_REJECTIONS,
 )
 def show(call: Call) -> Response:
-    """Return the page with the buttons, or with the reason why the link does nothing."""
     link = None
     try:
         with _reporting_outage():
@@ -119,7 +118,6 @@ def show(call: Call) -> Response:
     answers={200: "The action is queued, and the link is used up.", **_REJECTIONS},
 )
 def act(call: Call) -> Response:
-    """Perform the action, and report the result."""
     fields = object_in(call.content)
     if "user_id" in fields:
         return _handle_mattermost_click(call, read_struct(fields, MattermostClick))
@@ -157,7 +155,7 @@ def act(call: Call) -> Response:
     answers={200: "TwiML that speaks the result, also if the link does nothing."},
 )
 def take_key_press(call: Call) -> Response:
-    """Return what the caller hears next. The status is always 200, because Twilio would not speak an error."""
+    """Return TwiML for a key press. The status is always 200, because Twilio would not read out an error response."""
     language: twiml.Language = "fr" if call.path["language"] == "fr" else "en"
     if call.body.digits != twiml.ACK_KEY:
         return Response(twiml.ask_for_acknowledgement("", language), mimetype="text/xml")
@@ -170,19 +168,18 @@ def take_key_press(call: Call) -> Response:
 
 @resource.delete("/ack-links", "Revoke all acknowledgement links that have been sent.", role="admin", answer=Done)
 def revoke(call: Call) -> Response:
-    """Delete the signing key. The next message creates a new one."""
+    """Revoke all links by deleting the signing key. The next notification creates a new key."""
     call.ask(ack_links.revoke_all)
     return one(Done("revoked"))
 
 
 def _handle_mattermost_click(call: Call, click: MattermostClick) -> Response:
-    """Acknowledge. The status is always 200, because Mattermost would replace the reason with an error of its own."""
+    """Acknowledge from a Mattermost button. Always returns 200, or Mattermost would show its own error text."""
     _, line = _acknowledge(call, Choice("ack", typed_name=click.user_name), ENGLISH)
     return Response(msgspec.json.encode({"ephemeral_text": line}), mimetype=JSON)
 
 
 def _acknowledge(call: Call, choice: Choice, texts: Texts) -> tuple[HTTPStatus, str]:
-    """Acknowledge, and return the status and one sentence about the result."""
     try:
         with _reporting_outage():
             grant = perform(call, load_link(call, call.path["token"]), choice)
@@ -215,6 +212,6 @@ def _error_page(error: LinkError, link: AckLink | None) -> Response:
 
 def _plain_response(status: HTTPStatus, line: str) -> Response:
     response = Response(f"{line}\n", status, mimetype="text/plain")
-    # The web app of ntfy posts from its own origin. No cookie counts here, so any origin may read the result.
+    # The ntfy web app posts from its own origin. Cookies are not used here, so any origin may read the result.
     response.headers["Access-Control-Allow-Origin"] = "*"
     return response

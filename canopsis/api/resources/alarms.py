@@ -1,4 +1,4 @@
-"""Read alarms and act on them."""
+"""Routes to read alarms and act on them."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ from canopsis.store.lists import groups
 resource = Resource("alarms", service="alarms")
 
 ALARM = Thing("alarm", "alarm_id", alarms.get, entity="entity_id")
-WHOLE = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
+ALARM_WITH_STEPS = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
 
 
 class StepsQuery(msgspec.Struct, frozen=True):
-    """Which part of the steps of an alarm."""
+    """Selects a page of an alarm's history."""
 
     older: Annotated[str | None, parameters.text("Cursor: the `older` value of the previous response.", limit=64)] = (
         None
@@ -36,7 +36,7 @@ class StepsQuery(msgspec.Struct, frozen=True):
 resource.listing(
     "/alarms", "List alarms, by default the open ones, the newest first.", alarms.listing, AlarmQuery, answer=Alarm
 )
-resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", WHOLE, answer=Alarm)
+resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", ALARM_WITH_STEPS, answer=Alarm)
 
 
 @resource.get(
@@ -46,8 +46,7 @@ resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", WHOL
     bounded=True,
     answer=groups.Group,
 )
-def grouped(call: Call) -> Response:
-    """Return a page of groups."""
+def list_groups(call: Call) -> Response:
     return page_of(call.ask(groups.listing, call.query))
 
 
@@ -61,7 +60,7 @@ def grouped(call: Call) -> Response:
     answers={404: "There is no such alarm, or it has no such part."},
 )
 def steps(call: Call) -> Response:
-    """Return a part of the steps of an alarm: a full walk meets each step once, also while new ones come."""
+    """Return a page of an alarm's history. Paging returns each step once, even while new steps are added."""
     alarm, older = ALARM.find(call), call.query.older
     counters = [step["value"] for step in alarm["steps"] if step["type"] == "statecounter"]
     own = [step for step in alarm["steps"] if step["type"] != "statecounter"]

@@ -1,4 +1,4 @@
-"""The availability of an entity over a time range, without its maintenance."""
+"""Reports an entity's availability over a time range, excluding maintenance."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("availability", service="availability")
 
 SECONDS = 4.0
-"""How long the history of an entity is read."""
+"""Time limit for reading an entity's alarm history, in seconds."""
 
-MOST_PERIODS = 50_000
+MAX_PERIODS = 50_000
 
 _MONTH = 30 * 86_400
 _IDS = "an entity id, such as component:web1 or resource:web1/disk"
 
 
 class AvailabilityQuery(msgspec.Struct, frozen=True):
-    """Which entity, and when."""
+    """Selects the entity and the time range of an availability report."""
 
     entity_id: Annotated[str, text(f"Required: {_IDS}.")] = ""
     since: Annotated[float | None, moment("The start; default: 30 days before the end.")] = msgspec.field(
@@ -49,14 +49,16 @@ class AvailabilityQuery(msgspec.Struct, frozen=True):
 
 
 class Availability(msgspec.Struct, kw_only=True):
-    """What was measured. ``from`` is later than asked if the entity is younger, or if the answer is not ``exact``."""
+    """An availability report. ``from`` can be later than requested if the entity is newer or ``exact`` is false."""
 
     entity_id: str
     since: float = msgspec.field(name="from")
     until: float = msgspec.field(name="to")
     seconds: Annotated[dict[str, float], msgspec.Meta(description="The time in each state, and in maintenance.")]
-    shares: Annotated[dict[str, float], msgspec.Meta(description="Of the time outside maintenance, from 0 to 1.")]
-    availability: Annotated[float | None, msgspec.Meta(description="The share not down; null without any time.")]
+    shares: Annotated[dict[str, float], msgspec.Meta(description="Each state's share of non-maintenance time, 0 to 1.")]
+    availability: Annotated[
+        float | None, msgspec.Meta(description="The share of time not down; null if none was measured.")
+    ]
     exact: Annotated[bool, msgspec.Meta(description="False if there was too much history: the range is shorter.")]
 
 
@@ -70,16 +72,15 @@ class Availability(msgspec.Struct, kw_only=True):
     answers={404: "There is no such entity."},
 )
 def availability(call: Call) -> Response:
-    """Measure one entity."""
     query: AvailabilityQuery = call.query
-    entity, asked = _entity(call, query.entity_id), _asked(query, call.now)
-    alarms, complete = call.ask(histories.of_entity, entity["_id"], *asked, SECONDS)
-    known = min([entity.get("created", asked.start), *(each.created for each in alarms)])
-    span = Period(min(max(complete, known), asked.stop), asked.stop)
-    planned = _planned(call, entity, span)
-    if len(planned) > MOST_PERIODS:
-        span = Period(span.start, max(span.start, planned[-1].start))
-    times = measure(span, alarms, planned)
+    entity, requested = _entity(call, query.entity_id), _requested_range(query, call.now)
+    alarms, complete = call.ask(histories.of_entity, entity["_id"], *requested, SECONDS)
+    known = min([entity.get("created", requested.start), *(each.created for each in alarms)])
+    span = Period(min(max(complete, known), requested.stop), requested.stop)
+    maintenance_periods = _maintenance_periods(call, entity, span)
+    if len(maintenance_periods) > MAX_PERIODS:
+        span = Period(span.start, max(span.start, maintenance_periods[-1].start))
+    times = measure(span, alarms, maintenance_periods)
     return one(
         Availability(
             entity_id=entity["_id"],
@@ -88,7 +89,7 @@ def availability(call: Call) -> Response:
             seconds=dict(zip(STATES, times.states, strict=True)) | {"maintenance": times.maintenance},
             shares=dict(zip(STATES, times.shares(), strict=True)),
             availability=times.availability(query.down or (1, 2, 3)),
-            exact=(complete, span.stop) == asked,
+            exact=(complete, span.stop) == requested,
         )
     )
 
@@ -103,7 +104,7 @@ def _entity(call: Call, entity_id: str) -> Document:
     return found
 
 
-def _asked(query: AvailabilityQuery, now: float) -> Period:
+def _requested_range(query: AvailabilityQuery, now: float) -> Period:
     until = now if query.until is None else min(query.until, now)
     since = max(0.0, until - _MONTH) if query.since is None else query.since
     if since > until:
@@ -111,12 +112,12 @@ def _asked(query: AvailabilityQuery, now: float) -> Period:
     return Period(since, until)
 
 
-def _planned(call: Call, entity: Document, span: Period) -> list[Period]:
-    """Return the periods of the windows that cover an entity, with the facts that it has today."""
+def _maintenance_periods(call: Call, entity: Document, span: Period) -> list[Period]:
+    """Return the maintenance periods that cover an entity, matched against the entity's current attributes."""
     facts = entities.facts_of(entity["_id"], call.ask(entities.with_hosts, [entity]))
     subject = subject_of(entity["_id"], facts, entity.get("connectors", ()))
     found = call.ask(windows.perhaps_covering, entity["_id"], *span)
     covering = [
         each for each in found if "listed" in each or (each["pattern"] and pattern.compile(each["pattern"])(subject))
     ]
-    return [period for period, _ in islice(periods.between(covering, *span), MOST_PERIODS + 1)]
+    return [period for period, _ in islice(periods.between(covering, *span), MAX_PERIODS + 1)]

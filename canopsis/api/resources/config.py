@@ -1,4 +1,4 @@
-"""Routes to export, plan and apply the configuration. Each item takes the rights of its own routes."""
+"""Routes to export, plan and apply the configuration. Each item needs the same permissions as its own routes."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from canopsis.errors import InputError, RequestError
 
 resource = Resource("config", service="config")
 
-_OFF = {404: "The web service of a kind that you named is off."}
-_APPLIED = {
+_SERVICE_DISABLED = {404: "The web service of a kind that you named is off."}
+_APPLY_RESPONSES = {
     200: "The site has this configuration now.",
     207: "With `partial`: some items are refused, the others are written.",
     409: "The plan is no longer the one in `expect`; nothing is written.",
 }
 
 
-class Applying(Wanted, kw_only=True):
-    """The configuration that the site should have, and the conditions for writing it."""
+class ApplyRequest(Wanted, kw_only=True):
+    """The desired configuration, and the conditions under which it is applied."""
 
     expect: Annotated[str, Meta(description="Write only if the plan has this fingerprint.", max_length=64)] = ""
     partial: Annotated[
-        bool, Meta(description="Save the good items even if others are refused; pruning treats them as made by hand.")
+        bool, Meta(description="Save the valid items even if others are rejected; pruning treats them as made by hand.")
     ] = False
 
 
@@ -41,11 +41,10 @@ class Applying(Wanted, kw_only=True):
     "Export the configuration, with secrets masked.",
     query=ExportQuery,
     answer=ExportedKind,
-    answers=_OFF,
+    answers=_SERVICE_DISABLED,
     bounded=True,
 )
 def export(call: Call) -> Response:
-    """Return a file for each kind."""
     return many(exported(call, secrets=False))
 
 
@@ -58,12 +57,11 @@ def export(call: Call) -> Response:
     shown_once=True,
     query=ExportQuery,
     answer=ExportedKind,
-    answers=_OFF,
+    answers=_SERVICE_DISABLED,
 )
 def export_secrets(call: Call) -> Response:
-    """Return a file for each kind, to an administrator."""
     roles = call.site.roles
-    # The right alone is not enough: a custom role with *:read has it.
+    # The permission alone is not enough, because a custom role with *:read also has it.
     if call.identity is None or roles.rights(call.identity) != dict.fromkeys(roles.lowest):
         members = {"field": "role", "value": call.user, "allowed": "admin"}
         raise RequestError(403, "only an administrator may export secrets", members)
@@ -82,7 +80,6 @@ def export_secrets(call: Call) -> Response:
     answer=Plan,
 )
 def plan(call: Call) -> Response:
-    """Return the plan, with the items that would be refused."""
     return one(Planner(call, call.body).plan())
 
 
@@ -91,19 +88,18 @@ def plan(call: Call) -> Response:
     "Apply a configuration. If an item is refused, nothing is written.",
     verb="update",
     own=True,
-    body=body_of(Applying, limit=MAX_BODY),
+    body=body_of(ApplyRequest, limit=MAX_BODY),
     answer=Plan,
-    answers=_APPLIED,
+    answers=_APPLY_RESPONSES,
 )
 def apply(call: Call) -> Response:
-    """Plan, then write."""
-    wanted: Applying = call.body
+    wanted: ApplyRequest = call.body
     if wanted.partial and wanted.prune:
-        raise InputError("prune", wanted.prune, "false together with partial")
+        raise InputError("prune", wanted.prune, "false when partial is set")
     planner = Planner(call, wanted)
     found = planner.plan()
     if not wanted.partial:
-        _demand_good(found)
+        _check_nothing_rejected(found)
     if wanted.expect not in ("", found.fingerprint):
         members = {"field": "expect", "value": wanted.expect, "allowed": "the fingerprint of the current plan"}
         raise RequestError(409, "the site or the items have changed since the plan: plan again", members)
@@ -113,8 +109,8 @@ def apply(call: Call) -> Response:
     return one(done, 207 if done.refused else 200)
 
 
-def _demand_good(found: Plan) -> None:
-    """Raise RequestError (400), which lists the refused items."""
+def _check_nothing_rejected(found: Plan) -> None:
+    """Raise RequestError (400), listing the rejected items, if the plan has any."""
     if refused := found.refused:
         first = refused[0]
         detail = f"nothing is written; refused items: {len(refused)}, first {first.kind} {first.id}: {first.reason}"

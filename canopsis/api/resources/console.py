@@ -1,7 +1,4 @@
-"""Serve the console's page and static files.
-
-It is a client of this API as any other: nothing here knows more than a file.
-"""
+"""Serves the HTML page and static files of the web console, which is an ordinary client of the API."""
 
 from __future__ import annotations
 
@@ -24,13 +21,13 @@ from canopsis.errors import RequestError
 
 PAGE = "/console"
 FILES = Path(canopsis.__file__).parent / "web"
-SERVED = frozenset({".css", ".js", ".json", ".svg"})
+SERVED_SUFFIXES = frozenset({".css", ".js", ".json", ".svg"})
 
 _SOURCE_LANGUAGE = "en"
-"""The one that texts in the code are written in; each other one has a file."""
+"""The language of the strings in the source code. Every other language has a translation file."""
 _WORKER = "stream/worker.js"
 LATER = frozenset({"vendor/uplot.js", "vendor/yaml.js", _WORKER})
-"""Loaded when somebody asks for a plot, or writes YAML, or not by the page at all."""
+"""Scripts that the page does not preload: the plot and YAML libraries, which load on demand, and the stream worker."""
 _HOST = re.compile(r"[\w.-]+")
 
 resource = Resource("console", service="console", prefix=PAGE)
@@ -46,7 +43,7 @@ resource = Resource("console", service="console", prefix=PAGE)
     media="text/html",
 )
 def page(_call: Call) -> Response:
-    """Return the page; its query is the state of what it shows, and read there."""
+    """Return the console's HTML page. The query string holds UI state, which only the browser reads."""
     text = render_template(
         "console.html",
         language=request.accept_languages.best_match([_SOURCE_LANGUAGE, *languages()]) or _SOURCE_LANGUAGE,
@@ -58,7 +55,7 @@ def page(_call: Call) -> Response:
         has_session=COOKIE in request.cookies,
     )
     response = Response(text, content_type="text/html; charset=utf-8")
-    response.headers["Content-Security-Policy"] = _policy()
+    response.headers["Content-Security-Policy"] = _content_security_policy()
     response.vary.update(("Accept-Language", "Cookie"))
     return compression.fresh(response, hashlib.sha256(text.encode()).hexdigest()[:16])
 
@@ -78,14 +75,14 @@ def page(_call: Call) -> Response:
     answers={**compression.NOT_AGAIN, 404: "There is no such file."},
 )
 def file(call: Call) -> Response:
-    """Return a file as it is now. One of this release a browser keeps, and does not ask about again."""
+    """Return a static file. If the URL has the current release hash, browsers may cache it indefinitely."""
     name = call.path["name"]
     if name not in names():
         raise RequestError(404, f"the console has no file {name}", {"field": "name", "value": name})
     response = compression.send(read(name))
     if name == _WORKER:
-        # A worker is held to the policy of its own file, not to that of the page.
-        response.headers["Content-Security-Policy"] = _policy()
+        # A web worker obeys the Content-Security-Policy of its own script, not that of the page.
+        response.headers["Content-Security-Policy"] = _content_security_policy()
     if call.path["release"] == release():
         response.headers["Cache-Control"] = "public, max-age=31536000, immutable"
     return response
@@ -93,31 +90,30 @@ def file(call: Call) -> Response:
 
 @cache
 def names() -> tuple[str, ...]:
-    """Return the files that are served, by their paths below ``FILES``."""
-    found = (path for path in FILES.rglob("*") if path.suffix in SERVED)
+    """Return the paths of the console's static files, relative to ``FILES``."""
+    found = (path for path in FILES.rglob("*") if path.suffix in SERVED_SUFFIXES)
     return tuple(sorted(path.relative_to(FILES).as_posix() for path in found if path.name != "tsconfig.json"))
 
 
 @cache
 def release() -> str:
-    """Return what tells these files from those of another release."""
+    """Return a hash of the console's static files, which is used in their URLs for cache busting."""
     return hashlib.sha256("".join(name + read(name).etag for name in names()).encode()).hexdigest()[:12]
 
 
 def languages() -> list[str]:
-    """Return the languages that there is a catalogue for."""
     return [Path(name).stem for name in names() if name.startswith("languages/")]
 
 
 @cache
 def read(name: str) -> compression.File:
-    """Return one of ``names``, as it was when it was first asked for."""
+    """Read a static file of the console, and cache it for the life of the process."""
     media = mimetypes.guess_type(name)[0] or "text/plain"
     return compression.file_of((FILES / name).read_bytes(), f"{media}; charset=utf-8")
 
 
-def _policy() -> str:
-    """Return what the page may load: its own files, and the live stream, which has a port of its own on this host."""
+def _content_security_policy() -> str:
+    """Return the Content-Security-Policy. It allows the console's files, and the live stream on another port."""
     host = urlsplit(request.host_url).hostname or ""
     stream = f" {host}:*" if _HOST.fullmatch(host) else ""
     return (

@@ -21,34 +21,34 @@ from canopsis.transport.topology import ALERTS, DEAD, DOORS, EVENTS
 
 resource = Resource("dead_letters", service="dead_letters")
 
-LETTER = Thing("dead letter", "letter_id", dead_letters.get, weighed=True)
-_HEADER_BYTES = 1 << 16
-"""Bytes of headers: they stand in one frame."""
+DEAD_LETTER = Thing("dead letter", "letter_id", dead_letters.get, weighed=True)
+_MAX_HEADER_BYTES = 1 << 16
+"""Maximum total size of a message's headers, in bytes. They must fit in one AMQP frame."""
 
-_SHORT_BYTES = 255
-_NONE = {404: LETTER.none}
+_MAX_SHORT_STRING_BYTES = 255
+_NOT_FOUND = {404: DEAD_LETTER.none}
 
 
-class Mended(msgspec.Struct, forbid_unknown_fields=True):
-    """The body to replay."""
+class ReplayRequest(msgspec.Struct, forbid_unknown_fields=True):
+    """An optional corrected body to publish when a dead letter is replayed."""
 
     body: Annotated[str, text("A body to publish instead of the original.", limit=1 << 20)] = ""
 
 
-class Reason(msgspec.Struct, forbid_unknown_fields=True):
+class DiscardRequest(msgspec.Struct, forbid_unknown_fields=True):
     """The reason for discarding a dead letter."""
 
     comment: Annotated[str, text("The reason for discarding it.")] = ""
 
 
-class Whole(DeadLetter, kw_only=True):
+class DeadLetterWithBody(DeadLetter, kw_only=True):
     """A dead letter with its body."""
 
     body: str
     body_encoding: Literal["utf-8", "base64"]
 
 
-class Marked(msgspec.Struct):
+class DeadLetterResult(msgspec.Struct):
     """The result of a replay or a discard."""
 
     id: str = msgspec.field(name="_id")
@@ -64,21 +64,21 @@ resource.listing(
 )
 
 
-def whole(letter: Document) -> Document:
-    """Return a letter with its body as text; ``body_encoding`` says how it is written."""
-    body = bytes(letter["body"])
+def with_body_encoding(dead_letter: Document) -> Document:
+    """Return a dead letter with ``body_encoding`` set: UTF-8 if its body is valid text, otherwise base64."""
+    body = bytes(dead_letter["body"])
     try:
-        return letter | {"body": body.decode(), "body_encoding": "utf-8"}
+        return dead_letter | {"body": body.decode(), "body_encoding": "utf-8"}
     except UnicodeDecodeError:
-        return letter | {"body": body, "body_encoding": "base64"}
+        return dead_letter | {"body": body, "body_encoding": "base64"}
 
 
 resource.item(
     "/dead-letters/<letter_id>",
     "Show a dead letter with its body.",
-    LETTER,
-    lambda _call, letter: whole(letter),
-    answer=Whole,
+    DEAD_LETTER,
+    lambda _call, dead_letter: with_body_encoding(dead_letter),
+    answer=DeadLetterWithBody,
 )
 
 
@@ -87,10 +87,10 @@ resource.item(
     "Replay a dead letter with its original or a corrected body.",
     role="admin",
     verb="act",
-    segments=LETTER.segments,
-    body=body_of(Mended, optional=True),
-    answer=Marked,
-    answers=_NONE
+    segments=DEAD_LETTER.segments,
+    body=body_of(ReplayRequest, optional=True),
+    answer=DeadLetterResult,
+    answers=_NOT_FOUND
     | {
         202: "The message is queued.",
         409: "Its body was truncated, or it is not an event.",
@@ -98,16 +98,16 @@ resource.item(
     },
 )
 def replay(call: Call) -> Response:
-    """Publish a dead letter again."""
-    letter = LETTER.find(call)
-    mended = call.body.body.encode()
-    if "cut_from_bytes" in letter and not mended:
+    dead_letter = DEAD_LETTER.find(call)
+    corrected_body = call.body.body.encode()
+    if "cut_from_bytes" in dead_letter and not corrected_body:
         raise RequestError(
-            409, f"the original of {letter['cut_from_bytes']} bytes was truncated and cannot be replayed; send a body"
+            409,
+            f"the original of {dead_letter['cut_from_bytes']} bytes was truncated and cannot be replayed; send a body",
         )
-    call.backend.broker.publish([message_of(letter, mended)])
-    call.ask(dead_letters.mark_replayed, letter, call.user, bool(mended))
-    return one(Marked(letter["_id"], "accepted"), status=202)
+    call.backend.broker.publish([message_of(dead_letter, corrected_body)])
+    call.ask(dead_letters.mark_replayed, dead_letter, call.user, bool(corrected_body))
+    return one(DeadLetterResult(dead_letter["_id"], "accepted"), status=202)
 
 
 @resource.post(
@@ -115,74 +115,74 @@ def replay(call: Call) -> Response:
     "Discard a dead letter.",
     role="admin",
     verb="act",
-    segments=LETTER.segments,
-    body=body_of(Reason, optional=True),
-    answer=Marked,
-    answers=_NONE | {503: "The database does not answer."},
+    segments=DEAD_LETTER.segments,
+    body=body_of(DiscardRequest, optional=True),
+    answer=DeadLetterResult,
+    answers=_NOT_FOUND | {503: "The database does not answer."},
 )
 def discard(call: Call) -> Response:
-    """Mark a dead letter: it stays until its time is over."""
-    letter = LETTER.find(call)
+    """Mark a dead letter as discarded. It stays in the database until it expires."""
+    dead_letter = DEAD_LETTER.find(call)
     comment = call.body.comment
-    call.ask(dead_letters.mark_discarded, letter["_id"], call.user, comment)
-    return one(Marked(letter["_id"], "discarded"))
+    call.ask(dead_letters.mark_discarded, dead_letter["_id"], call.user, comment)
+    return one(DeadLetterResult(dead_letter["_id"], "discarded"))
 
 
-def message_of(letter: Document, mended: bytes = b"") -> Publication:
-    """Return the message that brings a dead letter, or ``mended`` in its place, to the door of the chain again.
+def message_of(dead_letter: Document, corrected_body: bytes = b"") -> Publication:
+    """Build the message that republishes a dead letter to an input exchange, optionally with a corrected body.
 
-    What the original had and a message cannot have (it came in bytes that are no text) is left out.
-    Raises RequestError when it never was an event.
+    Properties that AMQP cannot carry, such as non-UTF-8 text, are dropped. Raises RequestError if it is not an event.
     """
-    exchange, key = _origin(letter)
+    exchange, key = _origin(dead_letter)
     if exchange == ALERTS:
         raise RequestError(
             409, "this is an alert, not an event, and its alarm already shows the change; discard the dead letter"
         )
     return Publication(
-        # What was on its way between two engines goes through the door again: its event id is in it.
+        # A message that failed between two engines restarts at the input exchange. It carries its event id.
         exchange if exchange in DOORS else EVENTS,
-        key if _is_short(key) else "",
-        mended or bytes(letter["body"]),
-        _short(letter.get("content_type")) or "application/octet-stream",
-        # One of the letter and of how often it was replayed: sent again after a doubtful answer it counts once.
-        _short(letter.get("message_id")) or f"{letter['_id']}.{letter.get('replays', 0)}",
-        _headers(letter.get("headers") or {}),
+        key if _is_short_string(key) else "",
+        corrected_body or bytes(dead_letter["body"]),
+        _short_string_or_empty(dead_letter.get("content_type")) or "application/octet-stream",
+        # The id depends on the dead letter and its replay count, so a retry after a 503 is deduplicated.
+        _short_string_or_empty(dead_letter.get("message_id"))
+        or f"{dead_letter['_id']}.{dead_letter.get('replays', 0)}",
+        _headers(dead_letter.get("headers") or {}),
     )
 
 
-def _origin(letter: Document) -> tuple[str, str]:
-    """Return exchange and routing key by which the message first came."""
-    exchange, key = letter.get("exchange", ""), letter.get("routing_key", "")
+def _origin(dead_letter: Document) -> tuple[str, str]:
+    """Return the exchange and the routing key with which the message was first published."""
+    exchange, key = dead_letter.get("exchange", ""), dead_letter.get("routing_key", "")
     if exchange != DEAD:
         return exchange, key
-    deaths = (letter.get("headers") or {}).get("x-death")
+    deaths = (dead_letter.get("headers") or {}).get("x-death")
     first = deaths[-1] if isinstance(deaths, list) and deaths else None
     found = first.get("exchange") if isinstance(first, Mapping) else None
-    # The key is the one that it had: a queue gives up under that.
+    # RabbitMQ keeps the original routing key when it dead-letters a message.
     return found if isinstance(found, str) else "", key
 
 
 def _headers(headers: Mapping[str, object]) -> dict[str, object]:
     kept: dict[str, object] = {}
-    room = _HEADER_BYTES
+    bytes_left = _MAX_HEADER_BYTES
     for name, value in headers.items():
-        room -= len(name.encode()) + (len(value.encode()) if isinstance(value, str) else 0) + 16
-        if room >= 0 and _is_plain(name, value):
+        bytes_left -= len(name.encode()) + (len(value.encode()) if isinstance(value, str) else 0) + 16
+        if bytes_left >= 0 and _is_replayable_header(name, value):
             kept[name] = value
     return kept
 
 
-def _is_plain(name: str, value: object) -> bool:
-    # What the broker added (x-death, its time stamp …) is of the journey that ended; CC sends to many.
+def _is_replayable_header(name: str, value: object) -> bool:
+    # Headers added by the broker (x-death, timestamp) describe the old delivery. CC and BCC would route copies.
     added = name.startswith("x-") or name in {"timestamp_in_ms", "CC", "BCC"}
-    return not added and _is_short(name) and isinstance(value, (str, bool, int, float))
+    return not added and _is_short_string(name) and isinstance(value, (str, bool, int, float))
 
 
-def _short(value: str | None) -> str:
-    return value if value and _is_short(value) else ""
+def _short_string_or_empty(value: str | None) -> str:
+    return value if value and _is_short_string(value) else ""
 
 
-def _is_short(text: str) -> bool:
-    """Tell whether ``text`` is one that AMQP can carry as a name, as it was: nothing in it was replaced."""
-    return len(text.encode()) <= _SHORT_BYTES and "\ufffd" not in text
+def _is_short_string(text: str) -> bool:
+    """Return whether text fits in an AMQP short string and has no replacement characters from bad decoding."""
+    return len(text.encode()) <= _MAX_SHORT_STRING_BYTES and "\ufffd" not in text

@@ -1,4 +1,4 @@
-"""Entities: the connectors, components and resources that events are about, and what is known of them."""
+"""Routes for entities: the monitored hosts (components), their services (resources), and event sources (connectors)."""
 
 from __future__ import annotations
 

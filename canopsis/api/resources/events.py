@@ -1,4 +1,4 @@
-"""Send events and read stored ones."""
+"""Routes to send events and to read stored events."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ ANSWERS = {
 
 
 class Result(msgspec.Struct):
-    """The result for one event: its id if it is published, the error if it is refused."""
+    """The result for one event: its id if it was published, or the error if it was rejected."""
 
     index: int
     status: Literal["accepted", "refused", "unknown"]
@@ -72,8 +72,7 @@ class Result(msgspec.Struct):
     answers=ANSWERS,
 )
 def send(call: Call) -> Response:
-    """Publish the events of the body."""
-    return _take(call, loads)
+    return _receive_events(call, loads)
 
 
 @classic.post(
@@ -93,23 +92,23 @@ def send(call: Call) -> Response:
     answers=ANSWERS,
 )
 def send_classic(call: Call) -> Response:
-    """Publish the events of the form or of the body."""
     if call.content.type == FORM:
-        return _take(call, lambda data: loads(event_intake.form_event(data)))
-    return _take(call, lambda data: event_intake.unwrap(loads(data)))
+        return _receive_events(call, lambda data: loads(event_intake.form_event(data)))
+    return _receive_events(call, lambda data: event_intake.unwrap(loads(data)))
 
 
-def _take(call: Call, decode: Callable[[bytes], object]) -> Response:
-    backend, wish, sender = call.backend, wish_of(call), event_intake.sender_of(call)
+def _receive_events(call: Call, decode: Callable[[bytes], object]) -> Response:
+    backend, options, sender = call.backend, wish_of(call), event_intake.sender_of(call)
 
     def examine(data: bytes) -> Examined:
-        return event_intake.examine(elements_of(decode(data)), backend, wish, sender)
+        return event_intake.examine(elements_of(decode(data)), backend, options, sender)
 
-    # A session ends at once, an idempotency key is good for one body, and debugging wants to see each request.
+    # Offer the fast path only for API keys: a session must be revocable at once. An idempotency key applies to one body
+    # only, and debug mode must see every request.
     has_key = call.identity is not None and call.identity.via == "authkey"
     if has_key and idempotency.HEADER not in request.headers and not call.site.settings.debug:
         request.environ[event_intake.EXAMINER] = examine
-    return answer_of(event_intake.send(examine(call.content.data), backend, wish))
+    return answer_of(event_intake.send(examine(call.content.data), backend, options))
 
 
 EVENT = Thing("event", "event_id", event_log.get, entity="entity_id")
@@ -119,15 +118,15 @@ resource.listing("/events", "List events, latest received first.", events.listin
 
 
 def wish_of(call: Call) -> Wish:
-    """Return how a request is to be read; its key has a scale of states where the request names none."""
-    wish: Wish = call.query
-    if wish.state_scale is None and call.identity is not None:
-        return structs.replace(wish, state_scale=call.identity.state_scale)
-    return wish
+    """Return the request's event options. The API key's state scale is used if the query specifies none."""
+    options: Wish = call.query
+    if options.state_scale is None and call.identity is not None:
+        return structs.replace(options, state_scale=call.identity.state_scale)
+    return options
 
 
-def answer_of(examined: Examined) -> Response:
-    """Return the answer to events that were examined, some of them taken."""
-    if examined.refused:
-        return partly(examined.results, examined.refused)
-    return many(examined.results, status=202)
+def answer_of(validated: Examined) -> Response:
+    """Return the response for published events: 202 if all were accepted, 207 if some were rejected."""
+    if validated.refused:
+        return partly(validated.results, validated.refused)
+    return many(validated.results, status=202)

@@ -1,4 +1,4 @@
-"""List metrics and read their points."""
+"""Routes to list performance metrics and read their data points."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ from canopsis.store.metrics import AGGREGATES, Aggregate, MetricQuery
 resource = Resource("metrics", service="metrics")
 
 DEFAULT_WINDOW = 3600.0
-"""Seconds before ``to`` where ``from`` is not given."""
+"""Length of the time range if ``from`` is omitted, in seconds."""
 
-PARTS = {"component": 1, "resource": 2, "connector": 2}
-"""Names of an entity id, by its type: so many segments of a path belong to it."""
+ID_SEGMENTS = {"component": 1, "resource": 2, "connector": 2}
+"""The number of URL path segments that an entity id occupies, by entity type."""
 
-_MARK = f"{PREFIX}/metrics/"
-_SHAPE = "/api/v1/metrics/<entity id>/<metric>, each percent-encoded"
+_PATH_PREFIX = f"{PREFIX}/metrics/"
+_PATH_FORMAT = "/api/v1/metrics/<entity id>/<metric>, each percent-encoded"
 
 
 class Metric(msgspec.Struct):
-    """A metric that exists."""
+    """The name and unit of a metric of an entity."""
 
     entity_id: str
     metric: str
@@ -37,7 +37,7 @@ class Metric(msgspec.Struct):
 
 
 class WindowQuery(msgspec.Struct, frozen=True):
-    """Which points of a metric."""
+    """Selects the time range and the aggregation of a metric's points."""
 
     since: Annotated[float | None, parameters.moment("Start of the window; by default an hour before its end.")] = (
         msgspec.field(name="from", default=None)
@@ -56,7 +56,6 @@ class WindowQuery(msgspec.Struct, frozen=True):
 
 @resource.get("/metrics", "List metrics, by entity and name.", query=MetricQuery, answer=Metric, bounded=True)
 def listing(call: Call) -> Response:
-    """Return a page of metrics."""
     page = call.ask(metrics.names, call.query)
     found = [Metric(each["_id"]["e"], each["_id"]["m"], each.get("u")) for each in page.data]
     return page_of(page, found)
@@ -73,7 +72,6 @@ def listing(call: Call) -> Response:
     answers={404: "There is no such metric."},
 )
 def show(call: Call) -> Response:
-    """Return the points of a metric."""
     entity_id, metric = split_path(raw_path(call))
     query: WindowQuery = call.query
     found = call.reaches(entity_id) and call.ask(
@@ -92,27 +90,27 @@ def show(call: Call) -> Response:
 
 
 def raw_path(call: Call) -> str:
-    """Return the path after ``/metrics/`` as the client wrote it: only there is ``/`` told from ``%2F``."""
+    """Return the undecoded path after ``/metrics/``, in which ``/`` and ``%2F`` can still be distinguished."""
     raw = str(request.environ.get("RAW_URI", "")).partition("?")[0]
-    _, mark, rest = raw.partition(_MARK)
+    _, mark, rest = raw.partition(_PATH_PREFIX)
     return rest if mark else quote(call.path["series"], safe="/:")
 
 
 def split_path(path: str) -> tuple[str, str]:
-    """Return entity id and metric of a raw path. Raises InputError naming ``path``.
+    """Split an undecoded URL path into an entity id and a metric name. Raises InputError.
 
-    ``/`` within the id or the metric may be written as it is: the type of the id says how many
-    segments belong to it. An id or a name with ``%`` in it has to be percent-encoded.
+    Slashes in either need no encoding, because the entity type determines how many segments the id has. A ``%`` must be
+    percent-encoded.
     """
     first, *rest = [_decoded(segment) for segment in path.split("/")]
     kind = first.partition(":")[0]
-    if kind not in PARTS:
-        raise InputError("entity_id", first, "an id that begins with " + ", ".join(f"{name}:" for name in PARTS))
-    missing = PARTS[kind] - 1 - first.count("/")
+    if kind not in ID_SEGMENTS:
+        raise InputError("entity_id", first, "an id that begins with " + ", ".join(f"{name}:" for name in ID_SEGMENTS))
+    missing = ID_SEGMENTS[kind] - 1 - first.count("/")
     entity_id = "/".join([first, *rest[:missing]]) if missing > 0 else first
     metric = "/".join(rest[max(missing, 0) :])
     if not metric:
-        raise InputError("metric", "", _SHAPE)
+        raise InputError("metric", "", _PATH_FORMAT)
     return entity_id, metric
 
 
@@ -124,7 +122,7 @@ def _decoded(segment: str) -> str:
 
 
 def bounds(query: WindowQuery, now: float) -> tuple[float, float]:
-    """Return begin and end of a window, in seconds. Raises InputError naming ``to``."""
+    """Return the start and end of the requested range as Unix times. Raises InputError if the range is empty."""
     until = now if query.until is None else query.until
     since = max(0.0, until - DEFAULT_WINDOW) if query.since is None else query.since
     if until <= since:

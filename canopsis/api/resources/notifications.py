@@ -21,13 +21,13 @@ resource = Resource("notifications", service="notifications")
 NOTIFICATION = Thing("notification", "notification_id", notifications.get, entity="entity_id")
 
 
-class Whole(Notification, kw_only=True):
-    """A notification with its alert."""
+class NotificationWithAlert(Notification, kw_only=True):
+    """A notification, including the alert that it reports."""
 
     alert: dict[str, Any]
 
 
-class Marked(msgspec.Struct):
+class RetryResult(msgspec.Struct):
     """The result of a retry."""
 
     id: str = msgspec.field(name="_id")
@@ -38,9 +38,8 @@ class Marked(msgspec.Struct):
     "/notifications", "List notifications, latest first.", query=NotificationQuery, bounded=True, answer=Notification
 )
 def list_notifications(call: Call) -> Response:
-    """Return a page of notifications."""
     query: NotificationQuery = call.query
-    # The filter would confirm a guess at an address that the response hides.
+    # The filter would let a user confirm a guessed address that the response hides.
     if query.receiver and "@" in query.receiver and not visibility.may_see_addresses(call):
         allowed = f"the id of a receiver; a mail address needs the right {visibility.ADDRESS_RIGHT} without a scope"
         raise RequestError(
@@ -49,7 +48,7 @@ def list_notifications(call: Call) -> Response:
     return page_of(call.ask(notifications.listing, query))
 
 
-resource.item("/notifications/<notification_id>", "Show a notification.", NOTIFICATION, answer=Whole)
+resource.item("/notifications/<notification_id>", "Show a notification.", NOTIFICATION, answer=NotificationWithAlert)
 
 
 @resource.post(
@@ -59,16 +58,16 @@ resource.item("/notifications/<notification_id>", "Show a notification.", NOTIFI
     verb="act",
     bounded=True,
     segments=NOTIFICATION.segments,
-    answer=Marked,
+    answer=RetryResult,
     answers={202: "The retry is scheduled.", 404: NOTIFICATION.none, 409: "The notification has not failed."},
 )
 def retry(call: Call) -> Response:
-    """Have the sender take it once more, as the rule is now."""
+    """Queue a failed notification for delivery again, using the current version of its rule."""
     found = NOTIFICATION.find(call)
     if not call.ask(notifications.retry, found["_id"], call.user, call.now):
         state = f"folded; retry its digest {found['digest']}" if "digest" in found else found["state"]
         raise RequestError(409, f"the notification {found['_id']} has not failed: it is {state}")
-    return one(Marked(found["_id"]), status=202)
+    return one(RetryResult(found["_id"]), status=202)
 
 
 why.declare(resource)

@@ -32,14 +32,14 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("prometheus", service="prometheus", prefix="")
 
 MEDIA = "text/plain"
-"""The media type of the answer, unless a scraper asks for OpenMetrics."""
+"""The response's media type, unless the scraper requests OpenMetrics."""
 
 Sample = tuple[tuple[str, ...], float]
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
-    """What is known of the site. ``counts`` are None while the database is away."""
+class Snapshot:
+    """The system state that one Prometheus scrape reports. ``counts`` is None if the database is unavailable."""
 
     facts: Facts
     instances: Sequence[Document] = ()
@@ -48,61 +48,60 @@ class Seen:
 
 
 @dataclass(frozen=True, slots=True)
-class Figure:
-    """One metric: its name without ``canopsis_``, what it tells, its labels; ``read`` yields label values and value."""
+class MetricSpec:
+    """The definition of one Prometheus metric. ``name`` omits the ``canopsis_`` prefix, and ``read`` yields samples."""
 
     name: str
     kind: Literal["counter", "gauge"]
-    tells: str
+    description: str
     labels: tuple[str, ...] = field(kw_only=True, default=())
-    read: Callable[[Seen], Iterator[Sample]] = field(kw_only=True)
+    read: Callable[[Snapshot], Iterator[Sample]] = field(kw_only=True)
 
     @property
     def metric(self) -> str:
-        """The name as Prometheus shows it."""
         return f"canopsis_{self.name}" + ("_total" if self.kind == "counter" else "")
 
-    def family(self, seen: Seen) -> Metric:
-        """Return the metric with its values."""
+    def family(self, snapshot: Snapshot) -> Metric:
         kind = CounterMetricFamily if self.kind == "counter" else GaugeMetricFamily
-        found = kind(f"canopsis_{self.name}", self.tells, labels=self.labels)
-        for labels, value in self.read(seen):
+        found = kind(f"canopsis_{self.name}", self.description, labels=self.labels)
+        for labels, value in self.read(snapshot):
             found.add_metric(labels, value)
         return found
 
 
-def _build(_seen: Seen) -> Iterator[Sample]:
+def _build(_snapshot: Snapshot) -> Iterator[Sample]:
     yield (__version__,), 1.0
 
 
-def _servers(seen: Seen) -> Iterator[Sample]:
-    for server in seen.facts.servers:
+def _servers(snapshot: Snapshot) -> Iterator[Sample]:
+    for server in snapshot.facts.servers:
         yield (server.name,), float(not server.error and not server.blocked)
 
 
-def _problems(seen: Seen) -> Iterator[Sample]:
-    found = Counter(problem.severity for problem in health.problems(seen.facts))
+def _problems(snapshot: Snapshot) -> Iterator[Sample]:
+    found = Counter(problem.severity for problem in health.problems(snapshot.facts))
     for severity in health.SEVERITIES:
         yield (severity,), float(found[severity])
 
 
-def _alive(seen: Seen) -> Iterator[Sample]:
-    for each in seen.facts.instances or ():
+def _alive(snapshot: Snapshot) -> Iterator[Sample]:
+    for each in snapshot.facts.instances or ():
         yield (each.process, each.id), float(each.running)
 
 
-def _partitions(seen: Seen) -> Iterator[Sample]:
-    for process in seen.facts.chain:
+def _partitions(snapshot: Snapshot) -> Iterator[Sample]:
+    for process in snapshot.facts.chain:
         if process.partitions:
-            held = {number for each in seen.facts.of_process(process.name) if each.alive for number in each.partitions}
+            instances = snapshot.facts.of_process(process.name)
+            held = {number for each in instances if each.alive for number in each.partitions}
             yield (process.name,), float(process.partitions - len(held))
 
 
-def _counted(*fields: str) -> Callable[[Seen], Iterator[Sample]]:
-    """Return what yields these counters of each engine of each instance; several are told apart by a label."""
+def _counter_reader(*fields: str) -> Callable[[Snapshot], Iterator[Sample]]:
+    """Return a reader for these counters, per process and engine. Several counters get a distinguishing label."""
 
-    def read(seen: Seen) -> Iterator[Sample]:
-        for each in seen.instances:
+    def read(snapshot: Snapshot) -> Iterator[Sample]:
+        for each in snapshot.instances:
             for engine, tally in (each.get("counters") or {}).items():
                 for name in fields:
                     labels = (str(each["_id"]), engine)
@@ -111,145 +110,147 @@ def _counted(*fields: str) -> Callable[[Seen], Iterator[Sample]]:
     return read
 
 
-def _sources(seen: Seen) -> Iterator[Sample]:
-    # Not summed: the sum would fall with each process that begins anew, and look like one that counts from 0.
-    for each in seen.instances:
+def _sources(snapshot: Snapshot) -> Iterator[Sample]:
+    # Not summed across processes: the sum would drop whenever one restarts, and look like a counter reset.
+    for each in snapshot.instances:
         for counts in each.get("sources") or ():
             for kind, number in sorted(counts.items()):
                 if kind != "source":
                     yield (str(each["_id"]), counts["source"], kind), float(number)
 
 
-def _silent(seen: Seen) -> Iterator[Sample]:
-    for each in seen.facts.silent:
+def _silent(snapshot: Snapshot) -> Iterator[Sample]:
+    for each in snapshot.facts.silent:
         yield (each.connector, each.connector_name), each.silent_since
 
 
-def _messages(seen: Seen) -> Iterator[Sample]:
-    for queue in seen.facts.queues or ():
+def _messages(snapshot: Snapshot) -> Iterator[Sample]:
+    for queue in snapshot.facts.queues or ():
         if queue.messages is not None:
             yield (queue.name,), float(queue.messages)
 
 
-def _consumers(seen: Seen) -> Iterator[Sample]:
-    for queue in seen.facts.queues or ():
+def _consumers(snapshot: Snapshot) -> Iterator[Sample]:
+    for queue in snapshot.facts.queues or ():
         yield (queue.name,), float(queue.consumers)
 
 
-_MARKS = ("acknowledged", "snoozed", "maintenance", "pending")
+_ALARM_FLAGS = ("acknowledged", "snoozed", "maintenance", "pending")
 
 
-def _open(seen: Seen) -> Iterator[Sample]:
-    if seen.counts is not None:
-        counts = {_kind(each): each.count for each in seen.counts.alarms}
-        for labels in product(STATES, *[("false", "true")] * len(_MARKS)):
+def _open_alarms(snapshot: Snapshot) -> Iterator[Sample]:
+    if snapshot.counts is not None:
+        counts = {_alarm_labels(each): each.count for each in snapshot.counts.alarms}
+        for labels in product(STATES, *[("false", "true")] * len(_ALARM_FLAGS)):
             yield labels, float(counts.get(labels, 0))
 
 
-def _oldest(seen: Seen) -> Iterator[Sample]:
-    for each in seen.counts.alarms if seen.counts is not None else ():
-        yield _kind(each), each.oldest
+def _oldest(snapshot: Snapshot) -> Iterator[Sample]:
+    for each in snapshot.counts.alarms if snapshot.counts is not None else ():
+        yield _alarm_labels(each), each.oldest
 
 
-def _unnotified(seen: Seen) -> Iterator[Sample]:
-    database_is_available = seen.facts.instances is not None
+def _unnotified(snapshot: Snapshot) -> Iterator[Sample]:
+    database_is_available = snapshot.facts.instances is not None
     if database_is_available:
-        yield (), float(sum(group.count for group in seen.facts.unnotified))
+        yield (), float(sum(group.count for group in snapshot.facts.unnotified))
 
 
-def _kind(alarms: Standing) -> tuple[str, ...]:
-    return STATES[alarms.state], *(str(getattr(alarms, each)).lower() for each in _MARKS)
+def _alarm_labels(alarms: Standing) -> tuple[str, ...]:
+    return STATES[alarms.state], *(str(getattr(alarms, each)).lower() for each in _ALARM_FLAGS)
 
 
-def _answers(_seen: Seen) -> Iterator[Sample]:
+def _responses(_snapshot: Snapshot) -> Iterator[Sample]:
     for status, count in SHARED.answers().items():
         yield (str(status),), float(count)
 
 
-def _answering(_seen: Seen) -> Iterator[Sample]:
+def _web_time(_snapshot: Snapshot) -> Iterator[Sample]:
     yield (), SHARED.seconds()
 
 
-def _letters(seen: Seen) -> Iterator[Sample]:
-    if seen.facts.instances is not None:
-        yield (), float(seen.facts.letters.count)
+def _dead_letters(snapshot: Snapshot) -> Iterator[Sample]:
+    if snapshot.facts.instances is not None:
+        yield (), float(snapshot.facts.letters.count)
 
 
-def _waiting(seen: Seen) -> Iterator[Sample]:
-    if seen.counts is not None:
-        yield (), float(seen.counts.notifications)
+def _waiting(snapshot: Snapshot) -> Iterator[Sample]:
+    if snapshot.counts is not None:
+        yield (), float(snapshot.counts.notifications)
 
 
-def _forecasts(seen: Seen) -> Iterator[Sample]:
-    for each in seen.forecasts:
+def _forecasts(snapshot: Snapshot) -> Iterator[Sample]:
+    for each in snapshot.forecasts:
         yield (each.host, each.kind, each.name), math.inf if each.left is None else each.left
 
 
 FIGURES = (
-    Figure("build_info", "gauge", "The version of Canopsis; always 1.", labels=("version",), read=_build),
-    Figure("server_up", "gauge", "Whether database and broker accept requests.", labels=("server",), read=_servers),
-    Figure("problems", "gauge", "Problems that status reports.", labels=("severity",), read=_problems),
-    Figure("instance_up", "gauge", "Whether an engine process runs.", labels=("process", "instance_id"), read=_alive),
-    Figure(
+    MetricSpec("build_info", "gauge", "The version of Canopsis; always 1.", labels=("version",), read=_build),
+    MetricSpec("server_up", "gauge", "Whether database and broker accept requests.", labels=("server",), read=_servers),
+    MetricSpec("problems", "gauge", "Problems that status reports.", labels=("severity",), read=_problems),
+    MetricSpec(
+        "instance_up", "gauge", "Whether an engine process runs.", labels=("process", "instance_id"), read=_alive
+    ),
+    MetricSpec(
         "partitions_unread", "gauge", "Partitions that no instance works on.", labels=("process",), read=_partitions
     ),
-    Figure(
+    MetricSpec(
         "engine_events_in",
         "counter",
         "Events that an engine received.",
         labels=("instance_id", "engine"),
-        read=_counted("in"),
+        read=_counter_reader("in"),
     ),
-    Figure(
+    MetricSpec(
         "engine_events",
         "counter",
         "Processed events, by outcome.",
         labels=("instance_id", "engine", "outcome"),
-        read=_counted("forwarded", "dropped", "dead"),
+        read=_counter_reader("forwarded", "dropped", "dead"),
     ),
-    Figure(
+    MetricSpec(
         "engine_seconds",
         "counter",
         "Seconds that an engine spent on events.",
         labels=("instance_id", "engine"),
-        read=_counted("seconds"),
+        read=_counter_reader("seconds"),
     ),
-    Figure(
+    MetricSpec(
         "source_events",
         "counter",
         "Faulty events, by source: warnings, refused, late, repeated.",
         labels=("instance_id", "source", "kind"),
         read=_sources,
     ),
-    Figure(
+    MetricSpec(
         "source_silent_timestamp_seconds",
         "gauge",
         "When a source went silent, in seconds since the epoch; absent while it sends.",
         labels=("connector", "connector_name"),
         read=_silent,
     ),
-    Figure("queue_messages", "gauge", "Messages that wait in a queue.", labels=("queue",), read=_messages),
-    Figure("queue_consumers", "gauge", "Consumers of a queue.", labels=("queue",), read=_consumers),
-    Figure(
+    MetricSpec("queue_messages", "gauge", "Messages that wait in a queue.", labels=("queue",), read=_messages),
+    MetricSpec("queue_consumers", "gauge", "Consumers of a queue.", labels=("queue",), read=_consumers),
+    MetricSpec(
         "alarms_open",
         "gauge",
         "Open alarms, counted every ten seconds.",
-        labels=("state", *_MARKS),
-        read=_open,
+        labels=("state", *_ALARM_FLAGS),
+        read=_open_alarms,
     ),
-    Figure(
+    MetricSpec(
         "alarms_oldest_timestamp_seconds",
         "gauge",
         "When the oldest open alarm began, in seconds since the epoch.",
-        labels=("state", *_MARKS),
+        labels=("state", *_ALARM_FLAGS),
         read=_oldest,
     ),
-    Figure("alarms_unnotified", "gauge", "Open alarms of which nobody was notified.", read=_unnotified),
-    Figure("dead_letters_recent", "gauge", "Dead letters of the last five minutes.", read=_letters),
-    Figure("web_answers", "counter", "Responses of this web server.", labels=("status",), read=_answers),
-    Figure("web_seconds", "counter", "Seconds that this web server spent on requests.", read=_answering),
-    Figure("notifications_waiting", "gauge", "Notifications that are not sent yet.", read=_waiting),
-    Figure(
+    MetricSpec("alarms_unnotified", "gauge", "Open alarms of which nobody was notified.", read=_unnotified),
+    MetricSpec("dead_letters_recent", "gauge", "Dead letters of the last five minutes.", read=_dead_letters),
+    MetricSpec("web_answers", "counter", "Responses of this web server.", labels=("status",), read=_responses),
+    MetricSpec("web_seconds", "counter", "Seconds that this web server spent on requests.", read=_web_time),
+    MetricSpec("notifications_waiting", "gauge", "Notifications that are not sent yet.", read=_waiting),
+    MetricSpec(
         "forecast_seconds",
         "gauge",
         "Seconds until something runs out; +Inf if no end is in sight.",
@@ -257,32 +258,29 @@ FIGURES = (
         read=_forecasts,
     ),
 )
-"""Every metric there is."""
 
 
-class _Site(Collector):
-    """What one scrape sees."""
-
-    def __init__(self, seen: Seen) -> None:
-        self._seen = seen
+class _SnapshotCollector(Collector):
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._snapshot = snapshot
 
     def collect(self) -> Iterator[Metric]:
-        for figure in FIGURES:
-            yield figure.family(self._seen)
+        for spec in FIGURES:
+            yield spec.family(self._snapshot)
 
 
-@resource.get("/metrics", "Show figures of the site for Prometheus.", answer=str, media=MEDIA)
+@resource.get("/metrics", "Show Canopsis's own metrics in the Prometheus format.", answer=str, media=MEDIA)
 def metrics(call: Call) -> Response:
-    """Return all figures; answers also while the broker or the database is away, with what is known then."""
+    """Return the Prometheus metrics. During a broker or database outage, return those that are still available."""
     registry = CollectorRegistry(auto_describe=False)
-    registry.register(_Site(_look(call)))
+    registry.register(_SnapshotCollector(_take_snapshot(call)))
     encode, kind = choose_encoder(request.headers.get("Accept", ""))
     return Response(encode(registry), content_type=kind)
 
 
-def _look(call: Call) -> Seen:
+def _take_snapshot(call: Call) -> Snapshot:
     facts, instances, _ = call.site.readiness.gather()
     try:
-        return Seen(facts, instances, call.site.readiness.counts(), call.site.readiness.forecasts())
+        return Snapshot(facts, instances, call.site.readiness.counts(), call.site.readiness.forecasts())
     except StoreError:
-        return Seen(facts, instances)
+        return Snapshot(facts, instances)

@@ -1,4 +1,4 @@
-"""Sources: payloads of other tools, each mapped to events by the module of its kind."""
+"""Webhook routes for other monitoring tools. Each tool has a module that converts its payloads to events."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ resource = Resource("sources", service="sources")
 
 
 class SourceInfo(msgspec.Struct):
-    """A kind of source, and where its payloads go."""
+    """A supported kind of event source, and the URL path to send its payloads to."""
 
     kind: str
     summary: str
@@ -38,7 +38,7 @@ class SourceInfo(msgspec.Struct):
 
 
 class SourceQuery(msgspec.Struct, frozen=True):
-    """How the payload is to be read."""
+    """Query parameters that control how alert labels are mapped to a host and a service."""
 
     labels: Annotated[
         str | None, text("Comma-separated labels that distinguish alerts with the same name; added to the resource.")
@@ -52,55 +52,54 @@ _SEGMENTS = {"kind": "Kind of source.", "name": "Name of the source: the `connec
 
 
 @resource.get("/sources", "List the supported kinds of sources.", answer=SourceInfo, bounded=True)
-def kinds(_call: Call) -> Response:
-    """Return the kinds of sources."""
-    return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all()])
+def list_source_kinds(_call: Call) -> Response:
+    return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all_sources()])
 
 
 for _name, _why in sources().broken.items():
     _LOG.error("the source %s is disabled because it cannot be loaded: %s", _name, _why)
 
 
-def _all() -> list[Source]:
+def _all_sources() -> list[Source]:
     return list(sources().things.values())
 
 
-def _take(call: Call) -> Response:
+def _receive_payload(call: Call) -> Response:
     found = sources().things.get(call.path["kind"])
     if found is None:
         detail = f"there is no source {call.path['kind']}; available: {', '.join(sorted(sources().things))}"
         raise RequestError(404, detail, {"field": "kind", "value": call.path["kind"]})
     name = call.path["name"]
-    labels, component = _names(call.query.labels), _names(call.query.component)
+    labels, component = _split_names(call.query.labels), _split_names(call.query.component)
     rules = call.rules(found.rules) if found.rules is not None else RuleSet()
     mapped = found.map(found.decode(call.content.data), Arrival(call.now, labels, name, rules, component))
-    who: dict[str, Any] = {"connector": found.kind, "connector_name": name}
-    # One more than are taken: a short payload may become more events than there is memory for.
+    connector_fields: dict[str, Any] = {"connector": found.kind, "connector_name": name}
+    # Stop just past the limit, because a short payload can expand to more events than fit in memory.
     items = [
         each if isinstance(each, ByRule) else ByRule("", each) for each in islice(mapped, event_intake.MAX_EVENTS + 1)
     ]
-    raws = [each.found if isinstance(each.found, InvalidEvent) else each.found | who for each in items]
+    raws = [each.found if isinstance(each.found, InvalidEvent) else each.found | connector_fields for each in items]
     if not raws:
         return many([], status=202)
-    examined = event_intake.examine(raws, call.backend, sender=event_intake.sender_of(call))
-    _warn_of_shared(examined)
+    validated = event_intake.examine(raws, call.backend, sender=event_intake.sender_of(call))
+    _warn_about_merged_alerts(validated)
     if found.rules is not None:
-        call.count(_counts(found.rules.name, items, examined, call.now))
-    return answer_of(event_intake.send(examined, call.backend))
+        call.count(_counts(found.rules.name, items, validated, call.now))
+    return answer_of(event_intake.send(validated, call.backend))
 
 
-def _names(given: str | None) -> tuple[str, ...]:
+def _split_names(given: str | None) -> tuple[str, ...]:
     return tuple(each.strip() for each in (given or "").split(",") if each.strip())
 
 
-def _warn_of_shared(examined: Examined) -> None:
-    """Say with each event that others of the payload are alerts of the same entity: they are one alarm."""
+def _warn_about_merged_alerts(validated: Examined) -> None:
+    """Add a warning to each result whose entity has several alerts in the payload, as they merge into one alarm."""
     alerts: dict[str, set[str]] = {}
-    checks = [each.event for each in examined.taken if isinstance(each.event, Check) and each.event.alert_fingerprint]
+    checks = [each.event for each in validated.taken if isinstance(each.event, Check) and each.event.alert_fingerprint]
     for check in checks:
         alerts.setdefault(check.entity_id, set()).add(check.alert_fingerprint)
-    entities = {each.event_id: each.event.entity_id for each in examined.taken}
-    for result in examined.results:
+    entities = {each.event_id: each.event.entity_id for each in validated.taken}
+    for result in validated.results:
         entity = entities.get(str(result.get("event_id")), "")
         if len(alerts.get(entity, ())) > 1:
             warning = f"{len(alerts[entity])} alerts are about {entity}: they form one alarm with the worst state"
@@ -108,10 +107,10 @@ def _warn_of_shared(examined: Examined) -> None:
             result["warnings"] = [*(known if isinstance(known, list) else ()), warning]
 
 
-def _counts(kind: str, items: Sequence[ByRule], examined: Examined, now: float) -> Counts:
-    """Return what each rule did: events that it made, and those of them that are refused."""
+def _counts(kind: str, items: Sequence[ByRule], validated: Examined, now: float) -> Counts:
+    """Count, for each mapping rule, the events that it produced and how many of them were rejected."""
     counts: Counts = {}
-    for item, result in zip(items, examined.results, strict=True):
+    for item, result in zip(items, validated.results, strict=True):
         if item.rule:
             refused, reason = result["status"] == "refused", bounded(str(result.get("detail", "")))
             counts.setdefault((kind, item.rule), RuleCount()).add(RuleCount(1, 0, int(refused), reason, "", now))
@@ -120,7 +119,7 @@ def _counts(kind: str, items: Sequence[ByRule], examined: Examined, now: float) 
 
 def _declare(suffix: str) -> None:
     def take(call: Call) -> Response:
-        return _take(call)
+        return _receive_payload(call)
 
     take.__name__ = f"take{suffix.replace('/', '_')}"
     resource.post(
@@ -140,5 +139,5 @@ def _declare(suffix: str) -> None:
     )(take)
 
 
-for _suffix in ("", *sorted({suffix for each in _all() for suffix in each.suffixes})):
+for _suffix in ("", *sorted({suffix for each in _all_sources() for suffix in each.suffixes})):
     _declare(_suffix)

@@ -1,4 +1,4 @@
-"""The status of the site: problems, engine processes, queues, partitions and servers."""
+"""Routes that report system status: problems, engine processes, queues, partitions and servers."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class SiteProblem(msgspec.Struct):
 
 
 class SiteServer(msgspec.Struct):
-    """A server: its hosts, the unreachable ones, and why it is unavailable or blocks messages."""
+    """A server that Canopsis depends on: its hosts, the unreachable ones, and why it is down or blocks messages."""
 
     name: str
     hosts: Sequence[str]
@@ -52,7 +52,7 @@ class SiteServer(msgspec.Struct):
 
 
 class HeldPartition(msgspec.Struct):
-    """A partition, and the instance that works on it."""
+    """A partition of the event stream, and the engine process that currently handles it."""
 
     process: str
     partition: int
@@ -60,7 +60,7 @@ class HeldPartition(msgspec.Struct):
 
 
 class SiteQueue(msgspec.Struct):
-    """A queue of the chain; values are null if it does not exist."""
+    """A message queue of the event pipeline. The counts are null if the queue does not exist."""
 
     name: str
     messages: int | None
@@ -69,11 +69,13 @@ class SiteQueue(msgspec.Struct):
 
 
 class Status(msgspec.Struct):
-    """The site. ``engines`` are the instances of its processes, ``sources`` what was counted of each.
+    """The status of the Canopsis installation.
 
-    ``waited`` is for how many seconds the events that are handled now were on their way, at most. ``forecasts`` say
-    what runs out when; they are no problems yet, and never change ``healthy`` or ``state``. ``unnotified`` counts
-    the alarms marked "nobody notified" by rule and reason.
+    - ``engines``: the engine processes.
+    - ``sources``: event counters for each source.
+    - ``waited``: the longest delay, in seconds, of the events now being processed.
+    - ``forecasts``: when resources will run out. They never affect ``healthy`` or ``state``.
+    - ``unnotified``: the number of alarms marked "nobody notified", by rule and reason.
     """
 
     version: str
@@ -92,14 +94,14 @@ class Status(msgspec.Struct):
 
 
 class HostLimits(msgspec.Struct, forbid_unknown_fields=True):
-    """What a host has measured of itself."""
+    """The resource limits, such as disk space, that a Canopsis host has measured on itself."""
 
-    limits: Annotated[list[Limit], msgspec.Meta(description="All that can run out on the host.", max_length=20)]
+    limits: Annotated[list[Limit], msgspec.Meta(description="The host's resources that can run out.", max_length=20)]
 
 
 @resource.get("/status", "Show problems, engines, queues, partitions and servers.", answer=Status)
 def status(call: Call) -> Response:
-    """Return the state of the site; answers also while the broker or the database is away."""
+    """Return the system status. This also works while the broker or the database is unavailable."""
     facts, found, look = call.site.readiness.gather()
     instances = [each | {"alive": instance_of(each).alive} for each in found]
     problems = health.problems(facts)
@@ -110,7 +112,7 @@ def status(call: Call) -> Response:
             state=health.worst(problems),
             waited=max((each.waited for each in facts.instances or () if each.alive), default=0.0),
             problems=[SiteProblem(**asdict(problem)) for problem in problems],
-            servers=[_shown(server) for server in (*facts.servers, *facts.logins)],
+            servers=[_server_status(server) for server in (*facts.servers, *facts.logins)],
             engines=instances,
             sources=_sources(instances),
             silent_sources=facts.silent,
@@ -124,7 +126,7 @@ def status(call: Call) -> Response:
 
 @resource.get("/silent-sources", "List the sources that have stopped sending.", answer=health.SilentSource)
 def silent_sources(call: Call) -> Response:
-    """Return this part of the status alone: every open console asks for it, and the broker is spared."""
+    """List silent sources without querying the broker as ``/status`` does, because every open console polls this."""
     return many(call.ask(entities.silent_sources))
 
 
@@ -138,7 +140,7 @@ def silent_sources(call: Call) -> Response:
     answer=Forecast,
 )
 def report_limits(call: Call) -> Response:
-    """Keep the limits for an hour, and return them as forecasts."""
+    """Store a host's resource limits for an hour, and return forecasts of when they will be reached."""
     host, limits = call.path["host"], call.body.limits
     if not _HOST.fullmatch(host):
         raise InputError("host", host, "a host name: at most 253 letters, digits, dots, dashes and underscores")
@@ -147,16 +149,16 @@ def report_limits(call: Call) -> Response:
 
 
 def _sources(instances: Sequence[Document]) -> list[Document]:
-    """Return what the engine processes counted by source since they began, summed, the most first."""
+    """Sum each event source's counters over all engine processes since they started, largest total first."""
     sums: dict[str, dict[str, int]] = {}
     for each in instances:
         for counts in each.get("sources", ()):
-            own = sums.setdefault(counts["source"], {})
+            totals = sums.setdefault(counts["source"], {})
             for kind, number in counts.items():
                 if kind != "source":
-                    own[kind] = own.get(kind, 0) + number
-    most = sorted(sums.items(), key=lambda item: (-sum(item[1].values()), item[0]))
-    return [{"source": name, **counts} for name, counts in most]
+                    totals[kind] = totals.get(kind, 0) + number
+    ranked = sorted(sums.items(), key=lambda item: (-sum(item[1].values()), item[0]))
+    return [{"source": name, **counts} for name, counts in ranked]
 
 
 def _partitions(instances: Sequence[Document]) -> list[HeldPartition]:
@@ -179,7 +181,7 @@ def _queues(look: Look | None) -> list[SiteQueue]:
     ]
 
 
-def _shown(server: health.Server) -> SiteServer:
+def _server_status(server: health.Server) -> SiteServer:
     return SiteServer(
         server.name, server.hosts, server.version, not server.error, server.error, server.blocked, server.away
     )

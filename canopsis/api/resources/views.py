@@ -1,4 +1,4 @@
-"""Routes for saved views of lists, private or shared."""
+"""Routes for saved views: private or shared filters and layouts of the console's lists."""
 
 from __future__ import annotations
 
@@ -21,11 +21,10 @@ from canopsis.store.views import View, ViewQuery
 
 resource = Resource("views", service="views")
 
-LARGEST = 32 << 10
-"""Bytes of a view."""
+MAX_VIEW_BYTES = 32 << 10
 
-CURATES = "roles:update"
-"""Who has this right says which page comes first for a role, and looks after what others share."""
+ADMIN_RIGHT = "roles:update"
+"""The permission needed to set a role's start page or to change another user's shared view."""
 
 Role = Annotated[str, word("Name of a role.")]
 
@@ -33,8 +32,9 @@ Role = Annotated[str, word("Name of a role.")]
 class SentView(View, kw_only=True):
     """A view to save. The ``id`` is generated if it is missing.
 
-    ``query`` has the parameters of the list, ``layout`` whatever its client wants to keep, ``start`` the roles whose
-    first page it is.
+    - ``query``: the query parameters of the list.
+    - ``layout``: any display settings that the client wants to store.
+    - ``start``: the roles that get this view as their start page.
     """
 
     id: Annotated[str, text("Id of the view.", 64, WORD, WORDS)] = ""
@@ -56,7 +56,6 @@ class ShownView(View, kw_only=True):
 
 
 def _parsed(sent: Mapping[str, Any]) -> SentView:
-    """Return the view that is sent. Raises InputError."""
     for name, value in sent.items():
         demand_storable(value, name)
     found = read_struct(sent, SentView)
@@ -70,13 +69,14 @@ def _written(shown: Document) -> Document:
 
 
 def _allow(call: Call, sent: View | None, found: Document | None) -> None:
-    """Raise RequestError (403) for who changes somebody else's view, or the first page of a role, without the right."""
-    theirs = found is not None and found["owner"] != call.user
-    if not theirs and (sent is None or sent.start == (found or {}).get("start", [])):
+    """Raise RequestError (403) if the user may not change another user's view or a role's start page, but tries to."""
+    belongs_to_another = found is not None and found["owner"] != call.user
+    changes_start_page = sent is not None and sent.start != (found or {}).get("start", [])
+    if not belongs_to_another and not changes_start_page:
         return
-    if call.identity is None or CURATES not in call.site.roles.rights(call.identity):
+    if call.identity is None or ADMIN_RIGHT not in call.site.roles.rights(call.identity):
         detail = "you need the right to update roles to change another user's view or a role's start page"
-        raise RequestError(403, detail, {"field": "role", "value": call.user, "allowed": f"the right {CURATES}"})
+        raise RequestError(403, detail, {"field": "role", "value": call.user, "allowed": f"the right {ADMIN_RIGHT}"})
 
 
 VIEWS = Crud(
@@ -91,7 +91,7 @@ VIEWS = Crud(
     _written,
     parse=_parsed,
     role="reader",
-    limit=LARGEST,
+    limit=MAX_VIEW_BYTES,
     bounded=True,
     allow=_allow,
 )

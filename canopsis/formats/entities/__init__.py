@@ -1,1 +1,1 @@
-"""Files of entities, read for an import and written by an export."""
+"""File formats for importing and exporting entities (hosts and services)."""

@@ -1,4 +1,4 @@
-"""Finds the header of a sheet of entities, and decides what each of its columns is for."""
+"""Finds the header of an entity CSV file and maps each column to an entity field or a custom attribute (info)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.formats.spreadsheets import Header
 
 MOST_COLUMNS = 1000
 
-_OTHER_NAMES = {
+_FIELD_ALIASES = {
     "component": "host hostname host_name hote nom_d_hote nom_de_l_hote nom_hote composant",
     "resource": "service service_name service_description ressource nom_du_service",
     "team": "equipe",
@@ -27,8 +27,8 @@ _OTHER_NAMES = {
     "enabled": "actif active",
     "entity_id": "",
 }
-FIELDS = {name: target for target, others in _OTHER_NAMES.items() for name in (target, *others.split())}
-"""The field that each name stands for."""
+FIELDS = {name: target for target, others in _FIELD_ALIASES.items() for name in (target, *others.split())}
+"""Maps each recognised column name, in English or French, to its entity field."""
 
 _INVENTORY_NAMES = (
     "device_name",
@@ -44,16 +44,17 @@ _INVENTORY_NAMES = (
     "machine",
     "fqdn",
 )
-"""What inventories call the host column, best first. These count only in a sheet without a name from ``FIELDS``."""
+"""Host column names used by inventory tools, best first. Used only if no standard host or id column is found."""
 
 
 @dataclass
 class HostColumn:
-    """The choice of the column that names the hosts. The caller sets ``requested``; ``find_layout`` sets the rest.
+    """Which CSV column holds the host names. The caller sets ``requested``, and ``find_layout`` sets the rest.
 
-    ``requested``: the user's choice; empty to recognise the column by its name.
-    ``chosen``: the column that is used.
-    ``available``: all named columns. They are also set when no host column is found.
+    Attributes:
+        requested: The column that the user chose. Empty to detect it by name.
+        chosen: The column that is used.
+        available: All named columns. Set even if no host column is found.
     """
 
     requested: str = ""
@@ -63,11 +64,12 @@ class HostColumn:
 
 @dataclass(frozen=True)
 class Layout:
-    """How the rows of a sheet are read.
+    """The column layout of an entity CSV file.
 
-    ``positions``: the index of the column of each field and info.
-    ``unnamed``: the indexes of the columns without a name.
-    ``fallback``: the index of the column that names the host where the host column is empty.
+    Attributes:
+        positions: The column index of each entity field and custom attribute.
+        unnamed: The indexes of the columns without a name.
+        fallback: The index of the column that supplies the host name when the host column is empty.
     """
 
     header: Header
@@ -77,12 +79,11 @@ class Layout:
     warnings: list[str]
 
     def column_name(self, target: str) -> str:
-        """Return what the sheet calls a field or an info."""
         return self.header.names[self.positions[target]] if target in self.positions else target
 
 
 def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
-    """Return the layout of the sheet that begins with ``top_lines``. Raises InputError."""
+    """Detect the header and the column layout from the first lines of a CSV file. Raises InputError."""
     header = _find_header(top_lines, host_column.requested)
     names = [*filter(None, header.names)] if header else spreadsheets.likely_columns(top_lines)
     if len(names) > MOST_COLUMNS:
@@ -93,9 +94,9 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
 
     host_index, warnings = _choose_host(header.names, host_column.requested)
     is_guess = not host_column.requested and not _has_entity_column(header.names)
-    if is_guess and (rival := spreadsheets.find_header(top_lines[header.line :], _has_entity_column)):
+    if is_guess and (later_header := spreadsheets.find_header(top_lines[header.line :], _has_entity_column)):
         warnings.append(
-            f"line {header.line + rival.line} is read as data; if it is the header, delete the lines above it"
+            f"line {header.line + later_header.line} is read as data; if it is the header, delete the lines above it"
         )
 
     positions: dict[str, int] = {}
@@ -105,7 +106,7 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
             continue
         target = "component" if index == host_index else field_of(name)
         if target == "component" and index != host_index and host_column.requested:
-            target = _info_of(name)
+            target = _info_field(name)
         if target.startswith(INFO) and target in positions:
             repeats[target] += 1
             target = f"{target}_{repeats[target] + 1}"
@@ -127,11 +128,11 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
 
 
 def field_of(column: str) -> str:
-    """Return the field or the info that a column is for, going by its name alone."""
+    """Map a column name to an entity field. An unrecognised name maps to the custom attribute ``infos.NAME``."""
     column = cells.text_in(column)
     if column[: len(INFO)].lower() == INFO:
         return INFO + column[len(INFO) :]
-    return FIELDS.get(_normalise(column)) or _info_of(column)
+    return FIELDS.get(_normalise(column)) or _info_field(column)
 
 
 def _find_header(lines: Sequence[str], requested: str) -> Header | None:
@@ -154,7 +155,7 @@ def _has_entity_column(names: Sequence[str]) -> bool:
 
 
 def _choose_host(names: Sequence[str], requested: str) -> tuple[int | None, list[str]]:
-    """Return the index of the host column, and warnings about a guess. A sheet of entity ids needs no such column."""
+    """Return the index of the host column, and warnings if it was guessed. A file with entity ids may have none."""
     normalised = [_normalise(name) for name in names]
     if requested:
         return (names.index(requested) if requested in names else normalised.index(_normalise(requested))), []
@@ -186,7 +187,7 @@ def _no_header_error(host_column: HostColumn) -> InputError:
     return InputError("CSV header", found, allowed, text)
 
 
-def _info_of(column: str) -> str:
+def _info_field(column: str) -> str:
     return INFO + unicodedata.normalize("NFC", "_".join(column.lower().split()))
 
 

@@ -1,4 +1,4 @@
-"""Reads a file of entities in any of its formats, without holding all of it."""
+"""Detects the format of an entity import file and parses it as a stream."""
 
 from __future__ import annotations
 
@@ -16,52 +16,52 @@ from canopsis.formats.entities.columns import HostColumn
 from canopsis.formats.entities.sheets import Found
 
 PART, MOST_PARTS = 2 << 20, 100
-"""A large file goes to the API in parts: the bytes of one, and how many there may be."""
+"""A large file is uploaded to the API in parts. These are the bytes per part and the maximum number of parts."""
 
-_CHUNK = 1 << 18
+_CHUNK_SIZE = 1 << 18
 _BINARY_FORMATS = (
     ((b"PK\x03\x04", b"\xd0\xcf\x11\xe0"), "a workbook", "CSV or JSON: save the sheet as CSV"),
     ((b"\x1f\x8b",), "a gzip archive", "CSV or JSON: unpack the file first"),
     ((b"%PDF-",), "a PDF document", "CSV or JSON: export the list as CSV"),
 )
-"""Files that are chosen by mistake: their first bytes, what they are, and what to do."""
+"""Binary formats that users upload by mistake, as (magic bytes, description, advice)."""
 
-_RESOLVED = "objects.cache of Nagios, or the output of icinga2 object list --type Dependency"
+_RESOLVED_FORMATS = "objects.cache of Nagios, or the output of icinga2 object list --type Dependency"
 _TEXT_FORMATS = (
     (
         r'(object|apply|template)\s+[A-Z]\w+\s+("|for\b|\w+\s*(\{|$))|const\s+\w+\s*=|include(_\w+)?\s+["<]',
         "a configuration that only Icinga can resolve",
-        _RESOLVED,
+        _RESOLVED_FORMATS,
     ),
-    (r"(log_file|cfg_file|cfg_dir)=", "a configuration that only Nagios can resolve", _RESOLVED),
+    (r"(log_file|cfg_file|cfg_dir)=", "a configuration that only Nagios can resolve", _RESOLVED_FORMATS),
     (r"(?i)<(\?xml|!doctype|html|table)", "XML or HTML", "CSV or JSON: export the list as CSV"),
     (r"```", "a Markdown code block", "its content alone: delete the lines with ```"),
 )
-"""The same for text files, by a pattern of their first line that is not a comment."""
+"""Text formats that users upload by mistake, as (pattern for the first non-comment line, description, advice)."""
 
 _LEADING_COMMENTS = re.compile(r"(?:\s+|/\*.*?\*/|(?:#|;|//)[^\r\n]*)*+", re.DOTALL)
 _COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
 
 
 def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Iterator[Found]:
-    """Yield what each row or item of a file is; ``parts`` are its bytes, cut anywhere.
+    """Yield an edit, an error or a warning for each row or item of an entity import file.
 
-    ``host_column`` applies to CSV only. Raises InputError if the rest cannot be read.
+    ``parts`` are the file's bytes, split anywhere. ``host_column`` is for CSV only. Raises InputError on a fatal error.
     """
-    file = io.BufferedReader(_Joined(parts))
+    file = io.BufferedReader(_ConcatenatedStream(parts))
     for signatures, kind, allowed in _BINARY_FORMATS:
         if file.peek(8).startswith(signatures):
             raise InputError("file", kind, allowed)
 
     with encodings.text_of(file) as text:
-        head = text.read(_CHUNK)
+        head = text.read(_CHUNK_SIZE)
         if not head.strip():
             raise InputError("file", "an empty file", "CSV, JSON, or parents from Nagios or Icinga")
         comments, content = _split_comments(_without_colours(head))
         if content.startswith(("{", "[")):
             # Blanks replace the comments, so that errors name the right line and column.
             blanks = re.sub(r"[^\n]", " ", comments)
-            yield from objects.read(chain([blanks + content], iter(partial(text.read, _CHUNK), "")))
+            yield from objects.read(chain([blanks + content], iter(partial(text.read, _CHUNK_SIZE), "")))
             return
 
         first_line = content.splitlines()[0].strip() if content else ""
@@ -91,8 +91,8 @@ def _without_colours(text: str) -> str:
     return _COLOUR_CODE.sub("", text)
 
 
-class _Joined(io.RawIOBase):
-    """Parts as one file."""
+class _ConcatenatedStream(io.RawIOBase):
+    """A read-only binary stream that concatenates byte chunks."""
 
     def __init__(self, parts: Iterable[bytes]) -> None:
         self._parts = iter(parts)
@@ -102,7 +102,7 @@ class _Joined(io.RawIOBase):
         return True
 
     def readinto(self, buffer: Any) -> int:  # noqa: ANN401 - any buffer
-        # A full buffer, so that a look at the first bytes sees enough of them.
+        # Fill the buffer completely, so that peek() returns enough bytes to detect the format.
         view = memoryview(buffer)
         size = self._part.readinto(view)
         while size < len(view) and (part := next(self._parts, None)) is not None:

@@ -1,4 +1,4 @@
-"""Parents from the ``Dependency`` objects of Icinga 2, as its API or ``icinga2 object list`` gives them."""
+"""Imports entity parents from Icinga 2 ``Dependency`` objects, as output by its API or ``icinga2 object list``."""
 
 from __future__ import annotations
 
@@ -12,22 +12,23 @@ from canopsis.formats.entities import links
 from canopsis.formats.entities.sheets import Found
 
 LISTING = re.compile(r"Object\s'.*'\sof\stype\s'(\w+)':")
-"""The first line of an object in a listing."""
+"""Matches the first line of an object in the output of ``icinga2 object list``."""
 
-_NAMES = ("child_host_name", "child_service_name", "parent_host_name", "parent_service_name")
+_NAME_FIELDS = ("child_host_name", "child_service_name", "parent_host_name", "parent_service_name")
 _ATTRIBUTE = re.compile(r'\s\s\*\s(\w+)\s=\s(?:"(?P<text>.*)"|\[(?P<list>.*)\]|(?P<flag>true|false)|null)')
-"""Icinga does not escape the texts of a listing."""
+"""Matches an attribute line of ``icinga2 object list``. Icinga does not escape the strings in this output."""
 
 _REDUNDANT_PARENTS = "the service fails only with all of several hosts, and would follow any one of its parents"
 _INCOMPLETE_GROUP = "it is redundant with another dependency that is skipped"
 
 
 class _Dependency(NamedTuple):
-    """One dependency of a child.
+    """One Icinga dependency of a host or service.
 
-    ``place``: where it stands in the file.
-    ``parent``: the parent host, or the host of the parent service.
-    ``skip_reason``: why it cannot become a parent; empty if it can.
+    Attributes:
+        place: Its position in the file, for messages.
+        parent: The parent host, or the host of the parent service.
+        skip_reason: Why it cannot be imported as a parent. Empty if it can.
     """
 
     place: str
@@ -39,10 +40,10 @@ _Group = list[_Dependency]
 
 
 class Dependencies:
-    """Collects dependencies, and turns them into parents where that keeps their meaning.
+    """Collects Icinga dependencies and converts them to Canopsis parents where the meaning is the same.
 
-    In Icinga, a child fails when any of its groups fails, and a group fails when all of its dependencies do.
-    In Canopsis, a host follows its parents when all are down, and a service when any is down.
+    In Icinga, a child fails when any redundancy group fails, and a group fails when all of its dependencies do. In
+    Canopsis, a host's alarm is grouped when all of its parents are down, and a service's when any parent is down.
     """
 
     def __init__(self) -> None:
@@ -50,7 +51,7 @@ class Dependencies:
         self._count = 0
 
     def add(self, place: str, result: object) -> None:
-        """Add one of the ``results`` of the API. Raises InputError."""
+        """Add one element of the ``results`` array of the Icinga API. Raises InputError."""
         given: Mapping[str, Any] = result if isinstance(result, dict) else {"type": result}
         if given.get("type") != "Dependency":
             allowed = (
@@ -62,17 +63,16 @@ class Dependencies:
         links.check_count(place, self._count)
 
         attributes = given["attrs"] if isinstance(given.get("attrs"), dict) else {}
-        host, service, parent, parent_service = (_name(place, attributes, each) for each in _NAMES)
+        host, service, parent, parent_service = (_get_name(place, attributes, each) for each in _NAME_FIELDS)
         # Icinga 2.13 has no redundancy_group, and treats all dependencies of a child as one group.
         group: str | int = ""
         if "redundancy_group" in attributes:
             # A dependency without a group is a group of its own.
-            group = _name(place, attributes, "redundancy_group") or self._count
+            group = _get_name(place, attributes, "redundancy_group") or self._count
         dependency = _Dependency(place, parent, links.ON_SERVICE if parent_service else _skip_reason(attributes))
         self._groups.setdefault((host, service), {}).setdefault(group, []).append(dependency)
 
     def found(self) -> Iterator[Found]:
-        """Yield the warnings, then one edit for each child."""
         result = links.Links()
         for (host, service), groups in self._groups.items():
             usable = [kept for group in groups.values() if (kept := _usable_dependencies(group, result))]
@@ -110,8 +110,8 @@ def _usable_dependencies(group: _Group, result: links.Links) -> _Group:
     return []
 
 
-def _name(place: str, attributes: Mapping[str, object], name: str) -> str:
-    # Absent is not empty: without parent_service_name, a service would pass for its host.
+def _get_name(place: str, attributes: Mapping[str, object], name: str) -> str:
+    # Require the attribute. If parent_service_name were missing, a parent service would be mistaken for its host.
     value = attributes.get(name, False)
     if value is not None and not isinstance(value, str):
         allowed = "a text; request whole objects, without attrs"
@@ -120,7 +120,7 @@ def _name(place: str, attributes: Mapping[str, object], name: str) -> str:
 
 
 def _skip_reason(attributes: Mapping[str, object]) -> str:
-    """Return why a dependency on a host does not mean what a parent means. ``states`` are those in which it is met."""
+    """Return why an Icinga dependency on a host cannot be imported as a parent, or "" if it can."""
     states = attributes.get("states")
     if isinstance(states, list) and "Down" in states:
         return links.NOT_WHEN_DOWN
@@ -130,15 +130,15 @@ def _skip_reason(attributes: Mapping[str, object]) -> str:
 
 
 def read(lines: Iterable[str]) -> Iterator[Found]:
-    """Yield the parents in a listing. Raises InputError."""
+    """Yield parent edits and warnings from the output of ``icinga2 object list``. Raises InputError."""
     dependencies = Dependencies()
-    for place, result in _listed(lines):
+    for place, result in _parse_listing(lines):
         dependencies.add(place, result)
     yield from dependencies.found()
 
 
-def _listed(lines: Iterable[str]) -> Iterator[tuple[str, object]]:
-    """Yield the objects of a listing in the shape that the API gives them."""
+def _parse_listing(lines: Iterable[str]) -> Iterator[tuple[str, object]]:
+    """Parse ``icinga2 object list`` output into (position, object) pairs, in the format of the Icinga API."""
     place, kind, attributes = "", "", dict[str, object]()
     for number, line in enumerate(lines, 1):
         if start := LISTING.match(line):

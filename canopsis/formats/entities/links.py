@@ -1,4 +1,4 @@
-"""Collects who is behind whom from a monitoring tool's file, and gives each child one edit with all its parents."""
+"""Collects parent-child links from a Nagios or Icinga file and produces one entity edit per child."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from canopsis.errors import InputError
 from canopsis.formats.entities.sheets import Found
 
 MOST = 1_000_000
-"""Links or definitions of a file: they are held until its end."""
+"""Maximum number of links or definitions in one file. All are held in memory until the file has been read."""
 
 ON_SERVICE = "the parent is a service, and parents are hosts; write a grouping rule with by: cause"
 NOT_WHEN_DOWN = "it does not fail when the parent is down"
@@ -21,11 +21,11 @@ ANY_PARENT = (
     "write a grouping rule with by: cause"
 )
 ALWAYS = ("", "24x7")
-"""The periods that are known to cover all times."""
+"""The names of Nagios and Icinga time periods that are known to mean "always"."""
 
 
 class Links:
-    """The parents of each child, and what is skipped."""
+    """Accumulates the parents of each host or service, and warnings about skipped definitions."""
 
     def __init__(self) -> None:
         self._children: dict[tuple[str, str], tuple[str, list[str]]] = {}
@@ -33,16 +33,16 @@ class Links:
         self._count = 0
 
     def add(self, place: str, parent: str, host: str, service: str = "") -> None:
-        """Put a host or its service behind ``parent``. Raises InputError."""
+        """Add a parent to a host, or to one of its services. Raises InputError if the file has too many links."""
         self._count += 1
         check_count(place, self._count)
         _, parents = self._children.setdefault((host, service), (place, []))
-        # One too many is enough for the error.
+        # Keep one parent over the limit, which is enough to trigger the validation error later.
         if len(parents) <= MOST_PARENTS and parent not in parents:
             parents.append(parent)
 
     def skip(self, place: str, what: str, reason: str) -> None:
-        """Note something that is left out; all with one reason share a warning. Raises InputError."""
+        """Record a skipped definition. Skips with the same reason share one warning. Raises InputError."""
         self._count += 1
         check_count(place, self._count)
         text = f"skipped {what}, because {reason}"
@@ -50,7 +50,7 @@ class Links:
         self._skipped[text] = first, count + 1
 
     def found(self) -> Iterator[Found]:
-        """Yield the warnings, then the edits. One without parents gets none: it may have them from elsewhere."""
+        """Yield the warnings, then one edit per child. Other entities keep any parents that they already have."""
         for text, (place, count) in self._skipped.items():
             yield f"{place}{f' and {count - 1} more' if count > 1 else ''}: {text}"
         for (host, service), (place, parents) in self._children.items():
@@ -62,6 +62,7 @@ class Links:
 
 
 def check_count(place: str, count: int) -> None:
-    """Raise InputError if a file has too much to hold."""
     if count > MOST:
-        raise InputError(place, f"more than {MOST} parents or definitions", "fewer: split the file, an origin for each")
+        raise InputError(
+            place, f"more than {MOST} parents or definitions", "fewer: split the file, with one origin each"
+        )

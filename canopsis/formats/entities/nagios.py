@@ -1,4 +1,4 @@
-"""Parents from the hosts and host dependencies of Nagios and its kin."""
+"""Imports entity parents from the host and hostdependency definitions of Nagios and its forks."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ _SPELLINGS = {
 _DIRECTIVES = {spelling: name for name, others in _SPELLINGS.items() for spelling in (name, *others.split())}
 _DOWN = frozenset({"d", "down", "a", "all"})
 _NEVER = frozenset({"n", "none"})
-_CACHE = "import objects.cache, which has everything"
+_USE_OBJECTS_CACHE = "import objects.cache, which has everything"
 
 
 def read(lines: Iterable[str]) -> Iterator[Found]:
-    """Yield the parents in object definitions. Raises InputError."""
+    """Yield parent edits and warnings from Nagios object definitions. Raises InputError."""
     links = Links()
-    kept = _kept(lines, links)
+    kept = _host_definitions(lines, links)
     templates = Templates(kept)
     parents: dict[str, list[str]] = {}
     for place, values in _registered(kept, "host", templates):
@@ -49,18 +49,18 @@ def read(lines: Iterable[str]) -> Iterator[Found]:
     for host, masters in _masters(_registered(kept, "hostdependency", templates), links).items():
         _link_to_masters(links, host=host, masters=masters, parents=parents.get(host, []))
     for name, line in templates.missing.items():
-        links.skip(f"line {line}", f"the template {name}", f"it is not in the file; {_CACHE}")
+        links.skip(f"line {line}", f"the template {name}", f"it is not in the file; {_USE_OBJECTS_CACHE}")
     yield from links.found()
 
 
-def _kept(lines: Iterable[str], links: Links) -> list[Definition]:
+def _host_definitions(lines: Iterable[str], links: Links) -> list[Definition]:
     kept = []
     for each in definitions(lines, _DIRECTIVES):
         if each.kind in ("host", "hostdependency"):
             kept.append(each)
             check_count(f"line {each.line}", len(kept))
         elif each.kind == "include":
-            links.skip(f"line {each.line}", "an include", f"only this file is read; {_CACHE}")
+            links.skip(f"line {each.line}", "an include", f"only this file is read; {_USE_OBJECTS_CACHE}")
         elif each.kind == "servicedependency" or (each.kind == "service" and "parents" in each.values):
             links.skip(f"line {each.line}", "a dependency", ON_SERVICE)
     return kept
@@ -79,7 +79,10 @@ def _required(place: str, values: Mapping[str, str], name: str) -> str:
 
 
 def _masters(dependencies: Iterable[tuple[str, Mapping[str, str]]], links: Links) -> dict[str, dict[str, str]]:
-    """Return the masters that suppress the notifications of each host, with the place of each. Raises InputError."""
+    """Return ``{host: {master: position in file}}`` for dependencies that suppress notifications.
+
+    A master is Nagios's term for the host that another host depends on. Raises InputError.
+    """
     masters: dict[str, dict[str, str]] = {}
     only_for_checks: list[tuple[str, str, str]] = []
     count = 0
@@ -105,10 +108,13 @@ def _masters(dependencies: Iterable[tuple[str, Mapping[str, str]]], links: Links
 
 
 def _link_to_masters(links: Links, *, host: str, masters: Mapping[str, str], parents: list[str]) -> None:
-    """Make a master the parent of a host, if it is the only one: Nagios suppresses when any master is down."""
+    """Import a host's Nagios master as its parent, but only if the host has one master and no parents.
+
+    Nagios suppresses notifications when any master is down, whereas Canopsis requires all parents to be down.
+    """
     for master, place in masters.items():
         if parents:
-            # As one more parent, the master would keep the host from following its switch.
+            # With the master as an extra parent, an outage of the host's switch alone would no longer group it.
             if set(parents) != {master}:
                 links.skip(place, "a dependency", "the host has other parents, and follows them only when all are down")
         elif len(masters) > 1:
@@ -123,14 +129,14 @@ def _fails_when_down(values: Mapping[str, str], directive: str) -> bool:
 
 
 def _skip_reason(values: Mapping[str, str]) -> str:
-    """Return why a host dependency cannot be taken for a parent."""
+    """Return why a Nagios host dependency cannot be imported as a parent, or "" if it can."""
 
     def listed(*names: str) -> list[str]:
         return [each for name in names for each in names_in(values.get(name, ""))]
 
     is_pattern = any("*" in each or each[0] == "!" for each in listed("host_name", "dependent_host_name"))
     if is_pattern or listed("hostgroup_name", "dependent_hostgroup_name"):
-        return f"it names host groups or patterns; {_CACHE}"
+        return f"it names host groups or patterns; {_USE_OBJECTS_CACHE}"
     directives = ("notification_failure_options", "execution_failure_options")
     if not any(_fails_when_down(values, each) for each in directives):
         return NOT_WHEN_DOWN

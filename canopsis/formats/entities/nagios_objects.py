@@ -1,4 +1,4 @@
-"""The object definitions of Nagios, Naemon, Icinga 1 and Centreon Engine: their syntax and their templates."""
+"""Parses the object definitions of Nagios, Naemon, Icinga 1 and Centreon Engine, and resolves their templates."""
 
 from __future__ import annotations
 
@@ -9,27 +9,26 @@ from typing import NamedTuple
 from canopsis.errors import InputError
 
 DEFINE = re.compile(r"define\s+(\w+)\s*(?:\{|;|$)")
-"""The first line of a definition. Nagios does not need the brace."""
+"""Matches the first line of a Nagios object definition. The opening brace is optional."""
 
 INCLUDES = ("include_file=", "include_dir=")
 
 _COMMENT = re.compile(r"(?<!\\);")
 _JOINED_FILES = re.compile(r"\}[\s\ufeff]*(?=define\s|include_|#|$)")
-"""The end of a file without a final newline, to which ``cat`` has appended the next file."""
+"""Matches a closing brace followed by the next file, which ``cat`` produces if a file has no final newline."""
 
-_OWN = ("name", "use", "register")
-"""What a template does not pass on."""
+_NOT_INHERITED = ("name", "use", "register")
 
-_DEEPEST = 100
-_LONGEST = 1 << 20
-"""Characters of a continued line."""
+_MAX_TEMPLATE_DEPTH = 100
+_MAX_LINE = 1 << 20
+"""Maximum length of a line with backslash continuations, in characters."""
 
-_MOST_INHERITED = 100 << 20
-"""Characters in all: templates can make much of a small file."""
+_MAX_INHERITED_CHARS = 100 << 20
+"""Maximum total of inherited characters. Templates can expand a small file enormously."""
 
 
 class Definition(NamedTuple):
-    """One ``define``, with the line on which it begins. An include is one of the kind ``include``."""
+    """A Nagios ``define`` block and its first line number. An include directive has the kind ``include``."""
 
     kind: str
     line: int
@@ -37,34 +36,34 @@ class Definition(NamedTuple):
 
 
 def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Definition]:
-    """Yield each definition with the ``wanted`` directives, under the names that it maps them to.
+    """Yield each Nagios definition. ``wanted`` maps the directives to keep to their canonical names.
 
-    Raises InputError. That shows only the first word of a line, because commands and variables hold passwords.
+    Raises InputError. Errors quote only the first word of a line, because commands and variables can hold passwords.
     """
-    names = {**wanted, **{each: each for each in _OWN}}
-    within: Definition | None = None
+    names = {**wanted, **{each: each for each in _NOT_INHERITED}}
+    current: Definition | None = None
     for number, text in _statements(lines):
         word = text.split(None, 1)[0]
-        if within is None:
-            within = _begun(number, text, word)
-            if within.kind != "include":
+        if current is None:
+            current = _start_definition(number, text, word)
+            if current.kind != "include":
                 continue
         elif word in names:
-            within.values[names[word]] = text[len(word) :].lstrip()
+            current.values[names[word]] = text[len(word) :].lstrip()
             continue
         elif word != "define" and word[0] != "}":
             continue
         elif text != "}":
             raise InputError(
-                f"line {number}", word, f"}} on a line of its own, to end the define of line {within.line}"
+                f"line {number}", word, f"}} on a line of its own, to end the define of line {current.line}"
             )
-        yield within
-        within = None
-    if within is not None:
-        raise InputError(f"line {within.line}", "a define without an end", "} on a line of its own; is the file cut?")
+        yield current
+        current = None
+    if current is not None:
+        raise InputError(f"line {current.line}", "a define without an end", "} on a line of its own; is it truncated?")
 
 
-def _begun(number: int, text: str, word: str) -> Definition:
+def _start_definition(number: int, text: str, word: str) -> Definition:
     if text.startswith(INCLUDES):
         return Definition("include", number, {})
     if start := DEFINE.fullmatch(text):
@@ -73,16 +72,16 @@ def _begun(number: int, text: str, word: str) -> Definition:
 
 
 def _statements(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
-    """Yield what is no comment, each with its first line; a backslash at the end continues a line."""
+    """Yield (line number, text) for each statement, with comments removed and backslash continuations joined."""
     numbered = enumerate(lines, 1)
     for number, line in numbered:
-        # Each file that cat has joined may begin with a byte order mark.
+        # Each file concatenated by cat may start with a byte order mark.
         text = line.lstrip("\ufeff").strip()
         while text[-1:] == "\\" and text[-2:] != "\\\\":
-            if len(text) > _LONGEST:
-                raise InputError(f"line {number}", f"{len(text)} characters", f"up to {_LONGEST} in a continued line")
+            if len(text) > _MAX_LINE:
+                raise InputError(f"line {number}", f"{len(text)} characters", f"up to {_MAX_LINE} in a continued line")
             following = next(numbered, (0, ""))[1].strip()
-            # Nagios writes a value such as C:\ to objects.cache as it is.
+            # Nagios writes a value such as C:\ to objects.cache without escaping the backslash.
             if following == "}":
                 yield number, text
                 text = ""
@@ -97,12 +96,11 @@ def _statements(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
 
 
 def names_in(value: str) -> list[str]:
-    """Return the names that a directive lists."""
     return [] if value == "null" else [name for each in value.removeprefix("+").split(",") if (name := each.strip())]
 
 
 class Templates:
-    """The definitions that others can ``use``. ``missing`` has the first line that uses each unknown one."""
+    """Resolves Nagios template inheritance. ``missing`` maps each unknown template to the first line using it."""
 
     def __init__(self, found: Iterable[Definition]) -> None:
         self._named: dict[tuple[str, str], Definition] = {}
@@ -115,8 +113,8 @@ class Templates:
                 raise InputError(f"line {each.line}, name", name, f"each template once; see line {first.line}")
 
     def values(self, definition: Definition, depth: int = 0) -> dict[str, str]:
-        """Return the own and the inherited values. The first template that has one wins. Raises InputError."""
-        values = {name: value for name, value in definition.values.items() if name not in _OWN}
+        """Return a definition's values, including inherited ones. Earlier templates win. Raises InputError."""
+        values = {name: value for name, value in definition.values.items() if name not in _NOT_INHERITED}
         for used in names_in(definition.values.get("use", "")):
             for name, given in self._template(definition, used, depth).items():
                 if name not in values:
@@ -124,7 +122,7 @@ class Templates:
                 elif values[name].startswith("+") and given != "null":
                     values[name] = f"{given},{values[name][1:]}"
                 self._inherited += len(given)
-            if self._inherited > _MOST_INHERITED:
+            if self._inherited > _MAX_INHERITED_CHARS:
                 raise InputError(f"line {definition.line}, use", used, "templates that pass on less than 100 MB in all")
         return values
 
@@ -133,8 +131,8 @@ class Templates:
         if key not in self._named:
             self.missing.setdefault(name, user.line)
             return {}
-        if depth == _DEEPEST:
-            allowed = f"templates that do not use themselves, at most {_DEEPEST} deep"
+        if depth == _MAX_TEMPLATE_DEPTH:
+            allowed = f"templates that do not use themselves, at most {_MAX_TEMPLATE_DEPTH} deep"
             raise InputError(f"line {user.line}, use", name, allowed)
         if key not in self._resolved:
             self._resolved[key] = self.values(self._named[key], depth + 1)

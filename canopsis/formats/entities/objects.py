@@ -1,4 +1,4 @@
-"""Entities as JSON: our own form, the configuration items (``cis``) of Canopsis 4, and the ``results`` of Icinga 2."""
+"""Reads and writes entities as JSON. Also reads Canopsis 4 configuration items and Icinga 2 API results."""
 
 from __future__ import annotations
 
@@ -24,13 +24,12 @@ _ACTIONS: Mapping[str, tuple[Action, Mapping[str, bool]]] = {
     "enable": ("update", {"enabled": True}),
     "disable": ("update", {"enabled": False}),
 }
-_OF_CI = frozenset({"_id", "name", "type"})
-_AS_INFOS = ("category", "impact_level")
-"""Fields of a configuration item that are infos here."""
+_CI_KEYS = frozenset({"_id", "name", "type"})
+_CI_INFO_FIELDS = ("category", "impact_level")
 
 
 def read(chunks: Iterator[str]) -> Iterator[Found]:
-    """Yield what each item is. Raises InputError for what is no JSON."""
+    """Yield an edit, an error or a warning for each item of a JSON file. Raises InputError for invalid JSON."""
     links, dependencies = 0, icinga.Dependencies()
     for number, item in enumerate(json_items.items(chunks, ("entities", "cis", "links", "results")), 1):
         if item.within == "links":
@@ -41,7 +40,7 @@ def read(chunks: Iterator[str]) -> Iterator[Found]:
             dependencies.add(place, item.value)
             continue
         try:
-            yield _of_item(item, place)
+            yield _parse_item(item, place)
         except InputError as error:
             yield located(place, error)
     yield from dependencies.found()
@@ -49,30 +48,34 @@ def read(chunks: Iterator[str]) -> Iterator[Found]:
         yield f"skipped {links} links: a service belongs to its component, and a host has parents"
 
 
-def _of_item(item: json_items.Item, place: str) -> Edit | str:
+def _parse_item(item: json_items.Item, place: str) -> Edit | str:
     if not isinstance(item.value, dict):
         raise InputError("entity", item.value, 'an object such as {"component": "web1", "team": "web"}')
     given = dict(item.value)
-    word = given.pop("action", "set")
-    if not isinstance(word, str) or word not in _ACTIONS:
-        raise InputError("action", word, ", ".join(_ACTIONS))
-    action, said = _ACTIONS[word]
-    if item.within != "cis" and "_id" not in given and len(_OF_CI & given.keys()) < 2:
-        return edit_of(_own(given) | dict(said), action, place)
+    action_name = given.pop("action", "set")
+    if not isinstance(action_name, str) or action_name not in _ACTIONS:
+        raise InputError("action", action_name, ", ".join(_ACTIONS))
+    action, implied_fields = _ACTIONS[action_name]
+    is_canopsis4_item = item.within == "cis" or "_id" in given or len(_CI_KEYS & given.keys()) >= 2
+    if not is_canopsis4_item:
+        return edit_of(_canonical_fields(given) | dict(implied_fields), action, place)
     if given.get("type") in ("service", "watcher"):
         return f"{place}: skipped, because a {given['type']} of Canopsis 4 is a group of entities"
-    return edit_of(_names(given) | (dict(said) or _facts(given)), action, place)
+    return edit_of(_ci_identity(given) | (dict(implied_fields) or _ci_attributes(given)), action, place)
 
 
-def _own(given: Mapping[str, object]) -> dict[str, object]:
+def _canonical_fields(given: Mapping[str, object]) -> dict[str, object]:
     found = {FIELDS.get(name.lower(), name.lower()): value for name, value in given.items()}
     if len(found) < len(given):
         raise InputError("entity", list(given), "each field once, under one of its names")
     return found
 
 
-def _names(item: Mapping[str, Any]) -> dict[str, object]:
-    """Return which entity an item is. Its ``_id`` is ``HOST``, ``SERVICE/HOST`` or ``CONNECTOR/NAME``."""
+def _ci_identity(item: Mapping[str, Any]) -> dict[str, object]:
+    """Return the fields that identify the entity of a Canopsis 4 item.
+
+    The item's ``_id`` is ``HOST``, ``SERVICE/HOST`` or ``CONNECTOR/NAME``.
+    """
     key = item.get("_id") or item.get("name")
     if not isinstance(key, str):
         raise InputError("name", key, "a text in name or _id")
@@ -87,19 +90,19 @@ def _names(item: Mapping[str, Any]) -> dict[str, object]:
     return {"component": host, "resource": key.removesuffix(f"/{host}") if item.get("_id") else key}
 
 
-def _facts(item: Mapping[str, Any]) -> dict[str, object]:
+def _ci_attributes(item: Mapping[str, Any]) -> dict[str, object]:
     infos = item.get(INFOS) or {}
     if isinstance(infos, dict):
         values = {name: each.get("value", each) if isinstance(each, dict) else each for name, each in infos.items()}
-        infos = {name: item[name] for name in _AS_INFOS if item.get(name)} | values
+        infos = {name: item[name] for name in _CI_INFO_FIELDS if item.get(name)} | values
     return {INFOS: infos} | ({} if item.get("enabled") is None else {"enabled": item["enabled"]})
 
 
 def write(pages: Iterable[Sequence[Mapping[str, Any]]]) -> Iterator[bytes]:
-    """Yield a file of the entities of ``pages``, one on each line."""
+    """Yield the chunks of a JSON export, with one entity per line."""
     yield b'{"entities": ['
-    before = b"\n"
+    separator = b"\n"
     for page in filter(None, pages):
-        yield before + b",\n".join(map(msgspec.json.encode, page))
-        before = b",\n"
+        yield separator + b",\n".join(map(msgspec.json.encode, page))
+        separator = b",\n"
     yield b"\n]}\n"

@@ -1,4 +1,4 @@
-"""Entities as CSV: a row for each, a column for each fact."""
+"""Reads and writes entities as CSV, with one row per entity and one column per attribute."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from canopsis.formats.entities import cells
 from canopsis.formats.entities.columns import HostColumn, Layout, field_of, find_layout
 
 Found = Edit | InputError | str
-"""What a place in a file is: an edit, a mistake, or a warning about what is skipped."""
+"""The result of parsing one row or item: an entity edit, an error, or the text of a warning."""
 
 _YES = frozenset({"true", "yes", "y", "1", "on", "enabled", "vrai", "oui", "o"})
 _NO = frozenset({"false", "no", "n", "0", "off", "disabled", "faux", "non"})
-_LISTS = ("tags", "parents")
+_LIST_FIELDS = ("tags", "parents")
 
 
 def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[Found]:
-    """Yield what each row is. Raises InputError for a bad header, or if the rest cannot be read."""
+    """Yield an edit, an error or a warning for each CSV row. Raises InputError for a bad header or broken quoting."""
     remaining = iter(lines)
     top_lines = list(islice(remaining, spreadsheets.MOST_ABOVE))
     layout = find_layout(top_lines, host_column)
@@ -45,7 +45,7 @@ def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[Found]:
         if names_no_entity and layout.fallback is not None and row[layout.fallback]:
             given["component"] = row[layout.fallback]
             fallback_count += 1
-        yield _of_row(place, given, layout)
+        yield _parse_row(place, given, layout)
 
     for index in sorted(ignored_columns):
         yield f"column {index + 1} is skipped, because it has no name"
@@ -53,7 +53,7 @@ def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[Found]:
         yield f"rows with an empty {host_column.chosen!r} that are named by the column 'name': {fallback_count}"
 
 
-def _of_row(place: str, given: Mapping[str, str], layout: Layout) -> Found:
+def _parse_row(place: str, given: Mapping[str, str], layout: Layout) -> Found:
     name = given.get("component") or given.get("entity_id")
     label = name or next(filter(None, given.values()), "")
     if spreadsheets.is_sum(label):
@@ -81,8 +81,8 @@ def _fields(given: Mapping[str, str]) -> dict[str, object]:
 
 
 def field_in(field: str, cell: str) -> object:
-    """Return the value in the cell of a field other than an info. Raises InputError."""
-    if field in _LISTS:
+    """Parse the CSV cell of a built-in entity field, such as ``tags`` or ``enabled``. Raises InputError."""
+    if field in _LIST_FIELDS:
         return cells.names_in(cell)
     if field != "enabled":
         return cells.text_in(cell) or None
@@ -92,27 +92,28 @@ def field_in(field: str, cell: str) -> object:
 
 
 def write(pages: Iterable[Sequence[Mapping[str, Any]]], infos: Sequence[str], separator: str) -> Iterator[bytes]:
-    """Yield a file of the entities of ``pages``, with a column for each of ``infos``."""
+    """Yield the chunks of a CSV export of entities, with an extra column for each custom attribute in ``infos``."""
     fields = [*NAMING[:2], *GIVEN[:-1]]
     # Without the byte order mark, Excel reads the file in a Windows code page.
-    yield "\ufeff".encode() + _lines([[*fields, *map(_header, infos), "entity_id"]], separator)
+    yield "\ufeff".encode() + _encode_rows([[*fields, *map(_info_column_name, infos), "entity_id"]], separator)
     for page in pages:
-        yield _lines((_cells(each, fields, infos) for each in page), separator)
+        yield _encode_rows((_row_cells(each, fields, infos) for each in page), separator)
 
 
-def _header(info: str) -> str:
+def _info_column_name(info: str) -> str:
     return info if field_of(info) == INFO + info and cells.of_value(info) == info else cells.of_value(INFO + info)
 
 
-def _cells(entity: Mapping[str, Any], fields: Sequence[str], infos: Sequence[str]) -> list[str]:
-    own = [
-        cells.of_names(entity.get(each, [])) if each in _LISTS else cells.of_value(entity.get(each)) for each in fields
+def _row_cells(entity: Mapping[str, Any], fields: Sequence[str], infos: Sequence[str]) -> list[str]:
+    builtin = [
+        cells.of_names(entity.get(each, [])) if each in _LIST_FIELDS else cells.of_value(entity.get(each))
+        for each in fields
     ]
     others = [*map(entity.get(INFOS, {}).get, infos), entity.get("entity_id")]
-    return [*own, *map(cells.of_value, others)]
+    return [*builtin, *map(cells.of_value, others)]
 
 
-def _lines(rows: Iterable[Sequence[str]], separator: str) -> bytes:
+def _encode_rows(rows: Iterable[Sequence[str]], separator: str) -> bytes:
     text = io.StringIO()
     csv.writer(text, delimiter=separator).writerows(rows)
     return text.getvalue().encode()

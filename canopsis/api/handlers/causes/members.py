@@ -1,4 +1,4 @@
-"""Finds the members of a group that an action is about, within the scope of the caller."""
+"""Finds the members of an alarm group that an action applies to, within the caller's scope."""
 
 from __future__ import annotations
 
@@ -15,46 +15,51 @@ from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
 
 MOST = 10_000
-"""Alarms that one request acts on."""
 
 WithFollowers = Annotated[
-    bool, Meta(description="Also act on the alarms behind a cause; skip those that the action does not apply to.")
+    bool,
+    Meta(description="Also act on the alarms grouped under a cause; skip those that the action does not apply to."),
 ]
 
 
-def of_lines(call: Call, named: Sequence[Alarm], objects: Objection) -> list[Alarm]:
-    """Return the alarms that an action on ``named`` and their followers is for. Raises InputError, StoreError.
+def of_lines(call: Call, named: Sequence[Alarm], rejection_reason: Objection) -> list[Alarm]:
+    """Expand the named alarms with the alarms grouped under them, keeping those that the action applies to.
 
-    Of each group these are the members that it applies to. If there is none, the named alarm stays, to be refused.
+    If it applies to no member of a group, the named alarm is kept so that the caller can report the rejection. Raises
+    InputError, StoreError.
     """
     groups = {each.id: [each] for each in named}
     for follower in call.ask(alarms.followers, list(groups), call.scope, MOST + 1):
         if follower.cause is not None:
             groups[follower.cause.alarm_id].append(follower)
-    behind = {each.id for group in groups.values() for each in group[1:]}
-    if len(behind | groups.keys()) > MOST:
-        allowed = f"at most {MOST} alarms with their followers: act on parts, with the filter cause and others"
+    follower_ids = {each.id for group in groups.values() for each in group[1:]}
+    if len(follower_ids | groups.keys()) > MOST:
+        allowed = (
+            f"at most {MOST} alarms with their followers: act on fewer at a time, filtering by cause and other fields"
+        )
         raise InputError("with_followers", True, allowed)
-    # A named follower of a named cause is treated as its other followers are.
-    lines = [group for name, group in groups.items() if name not in behind or len(group) > 1]
-    chosen = [each for group in lines for each in [one for one in group if not objects(one)] or group[:1]]
+    # If both a cause and one of its followers are named, treat that follower like the others.
+    selected_groups = [group for name, group in groups.items() if name not in follower_ids or len(group) > 1]
+    chosen: list[Alarm] = []
+    for group in selected_groups:
+        chosen += [each for each in group if not rejection_reason(each)] or group[:1]
     return list({each.id: each for each in chosen}.values())
 
 
 def along(alarm: Alarm, named: Collection[str]) -> dict[str, bool]:
-    """Return the field that marks the action on a follower which the caller has not ``named`` itself."""
+    """Return the event field that marks an indirect action: the alarm is in a group and was not named itself."""
     return {WITH_CAUSE: True} if alarm.cause is not None and alarm.id not in named else {}
 
 
 def named_cause(call: Call, parameters: Mapping[str, Any]) -> Alarm | None:
-    """Return the alarm that the parameter ``cause`` names by its id or short name, if the action has that parameter.
+    """Look up the alarm in an action's ``cause`` parameter by id or short name. Return None if there is none.
 
-    Raises InputError, StoreError.
+    Raises InputError if the alarm is unknown or resolved, and StoreError.
     """
     if "cause" not in parameters:
         return None
     given = parameters["cause"]
-    found = _seen(call, given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given)
+    found = _find_in_scope(call, given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given)
     if found is None or not found.open:
         why = "there is no such alarm" if found is None else "this one is resolved"
         raise InputError("cause", given, f"the id or the short name of an open alarm; {why}")
@@ -62,16 +67,16 @@ def named_cause(call: Call, parameters: Mapping[str, Any]) -> Alarm | None:
 
 
 def cause_of(call: Call, alarm: Alarm) -> Alarm:
-    """Return the open cause that an open alarm follows. Raises RequestError (409), StoreError."""
+    """Return the open root cause that an open alarm is grouped under. Raises RequestError (409), StoreError."""
     if not alarm.open or alarm.cause is None:
-        why = "it follows no other alarm; use group to put others behind it" if alarm.open else "it is resolved"
-    elif (found := _seen(call, alarm.cause.alarm_id)) is None or not found.open:
+        why = "it follows no other alarm; use group to put other alarms under it" if alarm.open else "it is resolved"
+    elif (found := _find_in_scope(call, alarm.cause.alarm_id)) is None or not found.open:
         why = "its cause is outside your scope" if found is None else "its cause is resolved"
     else:
         return found
     raise RequestError(409, f"lead does not apply to alarm {alarm.id}: {why}")
 
 
-def _seen(call: Call, name: str) -> Alarm | None:
+def _find_in_scope(call: Call, name: str) -> Alarm | None:
     found = call.ask(alarms.get, name)
     return convert(found, Alarm) if found is not None and call.reaches(found["entity_id"]) else None

@@ -1,1 +1,1 @@
-"""The calls on entities: their facts, comments, imports and exports."""
+"""Routes to edit, comment on, import and export entities (hosts and services)."""

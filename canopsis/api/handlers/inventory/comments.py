@@ -1,4 +1,4 @@
-"""Comments on an entity."""
+"""Routes to list, add and delete comments on an entity."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from canopsis.store.inventory.comments import CommentQuery, EntityComment
 resource = Resource("entity_comments", service="entities")
 slashes.allow(resource.blueprint, "/entities")
 
-CURATES = "entities:delete"
-"""Who has this right may delete the comments of others."""
+MODERATOR_RIGHT = "entities:delete"
+"""The permission that allows deleting other users' comments."""
 
 _PATH = f"{PATH}/comments"
-_OF_ONE: dict[str, Any] = {"segments": ENTITY.segments, "bounded": True, "answer": EntityComment}
-_WRITES: dict[str, Any] = {"role": "operator", "verb": "act"}
+_ITEM_OPTIONS: dict[str, Any] = {"segments": ENTITY.segments, "bounded": True, "answer": EntityComment}
+_WRITE_OPTIONS: dict[str, Any] = {"role": "operator", "verb": "act"}
 
 
 class NewEntityComment(msgspec.Struct, forbid_unknown_fields=True):
@@ -40,10 +40,9 @@ class NewEntityComment(msgspec.Struct, forbid_unknown_fields=True):
     "List the comments on an entity, the newest first.",
     query=CommentQuery,
     answers={404: ENTITY.none},
-    **_OF_ONE,
+    **_ITEM_OPTIONS,
 )
 def entity_comments(call: Call) -> Response:
-    """Return a page of comments."""
     return page_of(call.ask(comments.listing, ENTITY.find(call)["_id"], call.query))
 
 
@@ -52,44 +51,42 @@ def entity_comments(call: Call) -> Response:
     "Comment on an entity.",
     body=body_of(NewEntityComment),
     answers={201: "Added.", 404: ENTITY.none},
-    **_OF_ONE | _WRITES,
+    **_ITEM_OPTIONS | _WRITE_OPTIONS,
 )
 def comment_on_entity(call: Call) -> Response:
-    """Add a comment."""
     entity_id, message = ENTITY.find(call)["_id"], call.body.message.strip()
     if not message:
         raise InputError("message", call.body.message, "a text that is not empty")
-    made = EntityComment(id=call.backend.new_id(), entity_id=entity_id, author=call.user, message=message, t=call.now)
-    call.ask(comments.add, made)
-    call.changes["after"] = made
-    return one(made, 201)
+    new = EntityComment(id=call.backend.new_id(), entity_id=entity_id, author=call.user, message=message, t=call.now)
+    call.ask(comments.add, new)
+    call.changes["after"] = new
+    return one(new, 201)
 
 
 @resource.delete(
     f"{_PATH}/<comment_id>",
-    f"Delete a comment of your own; with the right {CURATES}, any.",
+    f"Delete a comment of your own; with the right {MODERATOR_RIGHT}, any.",
     segments={**ENTITY.segments, "comment_id": "Id of the comment."},
     bounded=True,
     answer=Deleted,
     answers={404: "There is no such entity or comment."},
-    **_WRITES,
+    **_WRITE_OPTIONS,
 )
 def delete_entity_comment(call: Call) -> Response:
-    """Delete a comment."""
     entity_id, comment_id = ENTITY.find(call)["_id"], call.path["comment_id"]
     found = call.ask(comments.get, entity_id, comment_id)
     if found is None:
         raise RequestError(404, f"there is no comment {comment_id}", {"field": "comment_id", "value": comment_id})
-    if found["author"] != call.user and not _curates(call, entity_id):
-        members = {"field": "role", "value": call.user, "allowed": f"the right {CURATES}"}
+    if found["author"] != call.user and not _may_moderate(call, entity_id):
+        members = {"field": "role", "value": call.user, "allowed": f"the right {MODERATOR_RIGHT}"}
         raise RequestError(403, f"this comment is by {found['author']}; you may delete only your own", members)
     call.ask(comments.delete, comment_id)
     call.changes["before"] = found
     return one(Deleted(comment_id))
 
 
-def _curates(call: Call, entity_id: str) -> bool:
-    if call.identity is None or CURATES not in call.site.roles.rights(call.identity):
+def _may_moderate(call: Call, entity_id: str) -> bool:
+    if call.identity is None or MODERATOR_RIGHT not in call.site.roles.rights(call.identity):
         return False
-    scope = call.site.roles.scope(call.identity, CURATES)
+    scope = call.site.roles.scope(call.identity, MODERATOR_RIGHT)
     return scope is None or scope.holds(entity_id)

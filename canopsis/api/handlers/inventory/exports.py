@@ -1,4 +1,4 @@
-"""Export entities as a file that the import reads back unchanged."""
+"""Exports entities as CSV or JSON that can be imported again without changes."""
 
 from __future__ import annotations
 
@@ -22,17 +22,17 @@ from canopsis.store.mongo.pages import Condition
 resource = Resource("entity_exports", service="entities")
 
 _SEPARATORS = {"comma": ",", "semicolon": ";"}
-_MOST_INFOS = columns.MOST_COLUMNS - len(NAMING) - len(GIVEN)
+_MAX_INFOS = columns.MOST_COLUMNS - len(NAMING) - len(GIVEN)
 
 
 class ExportQuery(EntityQuery, frozen=True):
-    """Which entities are exported."""
+    """Filters that select the entities to export."""
 
     PAGED = False
 
 
 class SheetQuery(ExportQuery, frozen=True):
-    """Which entities are exported, and for which spreadsheet."""
+    """Filters that select the entities to export, and the CSV separator."""
 
     separator: Annotated[str, choice("What separates the cells.", tuple(_SEPARATORS))] = "comma"
 
@@ -46,13 +46,12 @@ class SheetQuery(ExportQuery, frozen=True):
     answer=str,
 )
 def export_entities_csv(call: Call) -> Response:
-    """Send a spreadsheet."""
     condition = _condition(call)
     infos = call.ask(exports.info_names, condition)
-    if len(infos) > _MOST_INFOS:
-        raise InputError("infos", f"{len(infos)} names", f"at most {_MOST_INFOS} in CSV: add a filter, or export JSON")
-    pieces = sheets.write(call.ask(exports.pages, condition), infos, _SEPARATORS[call.query.separator])
-    return _file(pieces, "csv", "text/csv; charset=utf-8")
+    if len(infos) > _MAX_INFOS:
+        raise InputError("infos", f"{len(infos)} names", f"at most {_MAX_INFOS} in CSV: add a filter, or export JSON")
+    chunks = sheets.write(call.ask(exports.pages, condition), infos, _SEPARATORS[call.query.separator])
+    return _download(chunks, "csv", "text/csv; charset=utf-8")
 
 
 @resource.get(
@@ -64,17 +63,16 @@ def export_entities_csv(call: Call) -> Response:
     answer=dict[str, list[dict[str, Any]]],
 )
 def export_entities_json(call: Call) -> Response:
-    """Send a JSON file."""
     pages = call.ask(exports.pages, _condition(call))
-    # The first page is read here, where an outage still gives a proper error.
-    return _file(objects.write(chain([next(pages, [])], pages)), "json", "application/json")
+    # Read the first page before streaming starts, so that a database outage still gives an error response.
+    return _download(objects.write(chain([next(pages, [])], pages)), "json", "application/json")
 
 
 def _condition(call: Call) -> Condition:
     return call.ask(entities.matching, call.query, call.scope)
 
 
-def _file(pieces: Iterator[bytes], extension: str, media: str) -> Response:
-    """Return an answer that is written as it is read: only one page of entities is in memory."""
+def _download(chunks: Iterator[bytes], extension: str, media: str) -> Response:
+    """Return a streamed file download, so that only one page of entities is in memory at a time."""
     headers = {"Content-Disposition": f'attachment; filename="entities.{extension}"'}
-    return Response(pieces, content_type=media, headers=headers)
+    return Response(chunks, content_type=media, headers=headers)

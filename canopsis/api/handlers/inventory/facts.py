@@ -1,4 +1,4 @@
-"""Show, create, change and delete one entity."""
+"""Routes to show, create, update and delete a single entity (a host or a service)."""
 
 from __future__ import annotations
 
@@ -33,24 +33,23 @@ ENTITY = Thing("entity", "entity_id", entities.show, entity="_id")
 PATH = "/entities/<entity_id>"
 
 BATCH = 1000
-"""Edits that are applied at once."""
 
-_LARGEST = 2 << 20
-_CHANGED = {404: ENTITY.none, 412: "The `If-Match` condition failed; nothing is written."}
-_ON_ONE: dict[str, Any] = {"segments": ENTITY.segments, "bounded": True, "answers": _CHANGED}
+_MAX_BODY_BYTES = 2 << 20
+_WRITE_RESPONSES = {404: ENTITY.none, 412: "The `If-Match` condition failed; nothing is written."}
+_ITEM_OPTIONS: dict[str, Any] = {"segments": ENTITY.segments, "bounded": True, "answers": _WRITE_RESPONSES}
 
 Names = list[str] | None
 
 
 class EntityChange(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """The facts to change. A field that is left out stays as it is; null removes its value."""
+    """The entity attributes to change. An omitted field is left unchanged, and null removes a value."""
 
     enabled: Annotated[bool | None, msgspec.Meta(description="A disabled entity has no alarm.")] = None
     team: Annotated[str | None, msgspec.Meta(description="The team that looks after it.")] = None
     owner: Annotated[str | None, msgspec.Meta(description="The person who is responsible for it.")] = None
     tags: Annotated[Names, msgspec.Meta(description="Its own tags; in a form, one per line.")] = None
     parents: Annotated[
-        Names, msgspec.Meta(description="The hosts that it is behind, by name or by id; in a form, one per line.")
+        Names, msgspec.Meta(description="The hosts that it depends on, by name or by id; in a form, one per line.")
     ] = None
     infos: Annotated[
         dict[str, Any], msgspec.Meta(description="By name: a text, a whole number, true, false or a list of texts.")
@@ -58,7 +57,7 @@ class EntityChange(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
 
 class NewEntity(EntityChange, kw_only=True):
-    """A host, or a service of a host, with its facts."""
+    """A host or a service to create, with its attributes."""
 
     component: Annotated[str, msgspec.Meta(description="The name of the host.", min_length=1)]
     resource: Annotated[str | None, msgspec.Meta(description="The name of the service; none for a host.")] = None
@@ -72,13 +71,12 @@ resource.item(PATH, "Show an entity.", ENTITY, answer=Entity)
     "Create an entity, and the hosts that it names if they are unknown.",
     role="operator",
     bounded=True,
-    body=body_of(NewEntity, limit=_LARGEST),
+    body=body_of(NewEntity, limit=_MAX_BODY_BYTES),
     answer=Entity,
     answers={201: "Created; `Location` has its URL.", 409: "This entity already exists; use PATCH to change it."},
 )
 def create_entity(call: Call) -> Response:
-    """Store a new entity."""
-    edit = edit_of(_sent(call, ("component", "resource", *GIVEN)))
+    edit = edit_of(_raw_body(call, ("component", "resource", *GIVEN)))
     if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
         members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
         raise RequestError(409, f"entity {edit.id} already exists", members)
@@ -89,33 +87,32 @@ def create_entity(call: Call) -> Response:
 
 @resource.patch(
     PATH,
-    "Change facts of an entity. Events and rules then leave the changed ones alone.",
+    "Change attributes of an entity. Events and rules no longer overwrite the changed ones.",
     role="operator",
-    body=body_of(EntityChange, types=(MERGE_PATCH, JSON), limit=_LARGEST),
+    body=body_of(EntityChange, types=(MERGE_PATCH, JSON), limit=_MAX_BODY_BYTES),
     answer=Entity,
-    **_ON_ONE,
+    **_ITEM_OPTIONS,
 )
 def change_entity(call: Call) -> Response:
-    """Change the facts that were sent."""
     found = ENTITY.find(call)
     demand(request, found)
-    return tagged(request, _store(call, edit_of(_sent(call, GIVEN) | {"entity_id": found["_id"]}, "update"), found))
+    return tagged(request, _store(call, edit_of(_raw_body(call, GIVEN) | {"entity_id": found["_id"]}, "update"), found))
 
 
-@resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ON_ONE)
+@resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ITEM_OPTIONS)
 def delete_entity(call: Call) -> Response:
-    """Delete an entity. What depends on it goes first, so that a retry after an outage finds the rest."""
+    """Delete an entity. Dependent entities are handled first, so that a retry after an outage can finish the job."""
     found = ENTITY.find(call)
     demand(request, found)
     edit = Edit(found["_id"], "delete")
-    _apply(call, _following(call, edit))
+    _apply(call, _dependent_edits(call, edit))
     _apply_one(call, edit, found)
     call.changes["before"] = found
     return one(Deleted(edit.id))
 
 
-def _sent(call: Call, fields: Sequence[str]) -> dict[str, object]:
-    """Return the body as it came: the struct cannot tell null from a field that is left out."""
+def _raw_body(call: Call, fields: Sequence[str]) -> dict[str, object]:
+    """Return the raw JSON body, because the Struct cannot distinguish null from an omitted field."""
     sent = object_in(call.content)
     for name in sent.keys() - fields:
         raise InputError(name, sent[name], f"the fields {', '.join(fields)}; put other values in infos")
@@ -123,9 +120,9 @@ def _sent(call: Call, fields: Sequence[str]) -> dict[str, object]:
 
 
 def _store(call: Call, edit: Edit, found: Document | None) -> Document:
-    following = _following(call, edit)
+    dependent = _dependent_edits(call, edit)
     _apply_one(call, edit, found)
-    _apply(call, following)
+    _apply(call, dependent)
     stored = call.ask(entities.show, edit.id)
     if stored is None:
         raise RequestError(404, f"another request deleted the entity {edit.id} at the same time")
@@ -133,18 +130,18 @@ def _store(call: Call, edit: Edit, found: Document | None) -> Document:
     return stored
 
 
-def _following(call: Call, edit: Edit) -> list[Edit]:
-    """Return the edits that follow from ``edit``. Raises InputError, RequestError (403), StoreError."""
+def _dependent_edits(call: Call, edit: Edit) -> list[Edit]:
+    """Return the edits of other entities that this edit requires. Raises InputError, RequestError (403), StoreError."""
     plan = Plan(call.scope)
     plan.add(edit)
-    following = call.ask(plans.complete, plan)
+    dependent = call.ask(plans.complete, plan)
     if plan.errors:
         raise refusal_of(plan.errors[0], str(plan.errors[0]))
-    return following
+    return dependent
 
 
 def refusal_of(error: InputError, detail: str, **more: object) -> RequestError:
-    """Return the answer to an error of a plan."""
+    """Convert an entity validation error to an HTTP error: 403 if it is outside the user's scope, otherwise 400."""
     status = HTTPStatus.FORBIDDEN if error.allowed == plans.IN_SCOPE else HTTPStatus.BAD_REQUEST
     return RequestError(status, detail, {"field": error.field, "value": error.value, "allowed": error.allowed} | more)
 

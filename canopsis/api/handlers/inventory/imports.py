@@ -1,8 +1,7 @@
-"""Import a file of entities.
+"""Routes to import entities from a file.
 
-One request reads and checks the whole file, and writes no entity unless all of it is good or the user asks to skip
-bad rows. A large file comes in parts and is applied in batches, each a request of its own: none of them is large or
-long, and each may be sent again.
+One request validates the entire file. Nothing is written if a row is invalid, unless the user asks to skip bad rows. A
+large file is uploaded in parts and applied in batches. Each of these requests is small, quick and safe to retry.
 """
 
 from __future__ import annotations
@@ -37,20 +36,20 @@ from canopsis.store.inventory.staging import Series
 
 resource = Resource("entity_imports", service="entities")
 
-MOST_ROWS = 250_000
+MAX_ROWS = 250_000
 
 _BATCH_BYTES = 1 << 20
 _ROW_BYTES = 48
-"""What a plan keeps of a row, counted as bytes of a document."""
+"""Estimated memory that an import keeps per row, in bytes. It is charged to the request's memory budget."""
 
 _FORMATS = "CSV, JSON, Nagios object definitions or Icinga 2 dependencies"
 _FILE = {"type": "string", "description": f"{_FORMATS}, in UTF-8, UTF-16 or Windows-1252."}
-_IMPORTS: dict[str, Any] = {"role": "admin", "subject": "entity_imports", "verb": "create", "bounded": True}
+_ROUTE_OPTIONS: dict[str, Any] = {"role": "admin", "subject": "entity_imports", "verb": "create", "bounded": True}
 _OUTCOMES = ("made", "changed", "unchanged", "deleted", "refused")
 
 
 class ImportQuery(msgspec.Struct, frozen=True):
-    """How a file is imported."""
+    """Query parameters of an entity import."""
 
     origin: Annotated[str, text("A name for where such files come from, such as cmdb.", 64)] = ""
     whole: Annotated[bool, flag("Also delete what this origin brought before and the file no longer has.")] = False
@@ -62,11 +61,11 @@ class ImportQuery(msgspec.Struct, frozen=True):
 
 
 class ImportReport(msgspec.Struct):
-    """What an import or a batch did, or would do. ``entities`` leaves out the unchanged ones.
+    """The result, or the dry-run result, of an import or of one batch. ``entities`` omits unchanged entities.
 
-    If ``batches`` is not 0, the file is good and nothing is done yet: send the batches 1 to ``batches`` of ``id``.
-    ``skipped_count`` counts the bad rows that were left out, and ``skipped`` has the errors of the first 100.
-    For CSV, ``columns`` lists the columns, and ``host_column`` is the one that names the hosts.
+    If ``batches`` is not 0, the file is valid but not applied yet: request batches 1 to ``batches`` of import ``id``.
+    ``skipped_count`` counts the bad rows that were skipped, and ``skipped`` has the errors of the first 100. For CSV,
+    ``columns`` lists the columns, and ``host_column`` is the column with the host names.
     """
 
     id: str
@@ -82,7 +81,7 @@ class ImportReport(msgspec.Struct):
 
 
 class UploadedPart(msgspec.Struct):
-    """A part that is kept for an hour; ``size`` is in bytes."""
+    """An uploaded part of a file, which is kept for an hour. ``size`` is in bytes."""
 
     number: int
     size: int
@@ -99,7 +98,7 @@ prepare(_Batch)
 
 @dataclass
 class _BadRows:
-    """The rows that are invalid or repeat an entity: how many there are, and the errors of the first."""
+    """Counts the invalid or duplicate rows of an import, and keeps the first few errors."""
 
     count: int = 0
     errors: list[InputError] = field(default_factory=list)
@@ -111,7 +110,7 @@ class _BadRows:
 
 
 class _Batches:
-    """Collects edits. The first batch is stored only if a second one follows."""
+    """Splits entity edits into batches. They are staged in the database only if there is more than one batch."""
 
     def __init__(self, call: Call, origin: Origin) -> None:
         self._call = call
@@ -144,10 +143,10 @@ class _Batches:
         202: "The file is good but large, and nothing is done yet: send its `batches`.",
         400: "Nothing is imported; `errors` names the first bad rows, and `columns` the columns of a sheet.",
     },
-    **_IMPORTS,
+    **_ROUTE_OPTIONS,
 )
 def import_entities(call: Call) -> Response:
-    """Check a file, and apply it if it is small."""
+    """Validate an import file. Apply it at once if it fits in one batch, otherwise stage its batches."""
     plan = Plan(call.scope, _origin(call.query))
     batches = _Batches(call, plan.origin)
     call.weigh(2 * PART)
@@ -158,20 +157,20 @@ def import_entities(call: Call) -> Response:
         if not host_column.available:
             raise
         raise refusal_of(error, str(error), columns=host_column.available, host_column=host_column.chosen) from error
-    following = call.ask(plans.complete, plan)
+    dependent = call.ask(plans.complete, plan)
     if plan.errors:
         can_skip = not call.query.skip_bad_rows and bool(plan.places) and bad_rows.count == plan.error_count
-        raise _refusal(plan, host_column, can_skip=can_skip)
+        raise _import_error(plan, host_column, can_skip=can_skip)
     call.ask(plans.warn_of_case_conflicts, plan)
-    for edit in following:
+    for edit in dependent:
         batches.add(edit)
 
     if batches.stored:
         batches.store()
-        call.changes["after"] = _terms(batches.last) | {"id": batches.series.name, "batches": batches.stored}
+        call.changes["after"] = _audit_options(batches.last) | {"id": batches.series.name, "batches": batches.stored}
         report = ImportReport(batches.series.name, call.query.dry_run, batches.stored, _counts([]), [], plan.warnings)
     else:
-        report = _applied(call, batches.series.name, batches.last, plan.warnings)
+        report = _apply_batch(call, batches.series.name, batches.last, plan.warnings)
     report.skipped_count, report.skipped = bad_rows.count, list(map(str, bad_rows.errors))
     report.columns, report.host_column = host_column.available, host_column.chosen
     return one(report, 202 if report.batches else 200)
@@ -180,34 +179,32 @@ def import_entities(call: Call) -> Response:
 @resource.post(
     "/entity-imports/<import_id>/batches/<number>",
     "Apply one batch of a large import, or show what it would change.",
-    segments={"import_id": "The id that the import answered with.", "number": "Number of the batch, from 1."},
+    segments={"import_id": "The id that the import returned.", "number": "Number of the batch, from 1."},
     answer=ImportReport,
     answers={404: "There is no such batch; an import is kept for an hour."},
-    **_IMPORTS,
+    **_ROUTE_OPTIONS,
 )
 def import_batch(call: Call) -> Response:
-    """Apply a batch."""
-    name, number = call.path["import_id"], _number(call, 2 * MOST_ROWS)
+    name, number = call.path["import_id"], _number(call, 2 * MAX_ROWS)
     data = call.ask(staging.get, Series("batch", name, call.user), number)
     if data is None:
         detail = f"you have no batch {number} of an import {name}; imports are kept for an hour: import the file again"
         raise RequestError(404, detail, {"field": "import_id", "value": name})
     call.weigh(2 * len(data))
-    return one(_applied(call, name, msgspec.msgpack.decode(data, type=_Batch), []))
+    return one(_apply_batch(call, name, msgspec.msgpack.decode(data, type=_Batch), []))
 
 
 @resource.put(
     "/entity-uploads/<upload>/<number>",
-    "Send one part of a large file, cut anywhere.",
+    "Upload one part of a large file, which may be split at any byte.",
     segments={"upload": "A name of your choice for the file.", "number": "Number of the part, from 1."},
     body=Body({"type": "string"}, (ANY,), limit=PART),
     answer=UploadedPart,
     audited=False,
-    **_IMPORTS,
+    **_ROUTE_OPTIONS,
 )
 def upload_part(call: Call) -> Response:
-    """Keep a part."""
-    series, number = Series("part", _word("upload", call.path["upload"]), call.user), _number(call, MOST_PARTS)
+    series, number = Series("part", _validate_name("upload", call.path["upload"]), call.user), _number(call, MOST_PARTS)
     call.ask(staging.put, series, number, call.content.data, call.now)
     return one(UploadedPart(number, len(call.content.data)))
 
@@ -215,24 +212,24 @@ def upload_part(call: Call) -> Response:
 def _origin(query: ImportQuery) -> Origin:
     if query.whole and not query.origin:
         raise InputError("origin", "", "a name such as cmdb: a whole import deletes only what its origin brought")
-    return Origin(query.origin and _word("origin", query.origin), query.whole)
+    return Origin(query.origin and _validate_name("origin", query.origin), query.whole)
 
 
-def _word(name: str, value: str) -> str:
+def _validate_name(name: str, value: str) -> str:
     if not re.fullmatch(WORD, value):
         raise InputError(name, value, WORDS)
     return value
 
 
-def _number(call: Call, most: int) -> int:
+def _number(call: Call, maximum: int) -> int:
     given = call.path["number"]
-    if not re.fullmatch("[1-9][0-9]{0,8}", given) or int(given) > most:
-        raise InputError("number", given, f"1 to {most}")
+    if not re.fullmatch("[1-9][0-9]{0,8}", given) or int(given) > maximum:
+        raise InputError("number", given, f"1 to {maximum}")
     return int(given)
 
 
 def _read(call: Call, *, plan: Plan, batches: _Batches, host_column: HostColumn) -> _BadRows:
-    """Add the rows of the file to the plan and the batches, and return the bad ones. Raises InputError."""
+    """Parse the import file into the plan and the batches, and return the bad rows. Raises InputError."""
     skips_bad_rows = call.query.skip_bad_rows
     bad_rows = _BadRows()
 
@@ -242,8 +239,10 @@ def _read(call: Call, *, plan: Plan, batches: _Batches, host_column: HostColumn)
             plan.refuse(error)
 
     for count, found in enumerate(files.read(_parts(call), host_column)):
-        if count == MOST_ROWS:
-            raise InputError("file", f"more than {MOST_ROWS} rows", "at most that many: split it, an origin for each")
+        if count == MAX_ROWS:
+            raise InputError(
+                "file", f"more than {MAX_ROWS} rows", "at most that many: split it, with one origin per file"
+            )
         if isinstance(found, str):
             plan.warn(found)
         elif isinstance(found, InputError):
@@ -259,9 +258,9 @@ def _read(call: Call, *, plan: Plan, batches: _Batches, host_column: HostColumn)
     if host_column.requested and not host_column.chosen:
         raise InputError("host_column", host_column.requested, "none, because the file is not CSV")
     if skips_bad_rows and not plan.places:
-        # A file without one good row is the wrong file, or has another host column.
+        # If no row is valid, the user probably chose the wrong file or the wrong host column.
         plan.errors, plan.error_count = bad_rows.errors, bad_rows.count
-    # A truncated export of the origin must not delete all that it brought.
+    # An empty or truncated file must not delete every entity that was imported from this origin.
     if plan.origin.whole and not plan.places and not plan.errors:
         raise InputError("file", "no entities", "at least one in a whole import")
     if plan.origin.whole and not plan.is_complete:
@@ -276,7 +275,7 @@ def _parts(call: Call) -> Iterator[bytes]:
     if not query.upload:
         yield call.content.data
         return
-    series = Series("part", _word("upload", query.upload), call.user)
+    series = Series("part", _validate_name("upload", query.upload), call.user)
     for number in range(1, query.parts + 1):
         data = call.ask(staging.get, series, number)
         if data is None:
@@ -284,7 +283,7 @@ def _parts(call: Call) -> Iterator[bytes]:
         yield data
 
 
-def _refusal(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> RequestError:
+def _import_error(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> RequestError:
     first = plan.errors[0]
     more = f" (and {plan.error_count - 1} more)" if plan.error_count > 1 else ""
     return refusal_of(
@@ -298,19 +297,19 @@ def _refusal(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> RequestE
     )
 
 
-def _applied(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
+def _apply_batch(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
     outcomes = call.ask(edits.apply, batch.edits, Terms(call.now, batch.origin, batch.dry_run), call.weigh)
     shown = [each for each in outcomes if each.outcome != "unchanged"]
     report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
-    call.changes["after"] = _terms(batch) | {"counts": report.counts}
+    call.changes["after"] = _audit_options(batch) | {"counts": report.counts}
     if not batch.dry_run:
         done = [each for each in shown if each.outcome != "refused"]
-        call.changes["before"] = {each.id: {c.fact: c.before for c in each.changes} for each in done if _was(each)}
+        call.changes["before"] = {each.id: {c.fact: c.before for c in each.changes} for each in done if _existed(each)}
         call.changes["after"]["entities"] = {each.id: _after(each) for each in done}
     return report
 
 
-def _was(outcome: EntityOutcome) -> bool:
+def _existed(outcome: EntityOutcome) -> bool:
     return outcome.outcome != "made"
 
 
@@ -318,7 +317,7 @@ def _after(outcome: EntityOutcome) -> dict[str, Any] | None:
     return None if outcome.outcome == "deleted" else {each.fact: each.after for each in outcome.changes}
 
 
-def _terms(batch: _Batch) -> dict[str, Any]:
+def _audit_options(batch: _Batch) -> dict[str, Any]:
     return {"origin": batch.origin.name, "whole": batch.origin.whole, "dry_run": batch.dry_run}
 
 

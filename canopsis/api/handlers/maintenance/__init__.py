@@ -1,1 +1,1 @@
-"""The calls on maintenance windows."""
+"""Request handling for maintenance windows, including their Alertmanager and Canopsis 4 equivalents."""

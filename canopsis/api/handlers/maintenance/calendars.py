@@ -28,34 +28,33 @@ from canopsis.store import rules
 from canopsis.store.maintenance import calendar_versions, windows
 from canopsis.store.mongo.operations import Document
 
-_AT_ONCE = 500
-"""Windows of one transaction."""
+_BATCH_SIZE = 500
 
-_KEPT = "the window was ended or changed in Canopsis, and stays so until the event changes"
+_LOCAL_CHANGE_KEPT = "the window was ended or changed in Canopsis, and stays so until the event changes"
 
 Outcome = Literal["made", "replaced", "unchanged", "refused"]
 _Names = Annotated[list[str], Meta(max_length=MOST_LISTED)]
 
 
 class Which(msgspec.Struct, frozen=True):
-    """Which windows to export."""
+    """Selects the maintenance windows to export."""
 
     id: Annotated[str | None, text("Only this window, even if it has ended.", 64)] = None
 
 
 class CalendarImport(msgspec.Struct, forbid_unknown_fields=True):
-    """A calendar, and what its events cover unless they say so themselves."""
+    """An iCalendar file to import, and the entities to cover for events that do not specify their own."""
 
     content: Annotated[str, Meta(description="The text of the iCalendar file.")]
     hosts: Annotated[_Names, Meta(description="The events cover these hosts and their services.")] = []
     entities: Annotated[_Names, Meta(description="The events cover these entities.")] = []
     pattern: Annotated[dict[str, Any], Meta(description="The events cover whatever matches.")] = {}
-    timezone: Annotated[str, Meta(description="The zone of days and times that have none in the file.")] = ""
+    timezone: Annotated[str, Meta(description="The time zone for dates and times that have none in the file.")] = ""
     dry_run: Annotated[bool, Meta(description="Only show what would happen.")] = False
 
 
 class ImportedWindow(msgspec.Struct, omit_defaults=True):
-    """The result for one window; ``reason`` says why it is refused or left out, ``summary`` is its event's title."""
+    """The import result for one window. ``reason`` explains a rejection or skip. ``summary`` is the event's title."""
 
     id: str
     outcome: Outcome
@@ -64,7 +63,7 @@ class ImportedWindow(msgspec.Struct, omit_defaults=True):
 
 
 def export(call: Call) -> Response:
-    """Return the calendar of the current windows, or of one. Raises RequestError (404), StoreError."""
+    """Export the current maintenance windows, or one by id, as iCalendar. Raises RequestError (404), StoreError."""
     name = call.query.id
     if name is None:
         found = call.ask(windows.current, call.now, call.scope, call.weigh)
@@ -76,7 +75,7 @@ def export(call: Call) -> Response:
 
 
 def take(call: Call) -> Response:
-    """Store the windows of a calendar; a refused event keeps out no other. Raises InputError, StoreError."""
+    """Import calendar events as maintenance windows, skipping invalid events. Raises InputError, StoreError."""
     sent: CalendarImport = call.body
     zone_of(sent.timezone or "UTC")
     covers = {name: value for name in ("hosts", "entities", "pattern") if (value := getattr(sent, name))}
@@ -91,15 +90,15 @@ def take(call: Call) -> Response:
 
 @dataclass(frozen=True, slots=True)
 class _Item:
-    """An entry of the file, and what is stored about it.
+    """A calendar entry being imported, with the data already stored for it.
 
     Attributes:
-        id: The id of its window.
-        entry: What the file says.
-        stored: Its window.
-        record: Its last import.
+        id: The id of its maintenance window.
+        entry: The entry as parsed from the file.
+        stored: The existing maintenance window, if any.
+        record: The record of its previous import, if any.
         is_outdated: Whether a newer version has been imported.
-        is_unchanged: Whether its times are those of its last import.
+        is_unchanged: Whether its times are the same as in the previous import.
     """
 
     id: str
@@ -110,13 +109,12 @@ class _Item:
     is_unchanged: bool = False
 
     def report(self, outcome: Outcome, reason: str) -> ImportedWindow:
-        """Return the line of the response for this entry."""
         return ImportedWindow(self.id, outcome, reason, summary=self.entry.fields.get("reason", self.entry.title))
 
 
 @dataclass(frozen=True, slots=True)
 class _Result:
-    """What the user is shown for one entry, and the window and the record to store for it."""
+    """The result to report for one calendar entry, and the maintenance window and import record to store."""
 
     report: ImportedWindow
     window: MaintenanceWindow | None = None
@@ -124,9 +122,9 @@ class _Result:
 
 
 def _compare_with_stored(call: Call, entries: Mapping[str, Entry]) -> list[_Item]:
-    """Return the entries, followed by entries that turn off the parts that their series no longer has."""
+    """Pair each calendar entry with its stored data. Add entries that disable parts removed from a recurring event."""
     stored = call.ask(get_all, list(entries))
-    # Deleting a window is how a user starts again from the file.
+    # Ignore the records of deleted windows: users delete a window to import it again from scratch.
     records = {
         window_id: record
         for window_id, record in call.ask(calendar_versions.get_all, list(entries)).items()
@@ -158,7 +156,7 @@ def _compare_with_stored(call: Call, entries: Mapping[str, Entry]) -> list[_Item
 
 
 def _plan(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
-    """Return what becomes of an entry."""
+    """Decide what to store for a calendar entry. An error becomes a result with the outcome "refused"."""
     if item.entry.problem:
         return _Result(item.report("refused", item.entry.problem))
     try:
@@ -168,7 +166,7 @@ def _plan(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
 
 
 def _plan_window(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
-    """Raises InputError, RequestError (403)."""
+    """Decide whether an entry creates, replaces or keeps its window. Raises InputError, RequestError (403)."""
     entry, stored = item.entry, item.stored
     before = None if stored is None else rules.written(stored)
     wanted = before if item.is_outdated else window_of(entry, before, covers, keep_times=item.is_unchanged)
@@ -185,16 +183,16 @@ def _plan_window(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
     record = _new_record(item, has_window=True)
     if stored is not None and "unusable" not in stored and window == parse(KIND.struct, before):
         has_own_times = item.is_unchanged and window_of(entry, before, covers) != wanted
-        return _Result(item.report("unchanged", _KEPT if has_own_times else entry.note), record=record)
+        return _Result(item.report("unchanged", _LOCAL_CHANGE_KEPT if has_own_times else entry.note), record=record)
 
-    # Storing calculates the end. Do it here first, where running out of budget has not yet changed anything.
+    # Storing computes the end time. Compute it here first, so that exceeding the time budget writes nothing.
     schedule.end()
     note = entry.note or ("" if window.enabled else "cancelled: the window is turned off")
     return _Result(item.report("made" if stored is None else "replaced", note), window, record)
 
 
 def _new_record(item: _Item, *, has_window: bool) -> ImportRecord | None:
-    """Return what to remember of an entry; None if that is nothing new."""
+    """Return the import record to store for a calendar entry, or None if it is unchanged or not needed."""
     record = ImportRecord(item.entry.version, digest_of(item.entry), has_window)
     may_have_older_version = record.version.sequence > 0
     is_needed = bool(item.entry.fields) and (has_window or may_have_older_version)
@@ -204,9 +202,9 @@ def _new_record(item: _Item, *, has_window: bool) -> ImportRecord | None:
 def _store(call: Call, results: Sequence[_Result]) -> None:
     stored = rules.Stored[MaintenanceWindow](KIND.name)
     changed = [each.window for each in results if each.window is not None]
-    batches = (changed[start : start + _AT_ONCE] for start in range(0, len(changed), _AT_ONCE))
+    batches = (changed[start : start + _BATCH_SIZE] for start in range(0, len(changed), _BATCH_SIZE))
     with budget.unlimited():
         pairs = [pair for batch in batches for pair in call.ask(stored.put_all, batch, call.user)]
     call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
-    # After the windows: if this fails, the next import only does the same work again.
+    # Write the records after the windows. If this fails, the next import only repeats the same work.
     call.ask(calendar_versions.put_all, {each.report.id: each.record for each in results if each.record is not None})

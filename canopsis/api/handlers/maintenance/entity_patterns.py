@@ -1,4 +1,4 @@
-"""Translates the entity patterns of Canopsis 4: groups of conditions, where all of one group must hold."""
+"""Translates Canopsis 4 entity patterns. A pattern matches if all conditions of any one of its groups are true."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ Pattern = dict[str, Any]
 
 _FIELDS = {"_id": "entity_id", "component": "component", "type": "source_type"}
 _INFOS = re.compile(r"(?:component_)?infos\.(.+)")
-_LISTING = ("eq", "is_one_of")
+_EQUALITY_OPERATORS = ("eq", "is_one_of")
 
-_TESTS: dict[str, Callable[[Any], Pattern]] = {
+_OPERATORS: dict[str, Callable[[Any], Pattern]] = {
     "eq": lambda value: {"$eq": value},
     "gt": lambda value: {"$gt": value},
     "lt": lambda value: {"$lt": value},
@@ -32,13 +32,13 @@ _TESTS: dict[str, Callable[[Any], Pattern]] = {
     "begin_with": lambda text: {"$regex": f"^{re.escape(str(text))}"},
     "end_with": lambda text: {"$regex": f"{re.escape(str(text))}$"},
 }
-_OPPOSITES = {"neq": "eq", "is_not_one_of": "is_one_of", "has_not": "has_one_of"} | {
+_NEGATIONS = {"neq": "eq", "is_not_one_of": "is_one_of", "has_not": "has_one_of"} | {
     f"not_{name}": name for name in ("contain", "begin_with", "end_with")
 }
 
 
 class Comparison(msgspec.Struct):
-    """How a field is compared, and with what."""
+    """The operator and the operand of a Canopsis 4 condition."""
 
     type: str
     value: Any = None
@@ -52,15 +52,15 @@ class FieldCondition(msgspec.Struct):
 
 
 def coverage_of(groups: Sequence[Sequence[FieldCondition]]) -> dict[str, Any]:
-    """Return the ``hosts``, ``entities`` and ``pattern`` of a window. Raises InputError.
+    """Convert a Canopsis 4 entity pattern to a maintenance window's ``hosts``, ``entities`` and ``pattern``.
 
-    A host that is named by its id is covered with its services, as Centreon mutes them too.
+    A host selected by id is covered together with its services, because Centreon mutes them too. Raises InputError.
     """
     names: list[tuple[str, str | None]] = []
     others: list[Pattern] = []
     for group in groups:
-        if len(group) == 1 and group[0].field == "_id" and group[0].cond.type in _LISTING:
-            names += _names(group[0].cond.value)
+        if len(group) == 1 and group[0].field == "_id" and group[0].cond.type in _EQUALITY_OPERATORS:
+            names += _split_ids(group[0].cond.value)
         elif group:
             others.append({"$and": [_clause(each) for each in group]})
     return {
@@ -70,8 +70,8 @@ def coverage_of(groups: Sequence[Sequence[FieldCondition]]) -> dict[str, Any]:
     }
 
 
-def _names(given: object) -> list[tuple[str, str | None]]:
-    """Return host and service of ``HOST`` or ``SERVICE/HOST``. Slashes are common in services, and not in hosts."""
+def _split_ids(given: object) -> list[tuple[str, str | None]]:
+    """Split ``HOST`` or ``SERVICE/HOST`` ids into (host, service) pairs. Only the service may contain slashes."""
     found = []
     for each in given if isinstance(given, list) else [given]:
         service, slash, host = each.rpartition("/") if isinstance(each, str) else ("", "", "")
@@ -83,12 +83,12 @@ def _names(given: object) -> list[tuple[str, str | None]]:
 
 def _clause(condition: FieldCondition) -> Pattern:
     field, kind, value = condition.field, condition.cond.type, condition.cond.value
-    if kind in _OPPOSITES:
-        return {"$not": _clause(FieldCondition(field, Comparison(_OPPOSITES[kind], value)))}
-    if kind not in (_LISTING if field == "_id" else _TESTS):
-        allowed = "eq, neq, is_one_of, is_not_one_of" if field == "_id" else ", ".join([*_TESTS, *_OPPOSITES])
+    if kind in _NEGATIONS:
+        return {"$not": _clause(FieldCondition(field, Comparison(_NEGATIONS[kind], value)))}
+    if kind not in (_EQUALITY_OPERATORS if field == "_id" else _OPERATORS):
+        allowed = "eq, neq, is_one_of, is_not_one_of" if field == "_id" else ", ".join([*_OPERATORS, *_NEGATIONS])
         raise InputError(f"entity_pattern.{field}", kind, allowed)
-    test = {"$in": [id_of(*each) for each in _names(value)]} if field == "_id" else _TESTS[kind](value)
+    test = {"$in": [id_of(*each) for each in _split_ids(value)]} if field == "_id" else _OPERATORS[kind](value)
     if field == "name":
         return {"$or": [{"resource": test}, {"resource": None, "component": test}]}
     if info := _INFOS.fullmatch(field):

@@ -1,4 +1,4 @@
-"""The pbehaviors of Canopsis 4 as maintenance windows. Each function may be repeated: Centreon does that."""
+"""Maps Canopsis 4 pbehaviors to maintenance windows. Each operation is idempotent, as Centreon repeats requests."""
 
 from __future__ import annotations
 
@@ -25,21 +25,21 @@ from canopsis.core.text import name_of, whole
 from canopsis.errors import InputError, RequestError, shorten
 from canopsis.store.rules import written
 
-Sent = Mapping[str, Any]
-Work = Callable[[Call, str, Sent], None]
-"""Takes the id of a window, and what was sent about it."""
+JsonObject = Mapping[str, Any]
+Work = Callable[[Call, str, JsonObject], None]
+"""An operation on a pbehavior. It receives the call, the maintenance window's id and the submitted JSON object."""
 
 TYPES = {f"Default {name}": name for name in get_args(WindowType)}
 REASON = "Centreon_downtime"
 
 _LOG = logging.getLogger(__name__)
-_MOST_MESSAGE = 4096
+_MAX_MESSAGE_LENGTH = 4096
 
 _Seconds = Annotated[float, msgspec.Meta(ge=0, le=LATEST)]
 
 
 class Pbehavior(msgspec.Struct, kw_only=True):
-    """A maintenance window of Canopsis 4."""
+    """A pbehavior (periodic behavior), which is the Canopsis 4 equivalent of a maintenance window."""
 
     entity_pattern: list[list[FieldCondition]]
     tstart: _Seconds
@@ -58,43 +58,46 @@ prepare(Pbehavior)
 
 
 class PbehaviorResult(msgspec.Struct, omit_defaults=True):
-    """What became of a window or a comment: its HTTP ``status``, and the ``error`` if it is refused for good."""
+    """The result for one window or comment: an HTTP ``status``, and an ``error`` if it is permanently rejected."""
 
     id: str
     status: int
     error: str = ""
 
 
-def attempt(call: Call, work: Work, sent: object) -> PbehaviorResult:
-    """Do ``work``; return what will never succeed as a result. Raises what may: RequestError (409), StoreError."""
+def attempt(call: Call, operation: Work, sent: object) -> PbehaviorResult:
+    """Run a pbehavior operation. Return permanent errors as a result, so that the client does not retry.
+
+    Errors that a retry can fix are raised: RequestError (409), StoreError.
+    """
     window_id = ""
     try:
         if not isinstance(sent, dict):
             raise InputError("body", sent, "a JSON object")
         window_id = _id_of(sent)
-        work(call, window_id, sent)
+        operation(call, window_id, sent)
     except (InputError, RequestError) as error:
         status = error.status if isinstance(error, RequestError) else HTTPStatus.BAD_REQUEST
         if status == HTTPStatus.CONFLICT:
             raise
-        # The connector does not read the body of a 2xx.
+        # Log the error, because Centreon's connector ignores the body of a 2xx response.
         _LOG.warning("the pbehavior %s of %s is refused: %s", window_id, call.user, whole(str(error)))
         return PbehaviorResult(window_id, int(status), whole(str(error)))
     return PbehaviorResult(window_id, HTTPStatus.OK)
 
 
-def _id_of(sent: Sent) -> str:
-    """Return the id of the window that is meant. The name comes before ``_id``: a deletion has nothing else."""
+def _id_of(sent: JsonObject) -> str:
+    """Derive a window id from a pbehavior. The name is preferred to ``_id``, because deletions send only the name."""
     name = sent.get("pbehavior") or sent.get("name") or sent.get("_id")
     if not isinstance(name, str):
         raise InputError("name", name, "the name of the pbehavior")
     return name if fullmatch(WORD, name) else f"pbehavior-{blake2b(whole(name).encode(), digest_size=12).hexdigest()}"
 
 
-def begin(call: Call, window_id: str, sent: Sent) -> None:
-    """Make a window. One that exists stays as it is: a repeat must not revive one that was ended."""
+def begin(call: Call, window_id: str, sent: JsonObject) -> None:
+    """Create a maintenance window unless it exists, so that a repeated request cannot revive an ended window."""
     demand_storable(dict(sent), "body")
-    given = read_struct(_mended(sent), Pbehavior)
+    given = read_struct(_replace_invalid_utf8(sent), Pbehavior)
     for name in ("exdates", "exceptions"):
         if getattr(given, name):
             raise InputError(name, getattr(given, name), "none; add exceptions to the window in Canopsis")
@@ -102,8 +105,8 @@ def begin(call: Call, window_id: str, sent: Sent) -> None:
         windows.save(call, {"id": window_id, "description": _text(sent.get("name"))} | _window_of(given), 0)
 
 
-def _mended(value: Any) -> Any:  # noqa: ANN401 - JSON is anything
-    """Return what was sent without bytes that are not UTF-8: old Centreon databases hold Latin-1."""
+def _replace_invalid_utf8(value: Any) -> Any:  # noqa: ANN401 - JSON is anything
+    """Replace invalid UTF-8 in a JSON value. Old Centreon databases contain Latin-1 text."""
     return msgspec.json.decode(whole(json.dumps(value, ensure_ascii=False)))
 
 
@@ -120,29 +123,29 @@ def _window_of(given: Pbehavior) -> dict[str, Any]:
     }
 
 
-def _text(value: object, most: int = MOST_REASON) -> str:
-    return whole(value[:most]) if isinstance(value, str) else ""
+def _text(value: object, max_length: int = MOST_REASON) -> str:
+    return whole(value[:max_length]) if isinstance(value, str) else ""
 
 
-def comment(call: Call, window_id: str, sent: Sent) -> None:
-    """Add a comment. The first one also replaces the connector's standard reason, so that alarms show it."""
+def comment(call: Call, window_id: str, sent: JsonObject) -> None:
+    """Add a comment to a window. The first one also replaces Centreon's default reason, so that alarms show it."""
     found = windows.find(windows.entitled(call, "update"), window_id)
     if found is None:
         raise RequestError(404, f"there is no maintenance window {shorten(window_id)}")
-    message, comments = _text(sent.get("message"), _MOST_MESSAGE), found.get("comments", [])
+    message, comments = _text(sent.get("message"), _MAX_MESSAGE_LENGTH), found.get("comments", [])
     if message and all(each["message"] != message for each in comments):
         added = {"author": found.get("requested_by", call.user), "message": message, "t": call.now}
         reason = {"reason": _text(message)} if found.get("reason", REASON) == REASON else {}
         windows.save(call, written(found) | reason | {"comments": [*comments, added][-MOST_COMMENTS:]}, found["rev"])
 
 
-def end(call: Call, window_id: str, _sent: Sent) -> None:
-    """End a window, also its later periods; that there is none is as good."""
+def end(call: Call, window_id: str, _sent: JsonObject) -> None:
+    """End a maintenance window, including its future periods. A missing window is not an error."""
     found = windows.find(windows.entitled(call, "update"), window_id)
     if found is not None:
-        windows.withdraw(call, found, for_good=True)
+        windows.withdraw(call, found, permanently=True)
 
 
-def begin_or_end(call: Call, window_id: str, sent: Sent) -> None:
-    """Make a window, or end one of which only the name is sent: some releases of the connector POST their deletions."""
+def begin_or_end(call: Call, window_id: str, sent: JsonObject) -> None:
+    """Create a window, or end it if only a name is sent. Some Centreon connector releases POST their deletions."""
     (end if sent.keys() == {"name"} else begin)(call, window_id, sent)

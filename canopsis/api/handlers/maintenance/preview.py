@@ -22,20 +22,20 @@ from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow
 from canopsis.store.maintenance import coverage
 from canopsis.store.maintenance.coverage import MOST_SHOWN
 
-MOST_PERIODS = 10
+MAX_PERIODS = 10
 SECONDS = 4.0
-"""How long a preview searches."""
+"""Time limit of the search for covered entities and alarms, in seconds."""
 
 
-class Names(msgspec.Struct):
-    """How many there are, and the first 100 names."""
+class NameSample(msgspec.Struct):
+    """A total count, and the first 100 names."""
 
     total: int
     names: list[str]
 
 
 class CoveredAlarm(msgspec.Struct, kw_only=True):
-    """An open alarm that the window would cover."""
+    """An open alarm that the maintenance window would cover."""
 
     id: str = msgspec.field(name="_id")
     component: str
@@ -45,7 +45,7 @@ class CoveredAlarm(msgspec.Struct, kw_only=True):
 
 
 class CoveredAlarms(msgspec.Struct):
-    """How many open alarms the window would cover, and the 100 worst."""
+    """The number of open alarms that the maintenance window would cover, and the 100 most severe."""
 
     total: int
     critical: int
@@ -53,30 +53,30 @@ class CoveredAlarms(msgspec.Struct):
 
 
 class Preview(msgspec.Struct):
-    """What a window would cover if it ran now, and its next ten periods."""
+    """What a maintenance window would cover if it were active now, and its next ten periods."""
 
     periods: list[Span]
-    hosts: Names
+    hosts: NameSample
     entities: int
     alarms: CoveredAlarms
-    unknown: Annotated[Names, msgspec.Meta(description="The listed hosts and entities that do not exist.")]
+    unknown: Annotated[NameSample, msgspec.Meta(description="The listed hosts and entities that do not exist.")]
     exact: Annotated[bool, msgspec.Meta(description="False if the search ran out of time: there may be more.")]
 
 
 def preview(call: Call) -> Response:
-    """Return what the window in the body would do. Raises InputError, RequestError (403), StoreError."""
+    """Preview the maintenance window in the request body. Raises InputError, RequestError (403), StoreError."""
     sent = object_in(call.content)
     window = WINDOWS.read(call, sent, find(call, str(sent.get("id") or "")))
     WINDOWS.allow(call, window, None)
-    # The right to read windows must not show alarms that the list of alarms hides.
+    # Permission to read windows must not reveal alarms that the user may not read.
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     found = call.ask(coverage.covered, window.selector(), SECONDS, visible)
     hosts, worst = found.hosts(), msgspec.convert(found.worst, list[CoveredAlarm])
-    periods = islice(schedule_of(document_of(window)).periods(call.now), MOST_PERIODS)
+    periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
     return one(
         Preview(
             [span_of(each) for each in periods],
-            Names(len(hosts), nsmallest(MOST_SHOWN, hosts)),
+            NameSample(len(hosts), nsmallest(MOST_SHOWN, hosts)),
             len(found.entities),
             CoveredAlarms(found.states.total(), found.states[STATES.index("critical")], worst),
             _unknown(call, window),
@@ -85,7 +85,7 @@ def preview(call: Call) -> Response:
     )
 
 
-def _unknown(call: Call, window: MaintenanceWindow) -> Names:
+def _unknown(call: Call, window: MaintenanceWindow) -> NameSample:
     listed = {id_of(each): each for each in window.hosts} | {each: each for each in window.entities}
     missing = call.ask(coverage.missing, list(listed))
-    return Names(len(missing), [listed[each] for each in missing[:MOST_SHOWN]])
+    return NameSample(len(missing), [listed[each] for each in missing[:MOST_SHOWN]])

@@ -1,4 +1,4 @@
-"""Snoozed alarms in the form of Alertmanager's silences: those that were snoozed together are one."""
+"""Presents snoozed alarms as Alertmanager silences. Alarms that were snoozed together form one silence."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from canopsis.core.event_types import ACTIONS
 
 
 def id_of(snooze: Snoozed) -> str:
-    """Return the id of the silence that an alarm was snoozed by: alarms of the same author, word and end share it."""
-    said = f"{snooze.author}\0{snooze.message}\0{snooze.until:.0f}"
-    return blake2b(said.encode(errors="replace"), digest_size=16).hexdigest()
+    """Derive a silence id from a snooze. Snoozes with the same author, message and end time get the same id."""
+    key = f"{snooze.author}\0{snooze.message}\0{snooze.until:.0f}"
+    return blake2b(key.encode(errors="replace"), digest_size=16).hexdigest()
 
 
 def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
-    """Return the silences of the snoozed alarms that all matchers match, by id. Raises InputError, StoreError."""
+    """Return, by id, the silences of the snoozed alarms that satisfy all matchers. Raises InputError, StoreError."""
     found: dict[str, tuple[Snoozed, list[str]]] = {}
     for alarm in burning(call, wanted):
         if alarm.snooze is not None:
@@ -37,12 +37,12 @@ def _silence(snooze: Snoozed, entity_ids: Sequence[str]) -> Silence:
 
 
 def alarms_of(call: Call, silence_id: str) -> list[Alarm]:
-    """Return the alarms that a silence has snoozed. Raises StoreError."""
+    """Return the snoozed alarms that belong to a silence id. Raises StoreError."""
     return [alarm for alarm in burning(call, ()) if alarm.snooze is not None and id_of(alarm.snooze) == silence_id]
 
 
 def begin(call: Call, alarms: Sequence[Alarm], message: str, until: float) -> str:
-    """Snooze alarms, also those that are snoozed already; return the id of the silence. Raises RequestError (503)."""
+    """Snooze alarms, replacing any existing snooze, and return the silence id. Raises RequestError (503)."""
     snooze = Snoozed(call.user, message, call.now, float(int(until)))
     events = [_event("unsnooze", alarm, message, call) for alarm in alarms if alarm.snooze is not None]
     events += [_event("snooze", alarm, message, call, duration=snooze.until - call.now) for alarm in alarms]
@@ -51,7 +51,7 @@ def begin(call: Call, alarms: Sequence[Alarm], message: str, until: float) -> st
 
 
 def end(call: Call, alarms: Iterable[Alarm]) -> None:
-    """End the snooze of alarms. Raises RequestError (503)."""
+    """Unsnooze the alarms. Raises RequestError (503)."""
     if events := [_event("unsnooze", alarm, "", call) for alarm in alarms]:
         event_intake.publish(events, call.backend)
 

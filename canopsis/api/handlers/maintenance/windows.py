@@ -1,4 +1,4 @@
-"""Saves and ends maintenance windows. Every route that writes one does it here, so all get the same checks."""
+"""Saves and ends maintenance windows. All routes write windows through this module, so they share its checks."""
 
 from __future__ import annotations
 
@@ -34,16 +34,16 @@ _Next = Annotated[Span | None, msgspec.Meta(description="The running period, or 
 
 
 def _fill(call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    """Return a window with an id, and with the ``filled`` fields that it leaves empty: those of ``found`` first."""
+    """Fill in a submitted window's empty id, start and requester from the stored window or from defaults."""
     given = {name: value for name, value in sent.items() if name not in (*KIND.filled, "id") or value not in (None, "")}
-    usual = {"id": f"mw-{display_name(call.backend.new_id()).lower()}", "requested_by": call.user}
-    # Without a start, a recurrence would take its time of day from the moment of the request.
+    defaults = {"id": f"mw-{display_name(call.backend.new_id()).lower()}", "requested_by": call.user}
+    # A recurring window gets no default start, or it would recur at the time of day of this request.
     start = {} if sent.get("rrule") else {"start": datetime.fromtimestamp(int(call.now), UTC)}
-    return usual | start | {name: found[name] for name in KIND.filled if found and name in found} | given
+    return defaults | start | {name: found[name] for name in KIND.filled if found and name in found} | given
 
 
 def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -> None:
-    """Raise RequestError (403) for a window that reaches beyond the scope of who asks, or that replaces such a one."""
+    """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope."""
     if call.scope is None:
         return
     if found is not None and not lies_in(call.scope, found):
@@ -55,24 +55,24 @@ def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -
         raise RequestError(403, detail, {"field": field, "value": shorten(value), "allowed": allowed})
 
 
-def _shown(call: Call, stored: Document) -> Document:
+def _with_current_period(call: Call, stored: Document) -> Document:
     now = call.now
     period = None if "unusable" in stored else schedule_of(stored).next(now)
     return stored | {"active": period is not None and period.start <= now, "next": period and span_of(period)}
 
 
 def get_all(db: Store, window_ids: Collection[str]) -> dict[str, Document]:
-    """Return the stored windows among these, by id, whatever the scope. Raises StoreError."""
+    """Return the stored maintenance windows with these ids, ignoring the caller's scope. Raises StoreError."""
     return rules.get_all(db, KIND.name, window_ids)
 
 
-_PLAIN = cast(Crud[MaintenanceWindow, WindowQuery], crud_of(KIND))
+_BASE_CRUD = cast(Crud[MaintenanceWindow, WindowQuery], crud_of(KIND))
 
 WINDOWS = replace(
-    _PLAIN,
-    thing=replace(_PLAIN.thing, lies_in=lies_in),
+    _BASE_CRUD,
+    thing=replace(_BASE_CRUD.thing, lies_in=lies_in),
     answer=msgspec.defstruct(
-        "TimedWindow", (("active", _Active), ("next", _Next)), bases=(_PLAIN.answer,), kw_only=True
+        "TimedWindow", (("active", _Active), ("next", _Next)), bases=(_BASE_CRUD.answer,), kw_only=True
     ),
     query=WindowQuery,
     listing=windows.listing,
@@ -81,51 +81,51 @@ WINDOWS = replace(
     allow=_allow,
     fill=_fill,
     get_all=get_all,
-    shown=_shown,
+    shown=_with_current_period,
 )
 
 
 def entitled(call: Call, verb: Verb) -> Call:
-    """Return ``call`` with the scope in which its user may do this to windows. Raises RequestError (403)."""
+    """Return ``call`` with the user's scope for this operation on maintenance windows. Raises RequestError (403)."""
     return replace(call, scope=call.site.roles.scope(cast(Identity, call.identity), f"{SERVICE}:{verb}"))
 
 
 def find(call: Call, window_id: str) -> Document | None:
-    """Return a window as the API shows it; None if there is none in the call's scope. Raises StoreError."""
+    """Return a window in its API format, or None if it is missing or outside the call's scope. Raises StoreError."""
     found = call.ask(get_all, [window_id]).get(window_id)
-    return _shown(call, found) if found and (call.scope is None or lies_in(call.scope, found)) else None
+    return _with_current_period(call, found) if found and (call.scope is None or lies_in(call.scope, found)) else None
 
 
 def scope_of(call: Call, *verbs: Verb) -> Scope | None:
-    """Return with which entities the user may do all this to windows: NOTHING for none, None for all."""
+    """Return the entities for which the user has all these permissions on windows. None means every entity."""
     return call.site.roles.reach(cast(Identity, call.identity), *(f"{SERVICE}:{verb}" for verb in verbs))
 
 
 def readable(call: Call, window_id: str) -> Document | None:
-    """Return a window for a call of any route; None unless the user may read it. Raises StoreError."""
+    """Return a maintenance window if the user may read it, otherwise None. Works on any route. Raises StoreError."""
     return find(replace(call, scope=scope_of(call, "read")), window_id)
 
 
 def checked(call: Call, sent: Mapping[str, Any], found: Document | None) -> MaintenanceWindow:
-    """Return the window that the user may save in place of ``found``. Raises InputError, RequestError (403)."""
+    """Parse a submitted window and check that the user may save it. Raises InputError, RequestError (403)."""
     window = WINDOWS.read(call, sent, found)
     _allow(entitled(call, "update" if found else "create"), window, found)
     return window
 
 
 def save(call: Call, sent: Mapping[str, Any], rev: int | None = None) -> Document:
-    """Create or replace a window for a call of any route; return it as the API shows it.
+    """Create or replace a maintenance window from any route, and return it in its API format.
 
-    ``rev`` is the revision to replace: None for any, 0 for a new one. It checks the user's right and scope for windows,
-    and notes the change for the audit trail. Raises InputError, RequestError (403, 409), StoreError.
+    Checks the user's permission and scope, and records the change for the audit trail. ``rev`` is the revision to
+    replace: None for any, 0 for a new window. Raises InputError, RequestError (403, 409), StoreError.
     """
     key = str(sent.get("id") or "")
     found = call.ask(get_all, [key]).get(key)
-    return _shown(call, WINDOWS.store(replace(call, scope=None), checked(call, sent, found), rev, found))
+    return _with_current_period(call, WINDOWS.store(replace(call, scope=None), checked(call, sent, found), rev, found))
 
 
 def end(call: Call, found: Document) -> Document:
-    """End the running period of a stored window now; return the window as the API shows it.
+    """End the current period of a maintenance window now, and return the window in its API format.
 
     Raises RequestError (403; 409 if no period is running), InputError, StoreError.
     """
@@ -139,14 +139,14 @@ def end(call: Call, found: Document) -> Document:
     return stored
 
 
-def withdraw(call: Call, found: Document, *, for_good: bool = False) -> None:
-    """Stop a window that ``find`` returned, as other tools cancel theirs. What has run stays in the history.
+def withdraw(call: Call, found: Document, *, permanently: bool = False) -> None:
+    """Cancel a maintenance window returned by ``find``, on behalf of another tool. Past periods are kept.
 
-    A running period ends now. A window that has not begun is turned off; a recurring one only ``for_good``.
-    Raises RequestError (403; 409 for a recurring one that is not running), InputError, StoreError.
+    A running period ends now. A future window is disabled, but a recurring one only if ``permanently`` is set. Raises
+    RequestError (403; 409 for a recurring window that is not running), InputError, StoreError.
     """
     recurs = bool(found.get("rrule"))
-    if found["active"] or (found["next"] and recurs and not for_good):
+    if found["active"] or (found["next"] and recurs and not permanently):
         found = end(call, found)
-    if found["next"] and (for_good or not recurs) and not found["active"]:
+    if found["next"] and (permanently or not recurs) and not found["active"]:
         save(call, rules.written(found) | {"enabled": False}, found["rev"])

@@ -1,1 +1,1 @@
-"""What the routes of notification rules, receivers, contacts and rotas share."""
+"""Code shared by the routes for notification rules, receivers, contacts and on-call rotas."""

@@ -1,4 +1,4 @@
-"""An operator sends an alarm to a receiver, usually to make a ticket. The dispatcher tells it of the end as well."""
+"""Lets an operator send an alarm to a receiver, usually to open a ticket. The resolution is sent there too."""
 
 from __future__ import annotations
 
@@ -22,20 +22,20 @@ from canopsis.notifiers.notifier import notifiers
 from canopsis.store import news, notices
 
 
-class Send(msgspec.Struct, forbid_unknown_fields=True):
-    """Where an alarm goes."""
+class SendRequest(msgspec.Struct, forbid_unknown_fields=True):
+    """The receiver to send an alarm to."""
 
     receiver: Annotated[str, text("The id of a receiver.", 64)]
 
 
 class TrackingReceiver(msgspec.Struct):
-    """A receiver that opens something for each alarm and closes it with the alarm: a ticket system or a pager."""
+    """A ticket system or pager: a receiver that opens a ticket or incident per alarm and closes it on resolution."""
 
     id: str
     notifier: str
 
 
-_ANSWERS = {
+_RESPONSES = {
     202: "The message is queued; the notification with this `event_id` shows the result.",
     404: "There is no such alarm.",
     409: "The alarm is resolved, or the receiver has it already.",
@@ -43,7 +43,6 @@ _ANSWERS = {
 
 
 def declare(resource: Resource, thing: Thing) -> None:
-    """Declare the calls."""
 
     @resource.post(
         "/alarms/<alarm_id>/send",
@@ -52,9 +51,9 @@ def declare(resource: Resource, thing: Thing) -> None:
         verb="act",
         bounded=True,
         segments=thing.segments,
-        body=body_of(Send),
+        body=body_of(SendRequest),
         answer=Accepted,
-        answers=_ANSWERS,
+        answers=_RESPONSES,
     )
     def send(call: Call) -> Response:
         return _send(call, msgspec.convert(thing.find(call), Alarm), call.body.receiver)
@@ -68,15 +67,15 @@ def declare(resource: Resource, thing: Thing) -> None:
         answer=TrackingReceiver,
     )
     def tracking_receivers(call: Call) -> Response:
-        return many(_tracking(call))
+        return many(_list_trackers(call))
 
 
 def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     call.changes["after"] = call.body
     if stored_rule(call, KIND.name, receiver) is None:
-        known = bounded(", ".join(each.id for each in _tracking(call))) or "none yet: make one (kind: receiver)"
+        known = bounded(", ".join(each.id for each in _list_trackers(call))) or "none yet: make one (kind: receiver)"
         raise InputError("receiver", receiver, f"the id of a receiver; those that make tickets or page: {known}")
-    if why := _objection(call, alarm, receiver):
+    if why := _rejection_reason(call, alarm, receiver):
         raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")
     event_id = call.backend.new_id()
     change = AlarmChange(alarm.id, event_id, to=(receiver,), at=call.now)
@@ -84,7 +83,7 @@ def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     return one(Accepted(alarm.id, event_id), status=202)
 
 
-def _objection(call: Call, alarm: Alarm, receiver: str) -> str:
+def _rejection_reason(call: Call, alarm: Alarm, receiver: str) -> str:
     if not alarm.open:
         return "it is resolved"
     if numbers := [each.number for each in alarm.tickets if each.system == receiver and each.number]:
@@ -94,7 +93,7 @@ def _objection(call: Call, alarm: Alarm, receiver: str) -> str:
     return ""
 
 
-def _tracking(call: Call) -> list[TrackingReceiver]:
+def _list_trackers(call: Call) -> list[TrackingReceiver]:
     kinds = {kind for kind, each in notifiers().things.items() if each.tracks}
     stored = sorted((each["id"], each["notifier"]) for each in stored_rules(call, KIND.name)[KIND.name])
     return [TrackingReceiver(name, kind) for name, kind in stored if kind in kinds]

@@ -1,4 +1,4 @@
-"""The routes of what has a notifier and its settings: the notifier checks them and hides their secrets."""
+"""CRUD routes for receivers and notification rules, whose notifier validates the settings and masks the secrets."""
 
 from __future__ import annotations
 
@@ -25,12 +25,11 @@ N = TypeVar("N", NotificationRule, Receiver)
 
 
 def crud_with_settings(kind: DeclaredKind[N]) -> Crud[N, RuleQuery]:
-    """Return the calls for what is stored of ``kind``."""
     return replace(crud_of(kind, Masked(kind.name, shown, _restored)), parse=partial(_parsed, kind), normal=_normal)
 
 
 def shown(item: Document) -> Document:
-    """Return a stored item without its secrets."""
+    """Return a stored receiver or notification rule with the secrets in its settings masked."""
     if "notifier" not in item:
         return item
     settings = item.get("settings", {})
@@ -39,7 +38,7 @@ def shown(item: Document) -> Document:
 
 
 def demand_settings(item: NotificationRule | Receiver) -> None:
-    """Raise InvalidRule unless the notifier of ``item`` takes its settings."""
+    """Raise InvalidRule if the item's settings are not valid for its notifier."""
     try:
         if item.notifier or isinstance(item, Receiver):
             notifier_of(item.notifier).read(item.settings, masked=True)
@@ -48,13 +47,13 @@ def demand_settings(item: NotificationRule | Receiver) -> None:
 
 
 def demand_complete(call: Call, item: NotificationRule | Receiver) -> None:
-    """Raise InputError when the site lacks what the settings of ``item`` leave to it."""
+    """Raise InputError if the item's settings rely on something that is not configured, such as a mail server."""
     if item.notifier:
         notifier_of(item.notifier).read(item.settings, masked=True).completed(partial(stored_rule, call))
 
 
 def _parsed(kind: DeclaredKind[N], sent: Mapping[str, Any]) -> N:
-    # The notifier first: what it refuses shows no secret.
+    # Let the notifier validate first, because its error messages never contain secrets.
     demand_settings(parse(kind.struct, sent))
     item = parsed(kind, sent)
     # The console sends every checkbox. In a rolling upgrade, an older sender would reject a setting that it lacks.

@@ -1,4 +1,4 @@
-"""References to receivers, contacts, rotas and mail servers: what is named exists, and stays while it is named."""
+"""Referential integrity checks for receivers, contacts, on-call rotas and mail servers."""
 
 from __future__ import annotations
 
@@ -20,49 +20,49 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import written
 
 Reference = tuple[str, str]
-"""The kind and the id of what is named."""
+"""The kind and the id of a referenced item."""
 
 
 def demand_known(call: Call, addresses: Sequence[str], field: str) -> None:
-    """Raise InputError, naming ``field``, for the first address that names what the site lacks. Raises StoreError."""
+    """Raise InputError for the first address that refers to an item that does not exist. Raises StoreError."""
     for place, text in enumerate(addresses):
-        if named := _named(text, f"{field}[{place}]"):
+        if named := _reference_of(text, f"{field}[{place}]"):
             demand_stored(call, named, f"{field}[{place}]", text)
 
 
 def demand_stored(call: Call, named: Reference, field: str, text: str) -> None:
-    """Raise InputError for the ``text`` of a field unless the site has what it names. Raises StoreError."""
+    """Raise InputError, quoting ``field`` and ``text``, if the referenced item does not exist. Raises StoreError."""
     if stored_rule(call, *named) is not None:
         return
     kind, name = named
     allowed = f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
     if kind == mail_server.KIND.name:
-        allowed = f"a mail address once the site has a mail server: make it first (kind: {kind}, id: {name})"
+        allowed = f"a mail address only if a mail server is configured: make it first (kind: {kind}, id: {name})"
     raise InputError(field, text, allowed)
 
 
-def demand_no_circle(call: Call, own: Reference, address: str, field: str) -> None:
-    """Raise InputError if an address of a contact or a rota leads back to it. Raises StoreError."""
-    naming, seen = _naming(call), set()
-    ways = [[own, named] for named in [_named(address, field)] if named]
-    while ways:
-        *_, last = way = ways.pop()
-        if last == own:
-            circle = bounded(" > ".join(map(":".join, way)))
-            raise InputError(field, address, f"one that does not lead back: {circle} is a circle")
+def demand_no_circle(call: Call, origin: Reference, address: str, field: str) -> None:
+    """Raise InputError if an address creates a reference cycle among contacts and rotas. Raises StoreError."""
+    finders, seen = _reference_finders(call), set()
+    paths = [[origin, named] for named in [_reference_of(address, field)] if named]
+    while paths:
+        *_, last = path = paths.pop()
+        if last == origin:
+            cycle = bounded(" > ".join(map(":".join, path)))
+            raise InputError(field, address, f"an address that does not refer back to this item: {cycle} is a circle")
         if last[0] in NAME_EACH_OTHER and last not in seen and (found := stored_rule(call, *last)):
             seen.add(last)
-            ways += [[*way, each] for each in naming[last[0]](found)]
+            paths += [[*path, each] for each in finders[last[0]](found)]
 
 
 def demand_unused(call: Call, kind: str, item_id: str) -> None:
-    """Raise InputError when another item names the one of ``kind`` that is to be deleted. Raises StoreError."""
-    naming = _naming(call)
+    """Raise InputError if another item still refers to the item that is being deleted. Raises StoreError."""
+    finders = _reference_finders(call)
     using = [
         f"{_noun(other)} {item['id']}"
-        for other, items in stored_rules(call, *naming).items()
+        for other, items in stored_rules(call, *finders).items()
         for item in items
-        if (other, item["id"]) != (kind, item_id) and (kind, item_id) in naming[other](item)
+        if (other, item["id"]) != (kind, item_id) and (kind, item_id) in finders[other](item)
     ]
     if using:
         allowed = f"a {_noun(kind)} that nothing uses; first change {bounded(', '.join(sorted(using)))}"
@@ -70,7 +70,7 @@ def demand_unused(call: Call, kind: str, item_id: str) -> None:
 
 
 def directory(call: Call) -> Directory:
-    """Return what addresses name now. Raises StoreError."""
+    """Load the current directory of receivers, contacts and rotas, which resolves addresses. Raises StoreError."""
     return Directory.of(LiveDeclared(KINDS).current(call))
 
 
@@ -78,44 +78,44 @@ def _noun(kind: str) -> str:
     return kind.replace("-", " ")
 
 
-def _named(text: str, field: str = "to") -> Reference | None:
-    """Return what an address needs; None for one that only an alarm fills in."""
+def _reference_of(text: str, field: str = "to") -> Reference | None:
+    """Return the item that a recipient address depends on, or None if the address comes from the alarm."""
     address = address_of(text, field)
     if address.kind == "mail":
         return mail_server.KIND.name, mail_server.DEFAULT
     return None if address.kind == "alarm" else (address.kind, address.name)
 
 
-def _in_to(item: Document) -> Iterator[Reference]:
-    return filter(None, map(_named, item.get("to", ())))
+def _to_references(item: Document) -> Iterator[Reference]:
+    return filter(None, map(_reference_of, item.get("to", ())))
 
 
-def _in_fallback(item: Document) -> Iterator[Reference]:
-    return filter(None, map(_named, item.get("fallback", ())))
+def _fallback_references(item: Document) -> Iterator[Reference]:
+    return filter(None, map(_reference_of, item.get("fallback", ())))
 
 
-def _in_settings(item: Document) -> Iterator[Reference]:
+def _settings_references(item: Document) -> Iterator[Reference]:
     settings = item.get("settings", {})
     if item.get("notifier") == mail.NOTIFIER.kind and not settings.get("host"):
         yield mail_server.KIND.name, settings.get("server") or mail_server.DEFAULT
 
 
-def _in_rule(rule: Document) -> Iterator[Reference]:
-    yield from _in_settings(rule)
+def _rule_references(rule: Document) -> Iterator[Reference]:
+    yield from _settings_references(rule)
     for stage in (rule, *rule.get("escalate", ())):
-        yield from _in_to(stage)
+        yield from _to_references(stage)
 
 
-def _in_rota(now: float, item: Document) -> Iterator[Reference]:
+def _rota_references(now: float, item: Document) -> Iterator[Reference]:
     return ((contact.KIND.name, each) for each in parse(rota.Rota, written(item)).contacts(now))
 
 
-def _naming(call: Call) -> dict[str, Callable[[Document], Iterator[Reference]]]:
-    """Return what a stored item names, by its kind."""
+def _reference_finders(call: Call) -> dict[str, Callable[[Document], Iterator[Reference]]]:
+    """Return, for each item kind, a function that yields the references in a stored item of that kind."""
     return {
-        notification.KIND.name: _in_rule,
-        receiver.KIND.name: _in_settings,
-        contact.KIND.name: _in_to,
-        rota.KIND.name: partial(_in_rota, call.now),
-        notification_settings.KIND.name: _in_fallback,
+        notification.KIND.name: _rule_references,
+        receiver.KIND.name: _settings_references,
+        contact.KIND.name: _to_references,
+        rota.KIND.name: partial(_rota_references, call.now),
+        notification_settings.KIND.name: _fallback_references,
     }

@@ -1,4 +1,4 @@
-"""The test message of a rule or a receiver."""
+"""Queues the test message of a notification rule or a receiver."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ _SAMPLE = Alarm(
 
 
 class Queued(msgspec.Struct, omit_defaults=True):
-    """A test message, and the ``receiver`` that it is for: ``GET /api/v1/notifications/ID`` shows its result."""
+    """A queued test message. ``GET /api/v1/notifications/ID`` shows its delivery result."""
 
     notification_id: str
     receiver: str = ""
 
 
 def queue_test(call: Call, rule: str, receivers: Sequence[str] = ("",), output: str = _SAMPLE.output) -> list[Queued]:
-    """Put a message about an alarm that is none into the outbox, for each receiver or the rule's own notifier.
+    """Queue a message about a dummy alarm for each receiver, or by default for the rule's own notifier.
 
     Raises StoreError.
     """

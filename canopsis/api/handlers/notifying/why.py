@@ -1,4 +1,4 @@
-"""``GET /alarms/ID/why``: reads what the engines have left anyway, by indexes, and has it summed up."""
+"""Implements ``GET /alarms/ID/why``, which explains an alarm's notifications using only indexed, existing data."""
 
 from __future__ import annotations
 
@@ -27,45 +27,47 @@ from canopsis.store import alarms, notices, notifications
 from canopsis.store.history import event_log
 from canopsis.store.outbox import about_alarm
 
-MOST_UNMATCHED = 50
+MAX_UNMATCHED_RULES = 50
 
 _ALARM = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
 
 
 def declare(resource: Resource) -> None:
-    """Add the route to the resource of notifications, whose right it needs."""
-    summary = "Show who was told of an alarm, who was not and why, who is next, and which rules it met."
+    """Add the route to the notifications resource, so that it requires the permission to read notifications."""
+    summary = "Show who was notified of an alarm, who was not and why, who is next, and which rules matched."
     facts = {"segments": _ALARM.segments, "bounded": True, "answer": Why, "answers": {404: _ALARM.none}}
     resource.get("/alarms/<alarm_id>/why", summary, **facts)(why)
 
 
 def why(call: Call) -> Response:
-    """Explain an alarm, open or resolved."""
-    return one(_Inquiry(call, msgspec.convert(_ALARM.find(call), Alarm)).answer())
+    return one(_AlarmExplainer(call, msgspec.convert(_ALARM.find(call), Alarm)).answer())
 
 
-class _Inquiry:
-    """What is read for one answer. The cause counts within the caller's scope, by the rules that folded into it."""
+class _AlarmExplainer:
+    """Loads the data that explains one alarm's notifications.
+
+    The root cause's notifications are included if the caller may see it, for the rules that grouped the alarm under it.
+    """
 
     def __init__(self, call: Call, alarm: Alarm) -> None:
         self._call, self._alarm, self._now = call, alarm, call.now
-        # A notice may be of a rule that is newer than our last look.
+        # Reload the rules, because a notification may come from a rule that is newer than the cache.
         self._rules = call.site.rules.current(KIND, call, fresh=True)
         causes = [] if alarm.cause is None else call.ask(alarms.by_ids, [alarm.cause.alarm_id])
         self._causes = [each for each in causes if call.reaches(each.entity_id)]
-        self._through = "" if alarm.cause is None else alarm.cause.name
+        self._cause_name = "" if alarm.cause is None else alarm.cause.name
         self._is_cause_hidden = len(self._causes) < len(causes)
         found = call.ask(notices.of_alarms, [alarm.id, *(each.id for each in self._causes)])
-        self._own = [each for each in found if each.alarm_id == alarm.id]
-        self._folding = {*folded_by(self._own)}
-        self._of_cause = [each for each in found if each.alarm_id != alarm.id]
+        self._alarm_notices = [each for each in found if each.alarm_id == alarm.id]
+        self._grouping_rule_ids = {*folded_by(self._alarm_notices)}
+        self._cause_notices = [each for each in found if each.alarm_id != alarm.id]
 
     def answer(self) -> Why:
         alarm, alerts = self._alarm, rules_met.alerts_of(self._alarm)
-        met = {each.rule.id: each for alert in alerts for each in self._rules.matching_ever(alert)}
-        (messages, is_cut), events = self._messages(), self._events()
-        own = {each.rule: each for each in self._own}
-        record = Record(alarm, self._now, met, own, events, messages, self._foreseen())
+        matched_rules = {each.rule.id: each for alert in alerts for each in self._rules.matching_ever(alert)}
+        (messages, is_truncated), events = self._messages(), self._events()
+        own = {each.rule: each for each in self._alarm_notices}
+        record = Record(alarm, self._now, matched_rules, own, events, messages, self._forecast())
         matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
         others = [] if "rules" in withheld else [each for each in self._rules.rules if each.rule.id not in matching]
         return Why(
@@ -79,7 +81,7 @@ class _Inquiry:
             held=record.held(),
             next=record.next(),
             matching=sorted(matching),
-            unmatched=[rules_met.missed(each.rule, alerts[-1]) for each in others[:MOST_UNMATCHED]],
+            unmatched=[rules_met.missed(each.rule, alerts[-1]) for each in others[:MAX_UNMATCHED_RULES]],
             unmatched_total=len(others),
             timing=rules_met.timing_of(alarm, self._timing_rules(), self._now),
             cause=alarm.cause,
@@ -88,7 +90,7 @@ class _Inquiry:
             events=[] if "events" in withheld else events,
             log=self._log(),
             messages=messages,
-            incomplete=is_cut or alarm.created < self._now - notifications.KEPT,
+            incomplete=is_truncated or alarm.created < self._now - notifications.KEPT,
             withheld=withheld,
         )
 
@@ -101,24 +103,25 @@ class _Inquiry:
         return rules_met.with_trails(events, self._call.ask(event_log.trails, self._alarm.entity_id, named))
 
     def _messages(self) -> tuple[list[Delivery], bool]:
-        found, is_cut = self._call.ask(about_alarm.deliveries, self._alarm.id)
+        found, is_truncated = self._call.ask(about_alarm.deliveries, self._alarm.id)
         for cause in self._causes:
-            more, is_cut_too = self._call.ask(about_alarm.deliveries, cause.id, self._folding)
+            more, is_cause_truncated = self._call.ask(about_alarm.deliveries, cause.id, self._grouping_rule_ids)
             found += through_cause(more, self._alarm)
-            is_cut |= is_cut_too
-        return sorted(found, key=lambda each: each.created), is_cut
+            is_truncated |= is_cause_truncated
+        return sorted(found, key=lambda each: each.created), is_truncated
 
     def _log(self) -> list[Finding]:
-        own = [found for each in self._own for found in log_of(each)]
-        more = [found for each in self._of_cause if each.rule in self._folding for found in log_of(each, self._through)]
+        own = [found for each in self._alarm_notices for found in log_of(each)]
+        cause_notices = [each for each in self._cause_notices if each.rule in self._grouping_rule_ids]
+        more = [found for each in cause_notices for found in log_of(each, self._cause_name)]
         return sorted([*own, *more], key=lambda each: each.t)
 
-    def _foreseen(self) -> list[Finding]:
+    def _forecast(self) -> list[Finding]:
         call, alarm = self._call, self._alarm
-        waiting = [each for each in self._own if each.phase is not Phase.CLOSED]
+        waiting = [each for each in self._alarm_notices if each.phase is not Phase.CLOSED]
         if not waiting:
             return []
-        known = [*waiting, *self._of_cause]
+        known = [*waiting, *self._cause_notices]
         scenario = Scenario(
             rules={each.rule.id: each for each in self._rules.rules},
             directory=directory(call),

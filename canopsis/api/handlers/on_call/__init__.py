@@ -1,1 +1,1 @@
-"""Saves rotas and their overrides, and exchanges them with calendars."""
+"""Saving, calendar import and calendar export of on-call rotas and their overrides."""

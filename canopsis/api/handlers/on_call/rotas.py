@@ -1,4 +1,4 @@
-"""Saves rotas and their overrides. Saving a rota keeps the overrides that users added."""
+"""Saves on-call rotas and their overrides. Replacing a rota keeps the overrides that users added."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 
-_ATTEMPTS = 5
+_MAX_ATTEMPTS = 5
 
 
 def _fill(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
@@ -29,7 +29,7 @@ def _fill(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mappi
 
 
 def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    """Return a rota that says which turns count. Saving a stored rota must not change who is on call."""
+    """Fill in a missing ``turns`` setting. A stored rota keeps its value, so saving cannot change who is on call."""
     if sent.get("turns") or not sent.get("hours"):
         return sent
     if found is not None and found.get("hours"):
@@ -38,7 +38,7 @@ def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str,
 
 
 def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    """Return a rota with the stored overrides: all of them if it names none, else those that users added."""
+    """Merge stored overrides into a submitted rota: all if it has no such field, else only those users added."""
     stored = found.get("overrides", []) if found else []
     given = sent.get("overrides", stored)
     if found is None or not isinstance(given, list):
@@ -55,8 +55,8 @@ def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
         demand_unused(call, KIND.name, found["id"])
 
 
-def _declared(rota: Rota) -> Rota:
-    """Return a rota as a file has it. It spells out ``turns``, so that it means the same on another site."""
+def _normalize_for_export(rota: Rota) -> Rota:
+    """Normalize a rota for export: drop user-added overrides, and make ``turns`` explicit so that it is portable."""
     overrides = [each for each in rota.overrides if not each.by]
     return structs.replace(rota, overrides=overrides, turns=counting_of(rota) if rota.hours else None)
 
@@ -65,17 +65,16 @@ def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
     return rules.get_all(db, KIND.name, ids)
 
 
-ROTAS = replace(crud_of(KIND), allow=_allow, fill=_fill, get_all=_get_all, normal=_declared)
+ROTAS = replace(crud_of(KIND), allow=_allow, fill=_fill, get_all=_get_all, normal=_normalize_for_export)
 
 
 def demand_contact(call: Call, rota_id: str, name: str, field: str) -> None:
-    """Raise InputError, naming ``field``, unless a contact can be on call in a rota. Raises StoreError."""
+    """Raise InputError if a rota's contact does not exist or refers back to the rota. Raises StoreError."""
     demand_stored(call, (contact.KIND.name, name), field, name)
     demand_no_circle(call, (KIND.name, rota_id), f"contact:{name}", field)
 
 
 def rota_of(stored: Document) -> Rota:
-    """Return a stored rota. Raises InvalidRule."""
     return parse(Rota, rules.written(stored))
 
 
@@ -85,14 +84,17 @@ def find(call: Call, rota_id: str) -> Document:
 
 
 def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:
-    """Return the names of those contacts that have one, by id. Raises StoreError."""
+    """Return display names by contact id, omitting contacts without a name. Raises StoreError."""
     found = call.ask(rules.get_all, contact.KIND.name, set(ids))
     return {key: each["name"] for key, each in found.items() if each.get("name")}
 
 
 def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]], list[Override]]) -> None:
-    """Store a rota with other overrides, and drop the old ones. Raises RequestError, InputError, StoreError."""
-    for _ in range(_ATTEMPTS):
+    """Apply ``change`` to a rota's overrides, drop expired ones, and save, retrying on a concurrent update.
+
+    Raises RequestError, InputError, StoreError.
+    """
+    for _ in range(_MAX_ATTEMPTS):
         found = find(call, rota_id)
         rota = rota_of(found)
         changed = structs.replace(rota, overrides=tidied(change(rota.overrides), call.now))

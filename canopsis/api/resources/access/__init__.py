@@ -1,1 +1,1 @@
-"""The web services for users and their rights."""
+"""Routes for users, roles, sessions and the audit trail."""

@@ -18,7 +18,7 @@ resource = Resource("roles", service="roles")
 
 
 def _allow(call: Call, sent: Role | None, _found: Document | None) -> None:
-    """Raise RequestError (403) for a role that gives more than who makes it has."""
+    """Raise RequestError (403) if a submitted role grants permissions that the caller does not have."""
     if sent is not None:
         call.site.roles.demand_all_of(call.identity, sent)
 
@@ -28,7 +28,7 @@ ROLES.declare(resource)
 
 
 class Right(msgspec.Struct):
-    """A right, and the built-in roles that have it."""
+    """A right (permission), and the built-in roles that have it."""
 
     right: str
     roles: list[Shipped]
@@ -36,6 +36,5 @@ class Right(msgspec.Struct):
 
 @resource.get("/rights", "List the rights that a role can have.", role="admin", answer=Right)
 def rights(call: Call) -> Response:
-    """Return every right."""
     lowest = call.site.roles.lowest
     return many([Right(right, [*SHIPPED[SHIPPED.index(role) :]]) for right, role in sorted(lowest.items())])

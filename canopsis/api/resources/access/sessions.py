@@ -1,4 +1,4 @@
-"""List and end login sessions. The caller's own are under ``/me``."""
+"""Routes to list and end login sessions. Users manage their own sessions under ``/me``."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from canopsis.store.access.sessions import OwnSessionQuery, SessionQuery
 resource = Resource("sessions", service="sessions")
 
 _SEGMENT = {"session_id": "Id of the session."}
-_NONE = {404: "There is no such session."}
+_MISSING = {404: "There is no such session."}
 
 
 class Session(msgspec.Struct, kw_only=True):
@@ -35,61 +35,62 @@ class Session(msgspec.Struct, kw_only=True):
     current: bool
 
 
-class Ended(msgspec.Struct):
+class EndedCount(msgspec.Struct):
     """How many sessions were ended."""
 
     ended: int
 
 
-class Whose(msgspec.Struct, frozen=True):
-    """Whose sessions are to end."""
+class UserFilter(msgspec.Struct, frozen=True):
+    """Selects the user whose sessions are ended."""
 
     user: Annotated[str | None, text("Only sessions of this user; by default all.", 64)] = None
 
 
 @resource.get("/sessions", "List the sessions of all users.", role="admin", query=SessionQuery, answer=Session)
 def listing(call: Call) -> Response:
-    """Return sessions, those of who asks marked."""
     return _page(call, call.query)
 
 
 @resource.get("/me/sessions", "List your own sessions.", own=True, query=OwnSessionQuery, answer=Session)
 def own_listing(call: Call) -> Response:
-    """Return the sessions of who asks."""
     return _page(call, SessionQuery(user=call.user, paging=call.query.paging))
 
 
-@resource.delete("/sessions", "End all sessions of a user, or of all users.", role="admin", query=Whose, answer=Ended)
+@resource.delete(
+    "/sessions", "End all sessions of a user, or of all users.", role="admin", query=UserFilter, answer=EndedCount
+)
 def end_all(call: Call) -> Response:
-    """End sessions."""
-    return one(Ended(call.ask(sessions.end, call.query.user)))
+    return one(EndedCount(call.ask(sessions.end, call.query.user)))
 
 
-@resource.delete("/me/sessions", "End all your sessions but this one.", own=True, answer=Ended)
+@resource.delete("/me/sessions", "End all your sessions but this one.", own=True, answer=EndedCount)
 def end_others(call: Call) -> Response:
-    """End the other sessions of who asks."""
-    return one(Ended(call.ask(sessions.end, call.user, _current(call))))
+    return one(EndedCount(call.ask(sessions.end, call.user, _current_session_id(call))))
 
 
 @resource.delete(
-    "/sessions/<session_id>", "End a session.", role="admin", segments=_SEGMENT, answer=Deleted, answers=_NONE
+    "/sessions/<session_id>", "End a session.", role="admin", segments=_SEGMENT, answer=Deleted, answers=_MISSING
 )
 def end(call: Call) -> Response:
-    """End a session, whose ever it is."""
     return _end(call, None)
 
 
 @resource.delete(
-    "/me/sessions/<session_id>", "End one of your sessions.", own=True, segments=_SEGMENT, answer=Deleted, answers=_NONE
+    "/me/sessions/<session_id>",
+    "End one of your sessions.",
+    own=True,
+    segments=_SEGMENT,
+    answer=Deleted,
+    answers=_MISSING,
 )
 def end_own(call: Call) -> Response:
-    """End a session of who asks."""
     return _end(call, call.user)
 
 
 def _page(call: Call, query: SessionQuery) -> Response:
     page = call.ask(sessions.listing, query)
-    return page_of(page, [each | {"current": each["id"] == _current(call)} for each in page.data])
+    return page_of(page, [each | {"current": each["id"] == _current_session_id(call)} for each in page.data])
 
 
 def _end(call: Call, user: str | None) -> Response:
@@ -102,5 +103,5 @@ def _end(call: Call, user: str | None) -> Response:
     return one(Deleted(key))
 
 
-def _current(call: Call) -> str:
+def _current_session_id(call: Call) -> str:
     return call.identity.session if call.identity else ""

@@ -29,7 +29,7 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("users", service="users")
 slashes.allow(resource.blueprint, "/users", "/keys", "/me/keys")
 
-MOST_ROLES = 50
+MAX_ROLES = 50
 
 _NAME = msgspec.Meta(
     description="The login name.",
@@ -42,10 +42,10 @@ _PASSWORD = new_password("A new password ends all sessions. Omit it to keep the 
 
 
 class Account(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
-    """A user in a request."""
+    """A user account to create or replace."""
 
     id: Annotated[str, _NAME]
-    roles: Annotated[list[str], msgspec.Meta(max_length=MOST_ROLES)] = msgspec.field(default_factory=lambda: ["reader"])
+    roles: Annotated[list[str], msgspec.Meta(max_length=MAX_ROLES)] = msgspec.field(default_factory=lambda: ["reader"])
     enabled: bool = True
     full_name: Annotated[str, text("The person's name, or the account's purpose.", 200)] = ""
     mail: Annotated[str, text("The mail address.", 254)] = ""
@@ -53,7 +53,7 @@ class Account(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 
 
 class ShownUser(msgspec.Struct, kw_only=True):
-    """A user. ``source`` is their login provider; ``keys`` are names."""
+    """A user account. ``source`` is its login provider, and ``keys`` lists the names of its API keys."""
 
     id: str
     roles: list[str]
@@ -68,7 +68,7 @@ class ShownUser(msgspec.Struct, kw_only=True):
 
 
 def _parsed(sent: Mapping[str, Any]) -> Account:
-    """Return the user that is sent, with the hash in place of the password. Raises InputError."""
+    """Parse a submitted user account and replace its password with a hash. Raises InputError."""
     found = read_struct(sent, Account)
     return msgspec.structs.replace(found, password=hash_password(found.password)) if found.password else found
 
@@ -78,7 +78,7 @@ def _written(shown: Document) -> Document:
 
 
 def _allow(call: Call, sent: Account | None, found: Document | None) -> None:
-    """Raise RequestError (403) for who gives more than they have, or changes somebody who may do more than they."""
+    """Raise RequestError (403) if the account has, or would get, permissions that the caller does not have."""
     if sent is not None:
         call.site.roles.demand_known({f"roles[{place}]": name for place, name in enumerate(sent.roles)})
         call.site.roles.demand_as_much(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
@@ -87,12 +87,11 @@ def _allow(call: Call, sent: Account | None, found: Document | None) -> None:
 
 
 def _put(db: Store, sent: Account, _author: str, rev: int | None) -> Document | None:
-    done = users.change(db, sent.id, partial(_wanted, sent), rev)
+    done = users.change(db, sent.id, partial(_updated_user, sent), rev)
     return None if done is None else accounts.get(db, sent.id)
 
 
-def _wanted(sent: Account, old: User | None) -> User:
-    """Return what a user becomes by what is sent. Raises InputError."""
+def _updated_user(sent: Account, old: User | None) -> User:
     user = old or User(name=sent.id)
     if sent.password and user.source != "local":
         raise InputError(

@@ -1,1 +1,1 @@
-"""The web services for clients of other products and of Canopsis 2015."""
+"""APIs for clients of Alertmanager, Canopsis 4 and Canopsis 2015."""

@@ -1,4 +1,4 @@
-"""Open alarms in the form of Alertmanager's API v2, for the programs that use it: Nagstamon, karma, ``amtool``."""
+"""Serves open alarms through Alertmanager's API v2, for clients such as Nagstamon, karma and ``amtool``."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", pl
 silences.declare(resource)
 
 ENDS_IN = 300.0
-"""Seconds after which a reader may take an alert for over that it hears nothing of."""
+"""Seconds from now to an alert's ``endsAt``, after which a client that has had no update may consider it resolved."""
 
 RECEIVER = "canopsis"
 
 
 class AlertsQuery(silences.Filter, frozen=True):
-    """Which alerts, as Alertmanager has it."""
+    """Alertmanager's query parameters for filtering alerts."""
 
     active: Annotated[bool, flag("Include active alerts.")] = True
     silenced: Annotated[bool, flag("Include alerts that are snoozed or in maintenance.")] = True
@@ -38,27 +38,27 @@ class AlertsQuery(silences.Filter, frozen=True):
     receiver: Annotated[str | None, text(f"An expression for receivers; the only receiver is {RECEIVER}.")] = None
 
 
-class Status(msgspec.Struct):
+class AlertStatus(msgspec.Struct):
     """Whether an alert is active, or suppressed by a silence."""
 
     state: str
-    silencedBy: list[str]  # noqa: N815 - the form of Alertmanager
-    inhibitedBy: list[str] = []  # noqa: N815 - the form of Alertmanager
-    mutedBy: list[str] = []  # noqa: N815 - the form of Alertmanager
+    silencedBy: list[str]  # noqa: N815 - Alertmanager's field name
+    inhibitedBy: list[str] = []  # noqa: N815 - Alertmanager's field name
+    mutedBy: list[str] = []  # noqa: N815 - Alertmanager's field name
 
 
 class Alert(msgspec.Struct):
-    """An open alarm as an alert."""
+    """An open alarm in the format of an Alertmanager alert."""
 
     fingerprint: str
     labels: dict[str, str]
     annotations: dict[str, str]
-    startsAt: str  # noqa: N815 - the form of Alertmanager
-    endsAt: str  # noqa: N815 - the form of Alertmanager
-    updatedAt: str  # noqa: N815 - the form of Alertmanager
-    generatorURL: str  # noqa: N815 - the form of Alertmanager
+    startsAt: str  # noqa: N815 - Alertmanager's field name
+    endsAt: str  # noqa: N815 - Alertmanager's field name
+    updatedAt: str  # noqa: N815 - Alertmanager's field name
+    generatorURL: str  # noqa: N815 - Alertmanager's field name
     receivers: list[dict[str, str]]
-    status: Status
+    status: AlertStatus
 
 
 @resource.get(
@@ -70,8 +70,7 @@ class Alert(msgspec.Struct):
     bounded=True,
 )
 def alerts(call: Call) -> Response:
-    """Return the alerts that all matchers match."""
-    return bare(list(_found(call)))
+    return bare(list(_matching_alerts(call)))
 
 
 @resource.get(
@@ -83,9 +82,8 @@ def alerts(call: Call) -> Response:
     bounded=True,
 )
 def groups(call: Call) -> Response:
-    """Return the alerts that all matchers match, those of a name together."""
     found: dict[str, list[Alert]] = {}
-    for alert in _found(call):
+    for alert in _matching_alerts(call):
         found.setdefault(alert.labels["alertname"], []).append(alert)
     receiver = {"name": RECEIVER}
     shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": each} for name, each in found.items()]
@@ -94,13 +92,11 @@ def groups(call: Call) -> Response:
 
 @resource.get("/receivers", "List the only receiver.", answer=Any, bare=True, bounded=True)
 def receivers(_call: Call) -> Response:
-    """Return what its readers may choose from."""
     return bare([{"name": RECEIVER}])
 
 
 @resource.get("/status", "Show the version in Alertmanager's format.", answer=Any, bare=True, bounded=True)
 def status(call: Call) -> Response:
-    """Return what its readers want to know first."""
     unknown = dict.fromkeys(("branch", "buildDate", "buildUser", "goVersion", "revision"), "")
     version = unknown | {"version": __version__}
     moment = time_text(call.now)
@@ -108,14 +104,14 @@ def status(call: Call) -> Response:
     return bare({"cluster": cluster, "versionInfo": version, "config": {"original": ""}, "uptime": moment})
 
 
-def _found(call: Call) -> Iterator[Alert]:
-    """Yield the alerts that a query is about. Raises InputError, StoreError."""
+def _matching_alerts(call: Call) -> Iterator[Alert]:
     query: AlertsQuery = call.query
     wanted = [read(each) for each in query.filter or ()]
     if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
         return
     for alarm in burning(call, wanted):
-        if query.silenced if alarm.snooze or alarm.maintenance else query.active:
+        is_requested = query.silenced if alarm.snooze or alarm.maintenance else query.active
+        if is_requested:
             yield _alert(alarm, call.now)
 
 
@@ -134,5 +130,5 @@ def _alert(alarm: Alarm, now: float) -> Alert:
         time_text(alarm.last_event),
         "",
         [{"name": RECEIVER}],
-        Status("suppressed" if silenced else "active", silenced),
+        AlertStatus("suppressed" if silenced else "active", silenced),
     )

@@ -1,6 +1,6 @@
-"""The calls of Canopsis 2015 that connectors and scripts still make, in their original formats.
+"""The Canopsis 2015 endpoints that connectors and scripts still use, in their original formats.
 
-Each takes the right of what it is about. ``POST /event`` is with the events.
+Each needs the same permission as its current equivalent. ``POST /event`` is defined in ``resources/events.py``.
 """
 
 from __future__ import annotations
@@ -38,14 +38,13 @@ from canopsis.store.mongo.query import MAX_LIMIT, Page, Query
 
 resource = Resource("legacy", service="legacy", prefix="")
 
-MOST_METRICS = 100
-"""Metrics of one request."""
+MAX_METRICS = 100
 
 LATEST = 1e11
-"""Seconds since the epoch: no window ends later."""
+"""The largest Unix time accepted in a time range."""
 
 DAY = 86_400.0
-"""Seconds before now where a window begins that is not given."""
+"""Length of the default time range of a metric query, in seconds."""
 
 S = TypeVar("S", bound=msgspec.Struct)
 
@@ -72,7 +71,6 @@ resource.post(
     },
 )
 def autologin(call: Call) -> Response:
-    """Begin a session for who has the key of the path."""
     keys = next((each for each in call.site.providers if isinstance(each, AuthKeys)), None)
     if keys is None:
         raise RequestError(404, "the provider authkey is not in etc/webserver.conf, section [auth]")
@@ -83,8 +81,7 @@ def autologin(call: Call) -> Response:
 
 
 @resource.get("/logout", "End the current session.", role=None, answer=Done, answers=login_logout.OFF)
-def leave(call: Call) -> Response:
-    """End a session."""
+def logout_with_get(call: Call) -> Response:
     return login_logout.logout(replace(call, query=Logout()))
 
 
@@ -102,8 +99,7 @@ class Account(msgspec.Struct):
 
 @resource.get("/account/me", "Show the current user.", own=True, answer=Account)
 def me(call: Call) -> Response:
-    """Return the record of who asks."""
-    assert call.identity is not None  # noqa: S101 - the call has a role
+    assert call.identity is not None  # noqa: S101 - the route requires a login
     name, roles = call.identity.name, [*call.identity.roles]
     return one(Account(name, name, roles[0] if roles else "", roles, list(call.site.roles.rights(call.identity))))
 
@@ -118,8 +114,8 @@ class Condition(msgspec.Struct):
 Conditions = dict[str, Any] | list[Condition]
 
 
-class Wanted(msgspec.Struct, frozen=True):
-    """Which records."""
+class RecordQuery(msgspec.Struct, frozen=True):
+    """Paging and filter parameters of a list in the 2015 format."""
 
     limit: Annotated[int, integer("Maximum number of results; 0: the highest allowed.", 0, MAX_LIMIT)] = 20
     start: Annotated[int, integer("Number of results to skip.", 0, MAX_LIMIT)] = 0
@@ -143,21 +139,27 @@ class Search(msgspec.Struct, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class RecordType:
-    """What may be listed: whose right that takes, how it is asked for, and how it is shown."""
+    """A kind of record that the Canopsis 2015 endpoints can list.
+
+    Attributes:
+        subject: The subject of the required read permission, such as ``events``.
+        convert_records: Converts stored documents to the 2015 format.
+        convert_filter: Converts a 2015 filter to current query parameters.
+    """
 
     subject: str
     query: type[Query]
     listing: Callable[[Store, Any], Page]
-    shown: Callable[[Call, Sequence[Document]], list[Document]]
-    asked: Callable[[dict[str, Any]], dict[str, Any]] = dict
+    convert_records: Callable[[Call, Sequence[Document]], list[Document]]
+    convert_filter: Callable[[dict[str, Any]], dict[str, Any]] = dict
 
     def page(self, call: Call, given: Conditions, start: int, limit: int) -> Response:
-        """Return the things of which the fields are as ``given``. Raises InputError, StoreError."""
+        """Return a page of the records that match the field conditions. Raises InputError, StoreError."""
         fields = given if isinstance(given, dict) else {each.property: each.value for each in given}
-        wanted = self.asked(fields) | {"limit": min(start + (limit or MAX_LIMIT), MAX_LIMIT)}
+        wanted = self.convert_filter(fields) | {"limit": min(start + (limit or MAX_LIMIT), MAX_LIMIT)}
         query = arguments.read_object(self.query, wanted, call.now, call.weigh, call.scope)
         found: Page = call.ask(self.listing, query)
-        return page_of(replace(found, next=None), self.shown(call, found.data[start:]))
+        return page_of(replace(found, next=None), self.convert_records(call, found.data[start:]))
 
 
 def _metrics(call: Call, found: Sequence[Document]) -> list[Document]:
@@ -165,8 +167,8 @@ def _metrics(call: Call, found: Sequence[Document]) -> list[Document]:
     return [legacy_formats.metric(each, known) for each in found]
 
 
-def _of_entity(given: dict[str, Any]) -> dict[str, Any]:
-    """Return what metrics are asked for by their entity, where it is named by its parts."""
+def _metric_filter(given: dict[str, Any]) -> dict[str, Any]:
+    """Replace ``component`` and ``resource`` in a metric filter with the equivalent ``entity_id``."""
     rest = {name: value for name, value in given.items() if name not in ("component", "resource")}
     component, resource = given.get("component"), given.get("resource")
     return given if component is None else rest | {"entity_id": id_of(str(component), resource and str(resource))}
@@ -187,26 +189,26 @@ EVENTS = RecordType(
 )
 RECORDS = {"/rest/events": EVENTS, "/rest/events/event": EVENTS, "/rest/events_log/event": EVENTS}
 CONTEXT = {f"/context/{name}": _entities(name) for name in get_args(EntityType)}
-CONTEXT["/context/metric"] = RecordType("metrics", MetricQuery, metrics.names, _metrics, _of_entity)
+CONTEXT["/context/metric"] = RecordType("metrics", MetricQuery, metrics.names, _metrics, _metric_filter)
 
 
 def _declare(path: str, kind: RecordType) -> None:
     facts = {"subject": kind.subject, "verb": "read", "bounded": True, "answer": dict[str, Any]}
 
     def listing(call: Call) -> Response:
-        wanted: Wanted = call.query
-        given = _decoded(wanted.filter or "{}")
+        wanted: RecordQuery = call.query
+        given = _parse_filter(wanted.filter or "{}")
         if wanted.search is not None:
-            given = [*_listed(given), Condition("search", wanted.search)]
+            given = [*_as_condition_list(given), Condition("search", wanted.search)]
         return kind.page(call, given, wanted.start, wanted.limit)
 
     def search(call: Call) -> Response:
-        wanted = _sent(call, Search)
+        wanted = _parse_body(call, Search)
         return kind.page(call, wanted.filter, wanted.start, wanted.limit)
 
     name = re.sub(r"\W", "_", path.strip("/"))
     listing.__name__, search.__name__ = name, f"search_{name}"
-    resource.get(path, f"List {kind.subject} in the 2015 format.", query=Wanted, **facts)(listing)
+    resource.get(path, f"List {kind.subject} in the 2015 format.", query=RecordQuery, **facts)(listing)
     if path in CONTEXT:
         body = body_of(Search, types=(JSON, FORM), optional=True)
         resource.post(path, f"List {kind.subject} in the 2015 format.", body=body, **facts)(search)
@@ -216,7 +218,7 @@ for _path, _kind in (RECORDS | CONTEXT).items():
     _declare(_path, _kind)
 
 
-def _decoded(given: str) -> Conditions:
+def _parse_filter(given: str) -> Conditions:
     try:
         found: Conditions = msgspec.json.decode(given, type=Conditions)
     except (msgspec.DecodeError, RecursionError) as error:
@@ -225,12 +227,12 @@ def _decoded(given: str) -> Conditions:
     return found
 
 
-def _listed(given: Conditions) -> list[Condition]:
+def _as_condition_list(given: Conditions) -> list[Condition]:
     return given if isinstance(given, list) else [Condition(name, value) for name, value in given.items()]
 
 
-def _sent(call: Call, kind: type[S]) -> S:
-    """Return the body as a struct; the fields of a form are JSON where they can be. Raises InputError."""
+def _parse_body(call: Call, kind: type[S]) -> S:
+    """Parse the request body into a Struct. Form values are decoded as JSON where possible. Raises InputError."""
     found = object_in(call.content)
     if call.content.type == FORM:
         found = {name: _value(str(value)) for name, value in found.items()}
@@ -254,7 +256,6 @@ def _value(given: str) -> object:
     answers={404: EVENT.none},
 )
 def record(call: Call) -> Response:
-    """Return an event as a record."""
     kind, ids = legacy_formats.of_routing_key(call.path["record_id"])
     for entity_id in call.ask(entities.known, ids) if ids else ():
         wanted = {"entity_id": entity_id, "event_type": kind, "limit": 1}
@@ -264,20 +265,20 @@ def record(call: Call) -> Response:
     return one(legacy_formats.event(EVENT.find(replace(call, path={EVENT.segment: call.path["record_id"]}))))
 
 
-class Window(msgspec.Struct, forbid_unknown_fields=True):
+class TimeWindow(msgspec.Struct, forbid_unknown_fields=True):
     """A time range, in seconds since the epoch; by default the last day."""
 
     start: Annotated[float, Meta(ge=0, le=LATEST)] | None = None
     stop: Annotated[float, Meta(ge=0, le=LATEST)] | None = None
 
 
-class Points(msgspec.Struct, forbid_unknown_fields=True):
+class PointsQuery(msgspec.Struct, forbid_unknown_fields=True):
     """A query for metric points."""
 
     metric_id: Annotated[
-        str | list[str], Meta(description=f"{legacy_formats.METRIC}, or at most {MOST_METRICS} of them.")
+        str | list[str], Meta(description=f"{legacy_formats.METRIC}, or at most {MAX_METRICS} of them.")
     ]
-    timewindow: Window = msgspec.field(default_factory=Window)
+    timewindow: TimeWindow = msgspec.field(default_factory=TimeWindow)
     limit: Annotated[int, Meta(ge=0, description="Maximum number of points, oldest first; 0: all.")] = 0
     skip: Annotated[int, Meta(ge=0, description="Number of points to skip.")] = 0
     with_meta: bool = True
@@ -297,19 +298,18 @@ class Series(msgspec.Struct, omit_defaults=True):
     verb="read",
     audited=False,
     bounded=True,
-    body=replace(body_of(Points, types=(JSON, FORM)), limit=SMALL_BODY),
+    body=replace(body_of(PointsQuery, types=(JSON, FORM)), limit=SMALL_BODY),
     answer=Series,
 )
 def perfdata(call: Call) -> Response:
-    """Return the points of each metric, in the order in which they are named."""
-    wanted = _sent(call, Points)
+    wanted = _parse_body(call, PointsQuery)
     named = wanted.metric_id if isinstance(wanted.metric_id, list) else [wanted.metric_id]
-    if len(named) > MOST_METRICS:
-        raise InputError("metric_id", f"{len(named)} metrics", f"at most {MOST_METRICS}")
+    if len(named) > MAX_METRICS:
+        raise InputError("metric_id", f"{len(named)} metrics", f"at most {MAX_METRICS}")
     return many([_series(call, wanted, metric_id) for metric_id in named])
 
 
-def _series(call: Call, wanted: Points, metric_id: str) -> Series:
+def _series(call: Call, wanted: PointsQuery, metric_id: str) -> Series:
     entity_id, name = legacy_formats.series(metric_id)
     until = call.now if wanted.timewindow.stop is None else wanted.timewindow.stop
     since = max(0.0, until - DAY) if wanted.timewindow.start is None else wanted.timewindow.start

@@ -1,6 +1,6 @@
-"""The calls of Canopsis 4 that Centreon's connector makes.
+"""The Canopsis 4 endpoints that Centreon's connector uses.
 
-It sends the same again, for ever, on any answer but 2xx: what will never be taken is refused in the body of one.
+The connector retries forever on any status but 2xx, so permanent errors are reported in the body of a 2xx response.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from canopsis.errors import InputError
 
 resource = Resource("v4", service="v4", prefix="/api/v4")
 
-SCALE = "canopsis4"
-"""What states mean here, unless the event, the address or the key says otherwise."""
+DEFAULT_STATE_SCALE = "canopsis4"
+"""The default scale of state numbers on these routes. The event, the query string or the API key can override it."""
 
 
-class Sent(msgspec.Struct):
-    """The results for the events: ``errors`` say why some failed, each with its ``index``."""
+class SendEventsResult(msgspec.Struct):
+    """The results for the submitted events. ``errors`` gives the ``index`` and the reason of each failed event."""
 
     sent_events: list[dict[str, Any]]
     failed_events: list[dict[str, Any]]
@@ -49,7 +49,7 @@ class Sent(msgspec.Struct):
     subject="events",
     audited=False,
     query=Wish,
-    answer=Sent,
+    answer=SendEventsResult,
     bare=True,
     bounded=True,
     takes_events=True,
@@ -57,135 +57,129 @@ class Sent(msgspec.Struct):
     answers={200: "`sent_events` are safely queued; `failed_events` are permanently refused."},
 )
 def send(call: Call) -> Response:
-    """Publish the events that are good, and name the others."""
-    wish = wish_of(call)
+    options = wish_of(call)
     given = elements_of(loads(call.content.data))
-    scaled = wish if wish.state_scale else msgspec.structs.replace(wish, state_scale=SCALE)
-    examined = event_intake.examine(given, call.backend, scaled, event_intake.sender_of(call))
-    if examined.taken:
-        event_intake.send(examined, call.backend, scaled)
-    errors = [each for each in examined.results if each["status"] == "refused"]
-    sent = [msgspec.Raw(encode(each.raw)) for each in examined.taken]
+    scaled = options if options.state_scale else msgspec.structs.replace(options, state_scale=DEFAULT_STATE_SCALE)
+    validated = event_intake.examine(given, call.backend, scaled, event_intake.sender_of(call))
+    if validated.taken:
+        event_intake.send(validated, call.backend, scaled)
+    errors = [each for each in validated.results if each["status"] == "refused"]
+    sent = [msgspec.Raw(encode(each.raw)) for each in validated.taken]
     failed = [msgspec.Raw(encode(given[int(str(each["index"]))])) for each in errors]
     return bare({"sent_events": sent, "failed_events": failed, "retry_events": [], "errors": errors})
 
 
 class Version(msgspec.Struct):
-    """The product and its version."""
+    """The version of Canopsis."""
 
     version: str
 
 
 @resource.get("/app-info", "Show the version.", own=True, answer=Version, bare=True)
 def info(_call: Call) -> Response:
-    """Return the version of Canopsis."""
     return bare(Version(__version__))
 
 
-class Listed(msgspec.Struct):
+class ResultPage(msgspec.Struct):
     """A page of results."""
 
     data: list[Any]
     meta: dict[str, int]
 
 
-def _page(*names: str) -> Listed:
-    """Return things of these names as a page: the connector looks for the id of the one that it is set to."""
-    return Listed([{"_id": name, "name": name} for name in names], _WHOLE | {"total_count": len(names)})
+def _page(*names: str) -> ResultPage:
+    """Return the names as a Canopsis 4 result page. The connector looks up the id of its configured name in it."""
+    return ResultPage([{"_id": name, "name": name} for name in names], _SINGLE_PAGE | {"total_count": len(names)})
 
 
-_WHOLE = {"page": 1, "page_count": 1, "per_page": 10}
+_SINGLE_PAGE = {"page": 1, "page_count": 1, "per_page": 10}
 
 
-@resource.get("/pbehavior-types", "List the types of maintenance windows.", own=True, answer=Listed, bare=True)
+@resource.get("/pbehavior-types", "List the types of maintenance windows.", own=True, answer=ResultPage, bare=True)
 def types(_call: Call) -> Response:
-    """Return the types; the connector wants its own before it sends windows."""
+    """List the window types. Centreon's connector looks up its configured type before it sends any window."""
     return bare(_page(*pbehaviors.TYPES))
 
 
-@resource.get("/pbehavior-reasons", "List the reasons of maintenance windows.", own=True, answer=Listed, bare=True)
+@resource.get("/pbehavior-reasons", "List the reasons of maintenance windows.", own=True, answer=ResultPage, bare=True)
 def reasons(_call: Call) -> Response:
-    """Return the reason that the connector would make else."""
+    """List the connector's default reason, which it would otherwise try to create."""
     return bare(_page(pbehaviors.REASON))
 
 
-class Given(msgspec.Struct, omit_defaults=True):
-    """The id of a window or a reason. With an ``error``, it is refused for good."""
+class IdResult(msgspec.Struct, omit_defaults=True):
+    """The id of a maintenance window or a reason. If ``error`` is set, the request is permanently rejected."""
 
     id: str = msgspec.field(name="_id")
     error: str = ""
 
 
-# Any key that sends events gets in: a 403 would hold them all up. Each window is checked for its own right.
+# Admit any key that may send events, as a 403 would block the connector's queue. Each window is authorized later.
 _SENDER: dict[str, Any] = {"role": "operator", "subject": "events", "verb": "create", "bounded": True, "bare": True}
 _RETRY = {409: "Another request changed the window at the same time: retry."}
-_ONE: dict[str, Any] = _SENDER | {"answer": Given, "answers": _RETRY | {200: "Done, unless there is an `error`."}}
+_SINGLE: dict[str, Any] = _SENDER | {"answer": IdResult, "answers": _RETRY | {200: "Done, unless there is an `error`."}}
 _OBJECT = Body({"type": "object"}, limit=1 << 20)
-_SEVERAL: dict[str, Any] = _SENDER | {
+_BULK: dict[str, Any] = _SENDER | {
     "body": Body({"type": "array", "items": {"type": "object"}}, limit=MAX_BODY),
     "answer": list[PbehaviorResult],
     "answers": _RETRY | {207: "The response has a `status` for each window, and an `error` for a refused one."},
 }
 
 
-def _sent(call: Call) -> object:
-    """Return the body; one that is not JSON as it came, to be refused like any other that is no object."""
+def _parse_body(call: Call) -> object:
+    """Parse the JSON body. Invalid JSON is returned as bytes, and is later rejected like any other non-object."""
     try:
         return loads(call.content.data)
     except InputError:
         return call.content.data
 
 
-def _one(call: Call, work: pbehaviors.Work, sent: object) -> Response:
-    result = pbehaviors.attempt(call, work, sent)
-    return bare(Given(result.id, result.error))
+def _run_one(call: Call, operation: pbehaviors.Work, sent: object) -> Response:
+    result = pbehaviors.attempt(call, operation, sent)
+    return bare(IdResult(result.id, result.error))
 
 
-def _each(call: Call, work: pbehaviors.Work) -> Response:
-    sent = _sent(call)
-    response = bare([pbehaviors.attempt(call, work, each) for each in (sent if isinstance(sent, list) else [sent])])
+def _run_each(call: Call, operation: pbehaviors.Work) -> Response:
+    sent = _parse_body(call)
+    items = sent if isinstance(sent, list) else [sent]
+    response = bare([pbehaviors.attempt(call, operation, each) for each in items])
     response.status_code = 207
     return response
 
 
-@resource.post("/pbehaviors", "Create a maintenance window, unless it exists.", body=_OBJECT, **_ONE)
+@resource.post("/pbehaviors", "Create a maintenance window, unless it exists.", body=_OBJECT, **_SINGLE)
 def begin(call: Call) -> Response:
-    """Make a window."""
-    return _one(call, pbehaviors.begin, _sent(call))
+    return _run_one(call, pbehaviors.begin, _parse_body(call))
 
 
-@resource.post("/pbehavior-comments", "Add a comment to a maintenance window.", body=_OBJECT, **_ONE)
+@resource.post("/pbehavior-comments", "Add a comment to a maintenance window.", body=_OBJECT, **_SINGLE)
 def comment(call: Call) -> Response:
-    """Add a comment."""
-    return _one(call, pbehaviors.comment, _sent(call))
+    return _run_one(call, pbehaviors.comment, _parse_body(call))
 
 
-@resource.post("/pbehavior-reasons", "Accept a reason: its name is its id.", body=_OBJECT, audited=False, **_ONE)
+@resource.post("/pbehavior-reasons", "Accept a reason: its name is its id.", body=_OBJECT, audited=False, **_SINGLE)
 def reason(call: Call) -> Response:
-    """Return the id of a reason. Nothing is stored: the reason of a window is free text."""
-    sent = _sent(call)
-    return bare(Given(whole(str(sent.get("name", ""))) if isinstance(sent, dict) else ""))
+    """Return a reason's name as its id. Nothing is stored, because a maintenance window's reason is free text."""
+    sent = _parse_body(call)
+    return bare(IdResult(whole(str(sent.get("name", ""))) if isinstance(sent, dict) else ""))
 
 
-class Named(Foreign, frozen=True):
-    """Which window."""
+class PbehaviorQuery(Foreign, frozen=True):
+    """Selects the maintenance window to end."""
 
     name: Annotated[str | None, text("The name of the pbehavior.")] = None
 
 
-@resource.delete("/pbehaviors", "End a maintenance window.", query=Named, **_ONE)
+@resource.delete("/pbehaviors", "End a maintenance window.", query=PbehaviorQuery, **_SINGLE)
 def end(call: Call) -> Response:
-    """End a window."""
-    return _one(call, pbehaviors.end, {"name": call.query.name})
+    return _run_one(call, pbehaviors.end, {"name": call.query.name})
 
 
-@resource.post("/bulk/pbehaviors", "Create maintenance windows; an item with only a name ends one.", **_SEVERAL)
+@resource.post("/bulk/pbehaviors", "Create maintenance windows; an item with only a name ends one.", **_BULK)
 def begin_all(call: Call) -> Response:
-    """Make or end each window."""
-    return _each(call, pbehaviors.begin_or_end)
+    return _run_each(call, pbehaviors.begin_or_end)
 
 
-@resource.delete("/bulk/pbehaviors", "End maintenance windows.", **_SEVERAL)
+@resource.delete("/bulk/pbehaviors", "End maintenance windows.", **_BULK)
 def end_all(call: Call) -> Response:
-    """End each window."""
-    return _each(call, pbehaviors.end)
+    return _run_each(call, pbehaviors.end)

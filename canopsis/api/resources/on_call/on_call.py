@@ -1,4 +1,4 @@
-"""Routes for daily work with rotas: who is on call, shifts, overrides and calendar files."""
+"""Routes for day-to-day use of on-call rotas: who is on call, shifts, overrides and calendar files."""
 
 from __future__ import annotations
 
@@ -32,21 +32,21 @@ from canopsis.store.rules import RuleQuery
 resource = Resource("on_call", service="on_call")
 
 _DAY = 86_400
-_LAST = datetime(YEARS[-1], 1, 1, tzinfo=UTC).timestamp()
-_ONE = f"{ROTAS.path}/<{ROTAS.thing.segment}>"
-_NONE = {404: ROTAS.thing.none}
-_LATE = {409: "Other requests changed the rota at the same time: retry."}
-_OF_ROTA: dict[str, Any] = {"segments": ROTAS.thing.segments, "answers": _NONE}
+_MAX_TIMESTAMP = datetime(YEARS[-1], 1, 1, tzinfo=UTC).timestamp()
+_PATH = f"{ROTAS.path}/<{ROTAS.thing.segment}>"
+_NOT_FOUND = {404: ROTAS.thing.none}
+_CONFLICT = {409: "Other requests changed the rota at the same time: retry."}
+_OF_ROTA: dict[str, Any] = {"segments": ROTAS.thing.segments, "answers": _NOT_FOUND}
 
 
 class DutyQuery(RuleQuery, frozen=True):
-    """Which rotas, and when."""
+    """Selects the rotas and the time for which to show who is on call."""
 
     at: Annotated[float | None, moment("Who is on call at this time; default: now.")] = None
 
 
 class ShiftQuery(msgspec.Struct, frozen=True):
-    """Which shifts."""
+    """Selects the time range and the maximum number of shifts to list."""
 
     since: Annotated[float | None, moment("From this time; default: now.")] = msgspec.field(name="from", default=None)
     until: Annotated[float | None, moment("To this time, at most 366 days later; default: 28 days later.")] = (
@@ -56,13 +56,13 @@ class ShiftQuery(msgspec.Struct, frozen=True):
 
 
 class NamedShift(shifts.Shift, frozen=True):
-    """A shift or a gap. Times are seconds since the epoch."""
+    """An on-call shift, or a gap in which nobody is on call. Times are seconds since the epoch."""
 
     names: Annotated[list[str], Meta(description="The names of `contacts`.")]
 
 
 class NewOverride(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """Who stands in, and when."""
+    """An override to add: a contact who takes over on-call duty for a period."""
 
     contact: Annotated[
         str, Meta(description="The contact who stands in; empty: the one with your user name.", max_length=64)
@@ -73,14 +73,13 @@ class NewOverride(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
 
 class ShownOverride(Override, kw_only=True, frozen=True):
-    """An override, and the id that removes it."""
+    """An on-call override, with the id that is needed to remove it."""
 
     id: str
 
 
 @resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty)
-def who(call: Call) -> Response:
-    """Return a page of rotas, each with who is on call."""
+def list_on_call(call: Call) -> Response:
     at = _time(call, call.query.at, "at")
     page = call.ask(ROTAS.listing, call.query)
     rotas = [rota_of(each) for each in page.data if "unusable" not in each]
@@ -88,9 +87,8 @@ def who(call: Call) -> Response:
     return page_of(page, [duty_of(each, at, names) for each in rotas])
 
 
-@resource.get(f"{_ONE}/shifts", "List the shifts and gaps of a rota.", query=ShiftQuery, answer=NamedShift, **_OF_ROTA)
+@resource.get(f"{_PATH}/shifts", "List the shifts and gaps of a rota.", query=ShiftQuery, answer=NamedShift, **_OF_ROTA)
 def list_shifts(call: Call) -> Response:
-    """Return the shifts and gaps that fill the range."""
     query: ShiftQuery = call.query
     since = _time(call, query.since, "from")
     until = since + 28 * _DAY if query.until is None else query.until
@@ -106,25 +104,24 @@ def list_shifts(call: Call) -> Response:
 
 
 @resource.get(
-    f"{_ONE}/overrides", "List the overrides of a rota that have not ended.", answer=ShownOverride, **_OF_ROTA
+    f"{_PATH}/overrides", "List the overrides of a rota that have not ended.", answer=ShownOverride, **_OF_ROTA
 )
 def list_overrides(call: Call) -> Response:
-    """Return the overrides, the earliest first."""
     found = overrides.coming(rota_of(ROTAS.thing.find(call)).overrides, call.now)
     return many([_shown(each) for each in sorted(found, key=lambda each: each.start)])
 
 
 @resource.post(
-    f"{_ONE}/overrides",
+    f"{_PATH}/overrides",
     "Let a contact stand in for a time.",
     role="operator",
     segments=ROTAS.thing.segments,
     body=body_of(NewOverride),
     answer=ShownOverride,
-    answers={201: "Added."} | _NONE | _LATE,
+    answers={201: "Added."} | _NOT_FOUND | _CONFLICT,
 )
 def add_override(call: Call) -> Response:
-    """Add an override, which wins over those before it."""
+    """Add an on-call override. Where overrides overlap, the newest takes precedence."""
     sent: NewOverride = call.body
     rota_id = ROTAS.thing.find(call)["id"]
     start, stop = (
@@ -140,20 +137,19 @@ def add_override(call: Call) -> Response:
 
 
 @resource.delete(
-    f"{_ONE}/overrides/<override_id>",
+    f"{_PATH}/overrides/<override_id>",
     "Remove an override; one that is running ends now.",
     role="operator",
     segments={**ROTAS.thing.segments, "override_id": f"Id of the override; `{overrides.IMPORTED}` for all imported."},
     answer=Deleted,
-    answers={404: "There is no such rota or override."} | _LATE,
+    answers={404: "There is no such rota or override."} | _CONFLICT,
 )
 def remove_override(call: Call) -> Response:
-    """Remove what an id names."""
     rota_id, name = call.path[ROTAS.thing.segment], call.path["override_id"]
 
     def without(before: list[Override]) -> list[Override]:
-        if gone := overrides.named(before, name, call.now):
-            return overrides.removed(before, gone, call.now)
+        if to_remove := overrides.named(before, name, call.now):
+            return overrides.removed(before, to_remove, call.now)
         detail = f"the rota {rota_id} has no override {name}, or it has ended"
         raise RequestError(404, detail, {"field": "override_id", "value": name})
 
@@ -178,13 +174,13 @@ resource.post(
     body=body_of(calendars.ShiftImport, limit=LARGEST),
     answer=Found,
     answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."}
-    | _NONE
-    | _LATE,
+    | _NOT_FOUND
+    | _CONFLICT,
 )(calendars.take)
 
 
 def _time(call: Call, given: float | None, field: str) -> float:
-    if given is not None and given >= _LAST:
+    if given is not None and given >= _MAX_TIMESTAMP:
         raise InputError(field, given, f"a time before {YEARS[-1]}")
     return call.now if given is None else given
 

@@ -1,4 +1,4 @@
-"""Routes to manage rotas."""
+"""Routes to manage on-call rotas."""
 
 from __future__ import annotations
 

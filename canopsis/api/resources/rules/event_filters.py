@@ -21,11 +21,11 @@ from canopsis.store.mongo.operations import Document
 
 resource = Resource("event_filters", service="event_filters")
 
-_NOT_SENT = COMPUTED | {"_id", "received"}
+_INTERNAL_FIELDS = COMPUTED | {"_id", "received"}
 
 
-class Trial(TrialBody, kw_only=True):
-    """Rules, and the events to try them on."""
+class DryRunBody(TrialBody, kw_only=True):
+    """Event filter rules, and the events to use in a dry run of them."""
 
     tables: Annotated[Few, msgspec.Meta(description="New tables, or replacements for stored ones.")] = msgspec.field(
         default_factory=list
@@ -48,8 +48,8 @@ class RuleResult(msgspec.Struct, omit_defaults=True):
     changes: dict[str, dict[str, Any]] = {}
 
 
-class Tried(msgspec.Struct, omit_defaults=True):
-    """The resulting event, and the effect of each matching rule."""
+class FilterResult(msgspec.Struct, omit_defaults=True):
+    """The result of a dry run for one event: the filtered event, and the effect of each matching rule."""
 
     outcome: Literal["forwarded", "moved", "dropped"]
     event: dict[str, Any]
@@ -61,25 +61,27 @@ RULES = crud_of(KIND)
 RULES.declare(resource)
 
 
-def _try(call: Call, filters: Filters) -> list[Document]:
-    trial: Trial = call.body
+def _dry_run(call: Call, filters: Filters) -> list[Document]:
+    body: DryRunBody = call.body
     now = call.now
-    subjects = [_event(raw, f"events[{place}]", now) for place, raw in enumerate(trial.events)]
-    subjects += [_event(_sent(call, name), f"event_ids: {name}", now) for name in trial.event_ids]
+    subjects = [_event(raw, f"events[{place}]", now) for place, raw in enumerate(body.events)]
+    subjects += [_event(_load_event(call, name), f"event_ids: {name}", now) for name in body.event_ids]
     ids = [each.entity_id for each in subjects]
     stored = call.ask(entities.known, entities.and_hosts(ids)) if filters.fields.intersection(FACTS) else {}
     return [explain(filters, each, now, entities.facts_of(each.entity_id, stored)) for each in subjects]
 
 
-TrialRoute(KIND, Trial, Tried, _try).declare(resource, "Show what rules would do to events; nothing is changed.")
+TrialRoute(KIND, DryRunBody, FilterResult, _dry_run).declare(
+    resource, "Show what rules would do to events; nothing is changed."
+)
 
 
-def _sent(call: Call, event_id: str) -> Document:
-    """Return a stored event as it would be sent. Raises InputError."""
+def _load_event(call: Call, event_id: str) -> Document:
+    """Load a stored event and remove the fields that Canopsis added to it. Raises InputError."""
     found = call.ask(event_log.get, event_id)
     if found is None:
         raise InputError("event_ids", event_id, "ids of stored events; GET /api/v1/events lists them")
-    return {name: value for name, value in found.items() if name not in _NOT_SENT} | {"event_id": event_id}
+    return {name: value for name, value in found.items() if name not in _INTERNAL_FIELDS} | {"event_id": event_id}
 
 
 def _event(raw: Document, where: str, now: float) -> Event:

@@ -22,7 +22,7 @@ resource = Resource("mail_servers", service="mail_servers")
 
 
 def _parsed(sent: Mapping[str, Any]) -> MailServer:
-    # The usual refusal would show the value.
+    # Check secrets first, because the default validation error would include the value.
     for name in SECRETS:
         if not isinstance(sent.get(name, ""), str):
             raise InputError(name, MASK, "a text; in YAML, put digits in quotes")

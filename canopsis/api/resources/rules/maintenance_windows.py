@@ -29,28 +29,28 @@ from canopsis.store.rules import written
 
 resource = Resource("maintenance_windows", service=SERVICE)
 
-MOST_PERIODS = 10_000
+MAX_PERIODS = 10_000
 
 _WEEK = 7 * 86_400
-_ONE = f"{WINDOWS.path}/<{WINDOWS.thing.segment}>"
-_CHANGE: dict[str, Any] = {
+_WINDOW_PATH = f"{WINDOWS.path}/<{WINDOWS.thing.segment}>"
+_UPDATE_OPTIONS: dict[str, Any] = {
     "role": WINDOWS.role,
     "verb": "update",
     "bounded": True,
     "segments": WINDOWS.thing.segments,
     "answer": WINDOWS.answer,
 }
-_ANSWERS = {200: "Done.", 404: WINDOWS.thing.none}
+_RESPONSES = {200: "Done.", 404: WINDOWS.thing.none}
 
 
 class WindowComment(msgspec.Struct, forbid_unknown_fields=True):
-    """A note about the work."""
+    """A comment to add to a maintenance window."""
 
     message: Annotated[str, msgspec.Meta(description="The text of the note.", min_length=1, max_length=4096)]
 
 
 class PeriodQuery(msgspec.Struct, frozen=True):
-    """Which periods."""
+    """Selects the time range and the maximum number of maintenance periods to list."""
 
     since: Annotated[float | None, moment("Periods that end after this time; default: now.")] = msgspec.field(
         name="from", default=None
@@ -58,13 +58,13 @@ class PeriodQuery(msgspec.Struct, frozen=True):
     until: Annotated[float | None, moment("Periods that begin before this time; default: a week later.")] = (
         msgspec.field(name="to", default=None)
     )
-    limit: Annotated[
-        int, integer("Maximum number of periods; `exact` is false if there are more.", 1, MOST_PERIODS)
-    ] = 2000
+    limit: Annotated[int, integer("Maximum number of periods; `exact` is false if there are more.", 1, MAX_PERIODS)] = (
+        2000
+    )
 
 
 class WindowPeriod(msgspec.Struct):
-    """One period of a window, in seconds since the epoch; ``stop`` is null for no end."""
+    """One period of a maintenance window, in seconds since the epoch. ``stop`` is null if it has no end."""
 
     window: str
     type: WindowType
@@ -88,27 +88,26 @@ resource.post(
 
 
 @resource.post(
-    f"{_ONE}/comments",
+    f"{_WINDOW_PATH}/comments",
     "Add a comment to a maintenance window.",
     body=body_of(WindowComment),
-    answers=_ANSWERS | {409: "Another request changed it at the same time: retry."},
-    **_CHANGE,
+    answers=_RESPONSES | {409: "Another request changed it at the same time: retry."},
+    **_UPDATE_OPTIONS,
 )
 def comment(call: Call) -> Response:
-    """Add a comment; the oldest one gives way if the window is full."""
+    """Add a comment to a maintenance window. At the limit, the oldest comment is dropped."""
     found = WINDOWS.thing.find(call)
     comments = [*found.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
     return tagged(request, windows.save(call, written(found) | {"comments": comments[-MOST_COMMENTS:]}, found["rev"]))
 
 
 @resource.post(
-    f"{_ONE}/end",
+    f"{_WINDOW_PATH}/end",
     "End the running period of a maintenance window now.",
-    answers=_ANSWERS | {409: "No period is running, or another request changed the window at the same time."},
-    **_CHANGE,
+    answers=_RESPONSES | {409: "No period is running, or another request changed the window at the same time."},
+    **_UPDATE_OPTIONS,
 )
 def end(call: Call) -> Response:
-    """End the running period."""
     return tagged(request, windows.end(call, WINDOWS.thing.find(call)))
 
 
@@ -120,7 +119,6 @@ def end(call: Call) -> Response:
     answer=WindowPeriod,
 )
 def list_periods(call: Call) -> Response:
-    """Return the periods that overlap the range."""
     query: PeriodQuery = call.query
     since = call.now if query.since is None else query.since
     until = min(since + _WEEK, LATEST) if query.until is None else query.until

@@ -1,4 +1,4 @@
-"""Routes to manage the mappers of the source `generic` and to try them on payloads."""
+"""Routes to manage and dry-run mappers: rules that convert the JSON payloads of the `generic` source to events."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from canopsis.core.rules.mapper import KIND, Mappers, explain
 resource = Resource("mappers", service="mappers")
 
 
-class MapperTrial(TrialBody, kw_only=True):
-    """Mappers, and the payloads to try them on."""
+class MapperDryRun(TrialBody, kw_only=True):
+    """Mapping rules, and the webhook payloads to use in a dry run of them."""
 
     payloads: Annotated[
         list[Any], msgspec.Meta(max_length=MOST_TRIED, description="Payloads as the tool sends them, one per request.")
@@ -24,8 +24,8 @@ class MapperTrial(TrialBody, kw_only=True):
     source: Annotated[str, msgspec.Meta(description="Only mappers for this name; empty: all.")] = ""
 
 
-class Mapping(msgspec.Struct, omit_defaults=True):
-    """The fields that a mapper set in an event."""
+class MapperEffect(msgspec.Struct, omit_defaults=True):
+    """The event fields that one mapping rule set."""
 
     rule: str
     type: Literal["mapper"]
@@ -33,12 +33,12 @@ class Mapping(msgspec.Struct, omit_defaults=True):
     changes: dict[str, dict[str, Any]] = {}
 
 
-class Mapped(msgspec.Struct, omit_defaults=True):
-    """The result for one item of a payload: the mapper, and the event or the reason for a refusal."""
+class MapperDryRunResult(msgspec.Struct, omit_defaults=True):
+    """The dry-run result for one item of a payload: the mapping rule used, and the event or why it was rejected."""
 
     outcome: Literal["accepted", "refused"]
     event: dict[str, Any]
-    trail: list[Mapping]
+    trail: list[MapperEffect]
     reason: str = ""
 
 
@@ -46,11 +46,11 @@ MAPPERS = crud_of(KIND)
 MAPPERS.declare(resource)
 
 
-def _try(call: Call, mappers: Mappers) -> list[dict[str, Any]]:
-    trial: MapperTrial = call.body
-    return [result for each in trial.payloads for result in explain(mappers, each, trial.source, call.now)]
+def _dry_run(call: Call, mappers: Mappers) -> list[dict[str, Any]]:
+    body: MapperDryRun = call.body
+    return [result for each in body.payloads for result in explain(mappers, each, body.source, call.now)]
 
 
-TrialRoute(KIND, MapperTrial, Mapped, _try).declare(
+TrialRoute(KIND, MapperDryRun, MapperDryRunResult, _dry_run).declare(
     resource, "Show how mappers would convert payloads; their tests are not run and nothing is changed.", LARGEST
 )

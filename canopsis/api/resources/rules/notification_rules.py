@@ -49,7 +49,7 @@ for _name, _why in notifiers().broken.items():
 
 
 def _allow(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
-    """Raise InputError when the site lacks what ``rule`` names or leaves to it; a rule can always be turned off."""
+    """Raise InputError if an enabled rule refers to a missing recipient or mail server. Disabling always works."""
     if rule is None or not rule.enabled:
         return
     demand_complete(call, rule)
@@ -63,14 +63,13 @@ RULES.declare(resource)
 
 
 @resource.get("/notifiers", "List the kinds of notifiers, and their settings.", answer=NotifierInfo, bounded=True)
-def kinds(_call: Call) -> Response:
-    """Return the kinds of notifiers."""
+def list_notifier_kinds(_call: Call) -> Response:
     found = notifiers().things.values()
     return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
 
 
-class RuleTrial(TrialBody, kw_only=True):
-    """Rules, and the alarms to try them on."""
+class NotificationDryRun(TrialBody, kw_only=True):
+    """Notification rules, and the alarms to use in a dry run of them."""
 
     alarm_ids: Annotated[
         list[str],
@@ -83,43 +82,44 @@ class RuleTrial(TrialBody, kw_only=True):
     ] = None
 
 
-def _try(call: Call, found: RuleSet[NotificationRule, Telling]) -> list[Told]:
-    trial: RuleTrial = call.body
-    for rule in trial.rules:
+def _dry_run(call: Call, found: RuleSet[NotificationRule, Telling]) -> list[Told]:
+    body: NotificationDryRun = call.body
+    for rule in body.rules:
         demand_settings(parse(NotificationRule, rule))
     return [
-        told
-        for hearing in _hearings(call, trial)
-        for told in tried([*found.matching_ever(standing_alert(hearing.alarm))], hearing)
+        result
+        for case in _dry_run_cases(call, body)
+        for result in tried([*found.matching_ever(standing_alert(case.alarm))], case)
     ]
 
 
-TrialRoute(KIND, RuleTrial, Told, _try).declare(
-    resource, "Show how alarms pass the stages of the rules that match them, and who would be told; nothing is sent."
+TrialRoute(KIND, NotificationDryRun, Told, _dry_run).declare(
+    resource,
+    "Show how alarms pass the stages of the rules that match them, and who would be notified; nothing is sent.",
 )
 
 
-def _hearings(call: Call, trial: RuleTrial) -> Iterator[Hearing]:
+def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[Hearing]:
     now = call.now
-    at = now if trial.at is None else trial.at.timestamp()
-    if trial.at is not None and abs(at - now) > LONGEST:
-        raise InputError("at", trial.at.isoformat(), "a time within a year of now")
-    if not trial.alarm_ids:
+    at = now if body.at is None else body.at.timestamp()
+    if body.at is not None and abs(at - now) > LONGEST:
+        raise InputError("at", body.at.isoformat(), "a time within a year of now")
+    if not body.alarm_ids:
         return
-    named, people = _alarms(call, trial.alarm_ids), directory(call)
+    named, people = _alarms(call, body.alarm_ids), directory(call)
     wanted = sorted({each.cause.alarm_id for each in named if each.cause is not None})
     causes = {each.id: each for each in call.ask(alarms.by_ids, wanted)} if wanted else {}
     for alarm in named:
         cause = None if alarm.cause is None else causes.get(alarm.cause.alarm_id)
-        # At an earlier time, the problem is as old as it is now.
+        # For a time in the past, shift the start back so that the alarm has the same age as it has now.
         since = began(alarm) + min(0.0, at - now)
-        if trial.at is None:
+        if body.at is None:
             yield Hearing(alarm, cause, people, since, at)
         else:
-            yield Hearing(_then(call, alarm, at), cause and _then(call, cause, at), people, since, at)
+            yield Hearing(_alarm_at(call, alarm, at), cause and _alarm_at(call, cause, at), people, since, at)
 
 
-def _then(call: Call, alarm: Alarm, at: float) -> Alarm:
+def _alarm_at(call: Call, alarm: Alarm, at: float) -> Alarm:
     mark = maintenance_window.covering(call.rules(maintenance_window.KIND), alarm, at)
     return msgspec.structs.replace(as_at(alarm, at), maintenance=mark)
 
@@ -134,7 +134,7 @@ def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
 
 @resource.post(
     "/notification-rules/<rule_id>/test",
-    "Send a test message with a stored rule, to all that its `to` means now.",
+    "Send a test message with a stored rule, to all of its current recipients.",
     role="admin",
     verb="update",
     segments=RULES.thing.segments,
@@ -142,11 +142,11 @@ def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
     answers={
         202: "A message is queued for each receiver; its notification shows the result.",
         404: RULES.thing.none,
-        409: "The `to` of the rule means nobody now.",
+        409: "The rule's `to` currently resolves to no recipient.",
     },
 )
 def test(call: Call) -> Response:
-    """Put messages into the outbox, of an alarm that is none."""
+    """Queue a test message about a dummy alarm for each current recipient of the rule."""
     rule = RULES.thing.find(call)
     if not rule.get("to"):
         return many(queue_test(call, rule["id"]), status=202)

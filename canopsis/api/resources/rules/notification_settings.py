@@ -1,4 +1,4 @@
-"""Routes for the site-wide settings of notifications."""
+"""Routes for the global notification settings."""
 
 from __future__ import annotations
 

@@ -40,7 +40,6 @@ RECEIVERS.declare(resource)
     answers={202: "The message is queued; its notification shows the result.", 404: RECEIVERS.thing.none},
 )
 def test(call: Call) -> Response:
-    """Put a test message into the outbox."""
     name = RECEIVERS.thing.find(call)["id"]
     (queued,) = queue_test(call, BY_HAND, [name], f"This is a test of the receiver {name}: nothing is wrong.")
     return one(queued, status=202)

@@ -120,7 +120,7 @@ class TestShipped:
         text = (DOCS / "monitoring-canopsis.md").read_text()
         for figure in FIGURES:
             labels = ", ".join(f"`{each}`" for each in figure.labels)
-            assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.tells} |" in text
+            assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.description} |" in text
 
     @pytest.mark.parametrize("name", ["rules.yml", "dashboard.json"])
     def test_each_expression(self, name):
