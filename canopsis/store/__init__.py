@@ -1,1 +1,1 @@
-"""MongoDB through pymongo: one module per collection, writes as data, versioned migrations."""
+"""MongoDB storage, with one module per collection. The shared client, query and write code is in ``mongo``."""

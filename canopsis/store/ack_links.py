@@ -1,4 +1,4 @@
-"""Acknowledgement links, and the key that signs them.
+"""Stores the links in notifications that acknowledge an alarm, and the key that signs them.
 
 The key is in the database because the sender and the web servers may run on different hosts. The first link creates it.
 """
@@ -20,7 +20,7 @@ KEYS = "ack_link_keys"
 INDEXES = (IndexModel([("purge_at", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 
 _KEPT_AFTER_EXPIRY = timedelta(days=30)
-"""For this long, the page of a link can say that it has expired, instead of calling it invalid."""
+"""How long an expired link is kept, so that its page can report it as expired instead of invalid."""
 
 _CURRENT_KEY = {"_id": "current"}
 _KEY_BYTES = 32
@@ -35,7 +35,6 @@ def save(db: Store, link: AckLink) -> None:
 
 
 def get(db: Store, link_id: str) -> AckLink | None:
-    """Return a link by its id."""
     with store_errors("reading an acknowledgement link"):
         document = db[COLLECTION].find_one({"_id": link_id})
     return None if document is None else msgspec.convert(document, AckLink)

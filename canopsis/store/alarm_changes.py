@@ -1,7 +1,7 @@
-"""Follows changes of alarms through a change stream: majority-committed, and without gaps.
+"""Follows alarm changes through a MongoDB change stream, which is majority-committed and has no gaps.
 
-A *position* says up to where changes are known. It is the resume token of the change stream, a text in hex: positions
-are in the order of the changes, and the same on all hosts.
+A *position* is a hexadecimal resume token of the stream. Positions sort in the order of the changes, and are the same
+on all hosts.
 """
 
 from __future__ import annotations
@@ -22,72 +22,70 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
 TOGETHER = 0.25
-"""Seconds whose changes are told together."""
+"""Changes are collected for at most this many seconds, then reported as one batch."""
 
 MOST = 500
-"""Changes that are told together."""
 
 _WAIT_MS = 100
-"""Milliseconds that the database waits for a change before it says that there is none."""
+"""How long MongoDB waits for a change before it returns an empty result."""
 
-_FORGOTTEN = frozenset({280, 286})
-"""Codes of a database that does not know any more what followed a position."""
+_HISTORY_LOST_CODES = frozenset({280, 286})
+"""MongoDB error codes for a stream that cannot be resumed, because the oplog no longer has the position."""
 
-_TIME = "82{:08X}"
-"""What the positions of a second begin with: the time, in seconds since the epoch."""
+_TIME_PREFIX = "82{:08X}"
+"""The format of the start of a resume token, which encodes a Unix time in seconds."""
 
 _POSITION = re.compile(r"82[0-9A-F]{8,2000}")
 
 
 @dataclass(frozen=True, slots=True)
 class News:
-    """Alarms that changed up to ``position``, by id, as a list shows them now; None for one that was deleted."""
+    """The alarms that changed up to a position in the change stream, by id. A deleted alarm maps to None."""
 
     position: str
     alarms: Mapping[str, Document | None]
 
 
 def is_position(text: str) -> bool:
-    """Tell whether ``text`` may be a position."""
+    """Return whether ``text`` has the format of a change stream position."""
     return _POSITION.fullmatch(text) is not None
 
 
 def before(db: Store, seconds: float) -> str:
-    """Return the position of ``seconds`` before the last write of the database. Raises StoreError."""
+    """Return the change stream position ``seconds`` before the database's last write. Raises StoreError."""
     with store_errors("asking the database for its time"):
         now: Timestamp = db.command("ping")["operationTime"]
-    return _TIME.format(now.time - int(seconds))
+    return _TIME_PREFIX.format(now.time - int(seconds))
 
 
-def follow(db: Store, position: str, see: Callable[[News], object]) -> None:
-    """Tell ``see`` of the changes after ``position``, several times a second, also that there were none.
+def follow(db: Store, position: str, on_batch: Callable[[News], object]) -> None:
+    """Call ``on_batch`` several times a second with the alarms changed after ``position``, even if there are none.
 
-    Returns when the database does not know what comes next: it forgot, or the collection was replaced.
-    Raises StoreError.
+    Returns when the oplog no longer has the position, or the collection was replaced. Raises StoreError.
     """
     with store_errors("following alarms"), db.client.start_session(causal_consistency=True) as session:
         try:
-            with _watched(db, position, session) as stream:
+            with _open_stream(db, position, session) as stream:
                 while stream.alive:
-                    position, changed = _next(stream, position)
-                    see(News(position, _now(db, changed, session)))
+                    position, changed = _read_batch(stream, position)
+                    on_batch(News(position, _current_alarms(db, changed, session)))
         except OperationFailure as error:
-            if error.code not in _FORGOTTEN:
+            if error.code not in _HISTORY_LOST_CODES:
                 raise
 
 
-def _watched(db: Store, position: str, session: ClientSession) -> ChangeStream[Document]:
+def _open_stream(db: Store, position: str, session: ClientSession) -> ChangeStream[Document]:
     begin: dict[str, Any] = {"resume_after": {"_data": position}}
-    if len(position) == len(_TIME.format(0)):
+    if len(position) == len(_TIME_PREFIX.format(0)):
         begin = {"start_at_operation_time": Timestamp(int(position[2:], 16), 1)}
     pipeline = [{"$project": {"documentKey": 1}}]
     return db[alarms.COLLECTION].watch(pipeline, max_await_time_ms=_WAIT_MS, session=session, **begin)
 
 
-def _next(stream: ChangeStream[Document], position: str) -> tuple[str, Sequence[str]]:
-    """Return what changed after ``position``, and up to where that goes.
+def _read_batch(stream: ChangeStream[Document], position: str) -> tuple[str, Sequence[str]]:
+    """Read the next batch from the change stream, and return the new position and the ids of the changed alarms.
 
-    It takes ``TOGETHER`` seconds, or less when something changed and nothing follows at once.
+    The batch ends after ``BATCH_SECONDS``, or earlier if it has a change and no other follows immediately.
     """
     end = time.monotonic() + TOGETHER
     changed: dict[str, None] = {}
@@ -101,10 +99,10 @@ def _next(stream: ChangeStream[Document], position: str) -> tuple[str, Sequence[
     return (str(token["_data"]) if token else position), list(changed)
 
 
-def _now(db: Store, changed: Sequence[str], session: ClientSession) -> dict[str, Document | None]:
-    """Return these alarms as they are now.
+def _current_alarms(db: Store, changed: Sequence[str], session: ClientSession) -> dict[str, Document | None]:
+    """Return the current documents of the changed alarms, or None for deleted ones.
 
-    In the session of the stream: another member that answers now waits until it has what the stream told.
+    The read uses the stream's session, so a replica that lags behind waits until it has these changes.
     """
     found = alarms.listed(db, changed, session) if changed else {}
     return {each: found.get(each) for each in changed}

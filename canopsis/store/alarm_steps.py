@@ -1,9 +1,10 @@
-"""Older steps of alarms: a chain of immutable segments per alarm.
+"""Stores the older steps (history entries) of each alarm as a linked list of immutable segments.
 
-``{_id, segments: [{alarm_id, older: id of the segment before or "", steps: oldest first}]}``: what one batch took out
-of its alarms is one document, for a document costs more than what is in it. They are written before the alarms that
-point to them, in one transaction. The id of a segment names the document and its place in there. A document that an
-earlier release made is one segment itself.
+``{_id, segments: [{alarm_id, older: id of the previous segment or "", steps: oldest first}]}``
+
+All segments of one batch share a document, because the overhead per document outweighs its content. It is written
+before the alarms that point to it, in the same transaction. A segment id is the document id plus an index. In documents
+of earlier releases, the document itself is the only segment.
 """
 
 from __future__ import annotations
@@ -20,23 +21,22 @@ from canopsis.store.mongo.operations import Document, Insert
 
 COLLECTION = "alarm_steps"
 
-_MARK = "."
+_SEPARATOR = "."
 
 prepare(Segment)
 
 
 def segment_id(document: str, place: int) -> str:
-    """Return the id of the segment at a place of a document."""
-    return f"{document}{_MARK}{place}"
+    """Return the id of the segment at index ``place`` of a document."""
+    return f"{document}{_SEPARATOR}{place}"
 
 
 def document_of(segment: str) -> str:
-    """Return the id of the document that a segment is in."""
-    return segment.partition(_MARK)[0]
+    return segment.partition(_SEPARATOR)[0]
 
 
 def insert(document: str, segments: Sequence[Segment]) -> Insert:
-    """Return the write of a document, which comes with those of its alarms; ``segments`` are in their places."""
+    """Return the insert that stores ``segments`` as one document, in the same transaction as their alarms."""
     found = [msgspec.to_builtins(segment) for segment in segments]
     for each in found:
         del each["_id"]
@@ -44,8 +44,7 @@ def insert(document: str, segments: Sequence[Segment]) -> Insert:
 
 
 def get(db: Store, segment: str) -> Document | None:
-    """Return a segment by its id. Raises StoreError."""
-    document, _, place = segment.partition(_MARK)
+    document, _, place = segment.partition(_SEPARATOR)
     if not (place or "0").isdecimal():
         return None
     with store_errors("reading steps of an alarm"):
@@ -55,10 +54,10 @@ def get(db: Store, segment: str) -> Document | None:
 
 
 def before(db: Store, alarm_id: str, newest: str, most: int) -> tuple[list[Document], str] | None:
-    """Return the steps of the segment ``newest`` and of those before it, oldest first, and where to go on.
+    """Return an alarm's older steps in chronological order, and the id of the next older segment ("" if none).
 
-    That is "" at the end. It ends with the segment that makes it ``most`` steps. None where the alarm has no such
-    segment. Raises StoreError.
+    Reads backwards from the segment ``newest`` until it has at least ``most`` steps. Returns None if the alarm has no
+    such segment. Raises StoreError.
     """
     found: list[Document] = []
     following = newest
@@ -72,9 +71,9 @@ def before(db: Store, alarm_id: str, newest: str, most: int) -> tuple[list[Docum
 
 
 def made_by(db: Store, newest: str, event_ids: Collection[str]) -> list[Step]:
-    """Return the steps that these events made, as far as the newest segments hold steps of theirs. Raises StoreError.
+    """Return the alarm steps that the given events created. Raises StoreError.
 
-    ``newest`` is the id of the newest segment of the alarm.
+    The search goes backwards from the segment ``newest``, and stops at the first segment without such a step.
     """
     found: list[Step] = []
     for segment in _chain(db, newest):

@@ -1,4 +1,4 @@
-"""Alarms: one document per problem, and at most one open alarm per entity."""
+"""Stores and queries alarms. There is one document per problem, and at most one open alarm per entity."""
 
 from __future__ import annotations
 
@@ -38,46 +38,46 @@ COLLECTION = "alarms"
 _LOG = logging.getLogger(__name__)
 
 
-def _listed(name: str, *fields: str, **options: Any) -> IndexModel:  # noqa: ANN401 - pymongo's
-    """Return the index of a list: open ones, or the others, in the order of ``fields``, equal ones by ``_id``."""
+def _sort_index(name: str, *fields: str, **options: Any) -> IndexModel:  # noqa: ANN401 - pymongo's
+    """Return an index for sorting the alarm list: on ``open``, then ``fields``, then ``_id`` to break ties."""
     return IndexModel([(field, ASCENDING) for field in ("open", *fields, "_id")], name=name, **options)
 
 
 LEADING: Document = {"open": True, "followers.alarms": {"$gt": 0}}
-"""The open alarms that are the cause of others."""
+"""Matches the open alarms that are the root cause of other alarms."""
 
 UNNOTIFIED: Document = {"open": True, "unnotified.since": {"$gt": 0}}
-"""The alarms marked "nobody notified". An alarm that is resolved can keep the field, which then no longer counts."""
+"""Matches the open alarms marked "nobody notified". A resolved alarm may keep the field, but it is ignored."""
 
 INDEXES = (
     IndexModel([("entity_id", ASCENDING)], name="one_open", unique=True, partialFilterExpression={"open": True}),
     IndexModel([("entity_id", ASCENDING), ("created", ASCENDING), ("_id", ASCENDING)], name="by_entity"),
     IndexModel([("wake_at", ASCENDING)], name="by_wake_at", partialFilterExpression={"wake_at": {"$gt": 0}}),
-    _listed("by_created", "created"),
-    _listed("by_component", "component", "resource"),
-    _listed("by_state_and_created", "state", "created", partialFilterExpression={"open": True}),
+    _sort_index("by_created", "created"),
+    _sort_index("by_component", "component", "resource"),
+    _sort_index("by_state_and_created", "state", "created", partialFilterExpression={"open": True}),
     IndexModel([("maintenance.window", ASCENDING)], name="by_window", sparse=True),
     IndexModel([("cause.alarm_id", ASCENDING)], name="by_cause", sparse=True),
     IndexModel([("followers.alarms", ASCENDING)], name="leading", partialFilterExpression=LEADING),
     IndexModel([("unnotified.since", ASCENDING)], name="unnotified", partialFilterExpression=UNNOTIFIED),
     IndexModel([("unnotified.via", ASCENDING)], name="unnotified_via", sparse=True),
-    # Only opening and resolving an alarm write to it: 0.1 ms each with twenty infos.
+    # Only opening and resolving an alarm update this index, at 0.1 ms each with twenty infos.
     IndexModel(
         [("$**", ASCENDING)],
         name="by_fact",
         wildcardProjection=dict.fromkeys(("infos", "team", "owner", "parents"), 1),
         partialFilterExpression={"open": True},
     ),
-    # ``open`` stands in a partial index too: the planner takes one only where its first field is bounded.
-    _listed("by_resolved", "resolved", partialFilterExpression={"open": False}),
+    # A partial index needs ``open`` too: the planner only uses an index whose first field the query constrains.
+    _sort_index("by_resolved", "resolved", partialFilterExpression={"open": False}),
 )
-"""None has what every event moves: an update that touches no index costs the database a quarter of one that does."""
+"""No index has a field that every event changes: an update that touches an index is four times as expensive."""
 
 prepare(Alarm)
 
 _INDEXED = ("created", "component", "state", "resolved")
 _UNINDEXED = ("last_event", "updated", "status", "connector", "resource", "entity_id")
-"""These orders read every alarm that matches, within the time limit of a query."""
+"""Sort fields without an index. Sorting by one reads every matching alarm, within the query timeout."""
 
 _LIST = Listing(
     COLLECTION,
@@ -91,19 +91,19 @@ _LIST = Listing(
     entity="entity_id",
     host="component",
 )
-_STANDING = dict.fromkeys((*_LIST.without, "output", "long_output", "initial_output", "infos"), False)
-"""Projection: how alarms stand, without their steps, texts and infos, which may be a hundred times as much."""
+_WITHOUT_LARGE_FIELDS = dict.fromkeys((*_LIST.without, "output", "long_output", "initial_output", "infos"), False)
+"""A projection that omits an alarm's steps, output texts and infos, which can be 100 times larger than the rest."""
 
 MOST_STEPS = 100
-"""Steps of one part of their list, but for those of one write that is larger."""
+"""The page size of an alarm's history. A page is longer only if a single write stored more steps."""
 
 MOST_SHOWN = 1000
-"""Steps that an alarm is shown with; the list of steps has those before."""
+"""The number of history steps returned with a single alarm. Older steps are available from the list of steps."""
 
 SEARCHED = (*subject.ALL, "output")
 
 HANDLED_BY = ("ack", "snooze", "cancel", "maintenance", "pending_until")
-"""An alarm that is not OK needs somebody unless it has one of these."""
+"""An alarm that is not OK counts as unhandled unless one of these fields is set."""
 
 _UNHANDLED: Condition = {"state": {"$gt": 0}} | dict.fromkeys(HANDLED_BY)
 
@@ -116,15 +116,15 @@ def _cause_id(value: str, now: float) -> str:
     return str(_ID.read(value, now))
 
 
-_ID = text("Only the alarms behind this cause.", 64)
+_ID = text("Only the alarms grouped under this cause.", 64)
 _CAUSE = replace(_ID, read=_cause_id, allowed="the `_id` of an alarm, not its short name")
 
 
 class FilterOrTags(msgspec.Struct, frozen=True):
-    """Search terms such as ``team:blue``, which find what their filter finds and the alarms with such a tag.
+    """Search terms such as ``team:blue``, which match an alarm either as a filter or as a literal tag.
 
     Attributes:
-        filter: The terms as a query. None if they are no valid filter, like ``severity:page``.
+        filter: The terms as a query. None if they are not a valid filter, like ``severity:page``.
         tags: The terms as tags.
     """
 
@@ -133,7 +133,7 @@ class FilterOrTags(msgspec.Struct, frozen=True):
 
 
 class AlarmQuery(SubjectQuery, frozen=True):
-    """Which alarms. ``since`` and ``until`` bound ``created``, in seconds since the epoch."""
+    """Filters for the list of alarms. ``since`` and ``until`` are Unix times that limit the creation time."""
 
     LIST = _LIST
 
@@ -146,7 +146,7 @@ class AlarmQuery(SubjectQuery, frozen=True):
     acked_by: Annotated[str | None, text("Only alarms that this person acknowledged.")] = None
     assigned: Annotated[bool | None, flag("Only alarms that are, or are not, assigned.")] = None
     assignee: Annotated[Sequence[str], texts("Only alarms of this assignee; repeat it for any of several.")] = ()
-    unhandled: Annotated[bool | None, flag("Only alarms that need somebody, or only the others.")] = None
+    unhandled: Annotated[bool | None, flag("Only alarms that are, or are not, unhandled.")] = None
     maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
     window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
     pending: Annotated[bool | None, flag("Only alarms that a delay rule holds back, or only the others.")] = None
@@ -169,7 +169,7 @@ class AlarmQuery(SubjectQuery, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How many alarms of one kind are open, and since when the oldest is, in seconds since the epoch."""
+    """The number of open alarms with the same state and flags, and the creation time of the oldest."""
 
     state: int
     acknowledged: bool
@@ -181,59 +181,60 @@ class Standing:
 
 
 def listing(db: Store, query: AlarmQuery) -> Page:
-    """Return a page of alarms, the newest first by default, resolved ones by latest end.
+    """Return a page of alarms. The default order is newest first, or most recently resolved first.
 
-    The total of a folded list counts its lines, and ``alarms`` also those behind them. Raises InputError, StoreError.
+    With ``query.fold``, alarms grouped under a root cause are hidden, and count only in ``counts["alarms"]``. Raises
+    InputError, StoreError.
     """
     default = "-resolved" if query.show == "resolved" else _LIST.default_sort
-    # An index begins with ``open``: all are those that are and those that are not.
+    # The sort indexes begin with ``open``, so the query must constrain that field even to list all alarms.
     always: Condition = {"open": {"$in": [True, False]}} if query.show == "all" else {}
     listed = replace(_LIST, default_sort=default, always=always)
     if not query.fold:
         return fetch(db, listed, condition(query), query.paging)
     found = causes(db, query, query.paging.within)
     page = fetch(db, listed, condition(query, found), query.paging)
-    return replace(page, counts={"alarms": page.total + _count_behind(db, query, found)})
+    return replace(page, counts={"alarms": page.total + _count_followers(db, query, found)})
 
 
 def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]:
-    """Return the ids of the causes that a query folds alarms behind. Raises InputError, StoreError."""
+    """Return the ids of the root-cause alarms whose followers this query hides. Raises InputError, StoreError."""
     if not query.fold:
         return frozenset()
     wanted = reached(_LIST, {"$and": [LEADING, condition(query)]}, within)
     with store_errors("reading alarms"):
-        return frozenset(each["_id"] for each in db[COLLECTION].find(wanted, ["_id"], batch_size=_MOST_AT_ONCE))
+        return frozenset(each["_id"] for each in db[COLLECTION].find(wanted, ["_id"], batch_size=_BATCH_SIZE))
 
 
-def _count_behind(db: Store, query: AlarmQuery, found: Collection[str]) -> int:
+def _count_followers(db: Store, query: AlarmQuery, found: Collection[str]) -> int:
     wanted = reached(_LIST, {"$and": [folding.behind(found), condition(query)]}, query.paging.within)
     with store_errors("counting alarms"):
         return db[COLLECTION].count_documents(wanted) if found else 0
 
 
 def selected(db: Store, query: AlarmQuery) -> Condition:
-    """Return the MongoDB condition of the alarms that the caller's list has. Raises InputError, StoreError."""
+    """Return the MongoDB filter for ``query``, limited to the user's access scope. Raises InputError, StoreError."""
     within = query.paging.within
     return reached(_LIST, condition(query, causes(db, query, within)), within)
 
 
 def followers(db: Store, cause_ids: Collection[str], within: Scope | None, most: int) -> list[Alarm]:
-    """Return at most ``most`` open followers of these alarms, as ``standing`` does. Raises StoreError."""
+    """Return up to ``most`` open alarms grouped under these causes, without their large fields. Raises StoreError."""
     wanted = reached(_LIST, folding.behind(cause_ids), within)
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find(wanted, _STANDING, limit=most))
+        found = list(db[COLLECTION].find(wanted, _WITHOUT_LARGE_FIELDS, limit=most))
     return [msgspec.convert(document, Alarm) for document in found]
 
 
 def matching(db: Store, query: AlarmQuery, most: int) -> list[str]:
-    """Return the ids of at most ``most`` alarms that a query finds, in no order. Raises InputError, StoreError."""
+    """Return the ids of up to ``most`` alarms that match a query, unordered. Raises InputError, StoreError."""
     wanted = selected(db, query)
     with store_errors("reading alarms"):
         return [found["_id"] for found in db[COLLECTION].find(wanted, ["_id"], limit=most)]
 
 
 def get(db: Store, alarm_id: str) -> Document | None:
-    """Return an alarm by its id, or an open one by its name. Raises StoreError."""
+    """Return an alarm by its id, or an open alarm by its short display name. Raises StoreError."""
     with store_errors("reading alarms"):
         if DISPLAY_NAME.fullmatch(alarm_id):
             return db[COLLECTION].find_one({"open": True, "display_name": alarm_id})
@@ -241,7 +242,7 @@ def get(db: Store, alarm_id: str) -> Document | None:
 
 
 def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = None) -> dict[str, Document]:
-    """Return those of these alarms that there are, by id, as a list shows them. Raises StoreError."""
+    """Return the alarms with these ids, keyed by id, with the fields of the alarm list. Raises StoreError."""
     with store_errors("reading alarms"):
         found = db[COLLECTION].find(
             {"_id": {"$in": list(alarm_ids)}}, dict.fromkeys(_LIST.without, False), session=session
@@ -250,7 +251,7 @@ def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = 
 
 
 def whole(db: Store, alarm_id: str) -> Document | None:
-    """Return an alarm by its id, with its newest steps. Raises StoreError."""
+    """Return an alarm with its recent history, including steps stored in separate segments. Raises StoreError."""
     alarm = get(db, alarm_id)
     if alarm is None or not alarm.get("older"):
         return alarm
@@ -270,16 +271,16 @@ def open_alarms(db: Store, entity_ids: Sequence[str]) -> dict[str, Alarm]:
 
 
 def by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
-    """Return those of these alarms that there are, open or resolved. Raises StoreError."""
+    """Return the alarms with these ids, open or resolved. Unknown ids are skipped. Raises StoreError."""
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}))
     return [msgspec.convert(document, Alarm) for document in found]
 
 
 def standing(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
-    """Return those of these alarms that there are, without their steps, texts and infos. Raises StoreError."""
+    """Return the alarms with these ids, without their steps, output texts and infos. Raises StoreError."""
     with store_errors("reading alarms"):
-        found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, _STANDING))
+        found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, _WITHOUT_LARGE_FIELDS))
     return [msgspec.convert(document, Alarm) for document in found]
 
 
@@ -293,24 +294,23 @@ def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
 
 
 def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
-    """Return the alarms that are to be looked at again by ``now``, as ``standing`` does, the earliest first.
+    """Return the alarms whose timer is due at ``now``, earliest first, without their steps, texts and infos.
 
-    ``but`` are the id and ``wake_at`` of those to leave out; they count for the ``limit``. Raises StoreError.
-
-    A document that is no alarm is left where it is, and named in the log: the others go on.
+    ``but`` lists (id, ``wake_at``) pairs to skip, which still count towards ``limit``. A document that is not a valid
+    alarm is logged and skipped. Raises StoreError.
     """
     with store_errors("reading alarms"):
         due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
         ids = [each["_id"] for each in due if (each["_id"], each["wake_at"]) not in but]
-        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, _STANDING, sort=_BY_WAKE_AT)) if ids else []
-    return [alarm for alarm in map(_readable, found) if alarm is not None]
+        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, _WITHOUT_LARGE_FIELDS, sort=_BY_WAKE_AT)) if ids else []
+    return [alarm for alarm in map(_decode_or_skip, found) if alarm is not None]
 
 
 _BY_WAKE_AT = [("wake_at", ASCENDING)]
 
 
 def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, Swings]:
-    """Return the swings of the newest alarm of each entity, where that has any. Raises StoreError."""
+    """Return the flapping history of each entity's newest alarm, if it has one. Raises StoreError."""
     stages: list[Document] = [
         {"$match": {"entity_id": {"$in": list(entity_ids)}}},
         {"$sort": {"entity_id": DESCENDING, "created": DESCENDING}},
@@ -324,35 +324,35 @@ def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, Swings]:
 def coverable(
     db: Store, patterns: Sequence[Document], windows: Sequence[str] | None, fields: Collection[str]
 ) -> list[Document]:
-    """Return open alarms that one of ``patterns`` may match, or that have the mark of one of ``windows`` (None: any).
+    """Return the open alarms that maintenance windows may affect, with their names, window and ``fields``.
 
-    Each has its names, its mark and ``fields``. Raises StoreError.
+    These may match one of ``patterns``, or are already covered by one of ``windows`` (None: any). Raises StoreError.
     """
     choices = [narrowed(each, stored_field) for each in patterns]
     choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
-    # ``open`` in each choice lets each take its own index.
+    # Repeating ``open`` in each branch of the ``$or`` lets each branch use its own index.
     wanted: Document = (
         {"$or": [{"$and": [{"open": True}, each]} for each in choices]} if all(choices) else {"open": True}
     )
     shown = {*subject.NAMES, "maintenance", *(name for name in fields if name in Alarm.__struct_fields__)}
     with store_errors("reading alarms"):
-        return list(db[COLLECTION].find(wanted, sorted(shown), batch_size=_MOST_AT_ONCE))
+        return list(db[COLLECTION].find(wanted, sorted(shown), batch_size=_BATCH_SIZE))
 
 
-_MOST_AT_ONCE = 10_000
+_BATCH_SIZE = 10_000
 
 
 def for_grouping(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
-    """Return the open ones of these alarms (None: all), with their group and ``fields``. Raises StoreError."""
+    """Return the open alarms with these ids (None: all), with their group fields and ``fields``. Raises StoreError."""
     shown = {"open", "cause", "followers", *(name for name in fields if name in Alarm.__struct_fields__)}
-    # By ``_id`` alone: with ``open`` the planner may go through an index of all open alarms.
+    # Filter by ``_id`` only: with ``open``, the planner may scan an index of all open alarms.
     wanted = {"open": True} if alarm_ids is None else {"_id": {"$in": list(alarm_ids)}}
     with store_errors("reading alarms"):
-        return [each for each in db[COLLECTION].find(wanted, sorted(shown), batch_size=_MOST_AT_ONCE) if each["open"]]
+        return [each for each in db[COLLECTION].find(wanted, sorted(shown), batch_size=_BATCH_SIZE) if each["open"]]
 
 
 def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
-    """Return the names and the state of some open alarms that follow one. Raises StoreError."""
+    """Return the entity names and state of up to ``most`` open alarms grouped under a cause. Raises StoreError."""
     shown = {"_id": False, **dict.fromkeys((*subject.ENTITY_NAMES, "state"), True)}
     with store_errors("reading alarms"):
         found = db[COLLECTION].find({"cause.alarm_id": alarm_id, "open": True}, shown, limit=most, hint="by_cause")
@@ -360,66 +360,67 @@ def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
 
 
 def stored_field(name: str) -> str | None:
-    """Return where an alarm stores a field of patterns, for ``narrowed``; None if the database cannot be asked."""
+    """Return the alarm document's field for a field of a rule pattern, or None if MongoDB cannot filter on it."""
     first, *rest = name.split(".")
     is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
     return name if is_info or name in (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents") else None
 
 
 def perhaps_mistimed(db: Store, limit: int = 1000) -> list[Alarm]:
-    """Return open alarms that something happens to by itself: the delays by which they were timed may be others now.
+    """Return the open alarms whose timers may need recomputing, because the configured delays may have changed.
 
-    Those too that an engine of the release before has changed since the migration: they are not timed at all. For
-    the start of an engine, since open alarms are gone through. Raises StoreError.
+    This includes alarms without a timer that an engine of the previous release changed after the migration. It scans
+    the open alarms, so call it only when an engine starts. Raises StoreError.
     """
-    untimed: Document = {"wake_at": None, "$or": _TIMED}
+    untimed: Document = {"wake_at": None, "$or": _AWAITING_RESOLUTION}
     with store_errors("reading alarms"):
         timed: Document = {"open": True, "$or": [{"wake_at": {"$gt": 0}}, untimed]}
-        found = list(db[COLLECTION].find(timed, _STANDING).limit(limit))
-    return [alarm for alarm in map(_readable, found) if alarm is not None]
+        found = list(db[COLLECTION].find(timed, _WITHOUT_LARGE_FIELDS).limit(limit))
+    return [alarm for alarm in map(_decode_or_skip, found) if alarm is not None]
 
 
 def set_wake_at(db: Store) -> None:
-    """Have each open alarm looked at that was stored without ``wake_at`` and that something happens to by itself.
+    """Migration: set a timer on open alarms that are OK or cancelled and were stored without ``wake_at``.
 
-    What is looked at too early is timed by the engine. Done again, it goes on where it ended. Raises StoreError.
+    The engine reschedules a timer that fires too early. It is safe to run again. Raises StoreError.
     """
     with store_errors("timing alarms"):
-        old: Document = {"open": True, "wake_at": {"$exists": False}, "$or": _TIMED}
+        old: Document = {"open": True, "wake_at": {"$exists": False}, "$or": _AWAITING_RESOLUTION}
         db[COLLECTION].update_many(old, [{"$set": {"wake_at": "$updated"}}])
 
 
 def end_renamed(db: Store) -> None:
-    """Have open alarms of tools end in a day whose alerts have other names since: their ends come under those.
+    """Migration: make open alarms from Alertmanager, Grafana and Azure expire in a day. It is safe to run again.
 
-    The next word of its tool keeps one whose name stayed. Done again, it goes on where it ended. Raises StoreError.
+    Alerts from these tools may now map to other entity names, so the old alarm would never receive its recovery. If the
+    name is unchanged, the tool's next event keeps the alarm open. Raises StoreError.
     """
     ends = time.time() + _RENAMED_END_IN
     alert = {"fingerprint": "", "state": "$state", "output": "$output", "ends": ends}
-    # What is to happen before stays: the engine goes by the alerts for what comes after.
+    # Keep an existing timer: when it fires, the engine computes the next one from ``alerts``.
     changed = {"alerts": [alert], "wake_at": {"$ifNull": ["$wake_at", ends]}, "rev": {"$add": ["$rev", 1]}}
     old = {"open": True, "state": {"$gt": 0}, "alerts": {"$exists": False}}
     with store_errors("timing alarms"):
-        db[COLLECTION].update_many(old | {"connector": {"$in": _RENAMED}}, [{"$set": changed}])
+        db[COLLECTION].update_many(old | {"connector": {"$in": _RENAMED_CONNECTORS}}, [{"$set": changed}])
 
 
-_RENAMED = ("alertmanager", "grafana", "azure")
+_RENAMED_CONNECTORS = ("alertmanager", "grafana", "azure")
 _RENAMED_END_IN = 86_400.0
-"""Seconds: Alertmanager repeats what burns each four hours, unless it is told otherwise."""
+"""In seconds. By default, Alertmanager repeats a firing alert every four hours."""
 
 
 def drop_moved_indexes(db: Store) -> None:
-    """Drop the indexes of earlier releases whose entries events move. Raises StoreError."""
+    """Migration: drop the indexes of earlier releases that every event had to update. Raises StoreError."""
     with store_errors("dropping an index"):
         for name in {"by_last_event", "by_state"} & set(db[COLLECTION].index_information()):
             db[COLLECTION].drop_index(name)
 
 
-_TIMED: list[Document] = [{"state": 0}, {"cancel": {"$ne": None}}]
-"""What an alarm was resolved by before ``wake_at`` said so."""
+_AWAITING_RESOLUTION: list[Document] = [{"state": 0}, {"cancel": {"$ne": None}}]
+"""Matches the alarms that are waiting to be resolved. Earlier releases used this instead of ``wake_at``."""
 
 
-def _readable(document: Document) -> Alarm | None:
+def _decode_or_skip(document: Document) -> Alarm | None:
     try:
         return msgspec.convert(document, Alarm)
     except msgspec.ValidationError as error:
@@ -431,17 +432,17 @@ _COUNTED = ("ack", "snooze", "maintenance", "pending_until")
 
 
 def standing_by_state(db: Store) -> list[Standing]:
-    """Return how many alarms are open. It looks at each of them: ask seldom. Raises StoreError."""
+    """Count the open alarms by state and flags. This scans all of them, so call it rarely. Raises StoreError."""
     marks: Document = {name: {"$gt": [f"${name}", None]} for name in _COUNTED}
     kinds: Document = {"state": "$state", **marks}
     facts: Document = {"_id": kinds, "n": {"$sum": 1}, "oldest": {"$min": "$created"}}
     stages: list[Document] = [{"$match": {"open": True}}, {"$group": facts}]
     with store_errors("counting alarms"):
         rows = list(db[COLLECTION].aggregate(stages))
-    return [_standing(row["_id"], int(row["n"]), float(row["oldest"])) for row in rows]
+    return [_to_count(row["_id"], int(row["n"]), float(row["oldest"])) for row in rows]
 
 
-def _standing(kind: Document, count: int, oldest: float) -> Standing:
+def _to_count(kind: Document, count: int, oldest: float) -> Standing:
     return Standing(
         int(kind["state"]), kind["ack"], kind["snooze"], count, oldest, kind["maintenance"], kind["pending_until"]
     )
@@ -460,23 +461,23 @@ def count_unnotified(db: Store) -> list[UnnotifiedAlarms]:
 
 
 def condition(query: AlarmQuery, folded: Collection[str] | None = None) -> Condition:
-    """Return the MongoDB condition of ``query``; it only folds if given its ``causes`` as ``folded``.
+    """Return the MongoDB filter for an alarm query. Raises InputError for a name with too many wildcards.
 
-    Raises InputError for a name with too many ``*``.
+    Grouped alarms are hidden only if the ids of their causes are passed as ``folded``.
     """
-    return condition_of(_lines(query, folded))
+    return condition_of(_visible_pattern(query, folded))
 
 
-def _lines(query: AlarmQuery, folded: Collection[str] | None) -> Condition:
+def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condition:
     return folding.lines(_pattern(query), folded) if query.fold and folded is not None else _pattern(query)
 
 
 def _pattern(query: AlarmQuery) -> Condition:
-    found = given(open=None if query.show == "all" else query.show == "open") | _wanted(query)
-    return found | ({"$nor": [_wanted(each) for each in query.excluded]} if query.excluded else {})
+    found = given(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
+    return found | ({"$nor": [_filter_pattern(each) for each in query.excluded]} if query.excluded else {})
 
 
-def _wanted(query: AlarmQuery) -> Condition:
+def _filter_pattern(query: AlarmQuery) -> Condition:
     found = query.pattern(query.search, SEARCHED) | given(status=query.status, created=window(query.since, query.until))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
     for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
@@ -490,7 +491,7 @@ def _wanted(query: AlarmQuery) -> Condition:
         found["maintenance.window"] = like(window=query.window)["window"]
     every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
     for either in query.filters_or_tags:
-        by_filter = [] if either.filter is None else [_wanted(either.filter)]
+        by_filter = [] if either.filter is None else [_filter_pattern(either.filter)]
         every.append({"$or": [*by_filter, given(tags=either.tags)]})
     if query.assignee:
         every.append(any_of("assignee.name", query.assignee))
@@ -502,14 +503,14 @@ def _wanted(query: AlarmQuery) -> Condition:
 
 
 def meets(query: AlarmQuery, folded: Collection[str] | None = None) -> Matcher:
-    """Return a function that tells of an alarm's document whether it meets ``condition``, as the database does."""
-    return pattern.compile(_lines(query, folded))
+    """Return a predicate that tests an alarm document against ``query`` in memory, as MongoDB would."""
+    return pattern.compile(_visible_pattern(query, folded))
 
 
 def may_meet(query: AlarmQuery) -> Matcher:
-    """Return a function that tells whether ``query`` may have found an alarm earlier: by what never changes of it."""
-    return pattern.compile({name: wanted for name, wanted in _pattern(query).items() if name in _LASTING})
+    """Return a predicate for whether an alarm could ever have matched ``query``, using only its immutable fields."""
+    return pattern.compile({name: wanted for name, wanted in _pattern(query).items() if name in _IMMUTABLE_FIELDS})
 
 
-_LASTING = (*subject.NAMES, "entity_id", "created")
-"""Fields of an alarm that stay as they are."""
+_IMMUTABLE_FIELDS = (*subject.NAMES, "entity_id", "created")
+"""The fields of an alarm that never change."""

@@ -17,7 +17,7 @@ COLLECTION = "dead_letters"
 
 INDEXES = (IndexModel([("engine", ASCENDING), ("received", ASCENDING)], name="by_engine"),)
 
-_MOST_COUNTED = 1000
+_MAX_COUNTED = 1000
 
 _LIST = Listing(
     COLLECTION,
@@ -31,8 +31,8 @@ _LIST = Listing(
 class DeadLetter(msgspec.Struct, kw_only=True):
     """A message that could not be processed, with the reason and any replay or discard.
 
-    ``count`` equal ones came, from ``first`` to ``last``. ``cut_from_bytes`` is there where only the beginning of the
-    body is kept.
+    Identical messages share one entry: ``count`` is their number, and ``first`` and ``last`` their arrival times.
+    ``cut_from_bytes`` is the original size of the body, if it was truncated.
     """
 
     id: str = msgspec.field(name="_id")
@@ -59,19 +59,19 @@ class DeadLetter(msgspec.Struct, kw_only=True):
 
 
 class DeadLetterQuery(Query, frozen=True):
-    """Which dead letters. ``since`` and ``until`` bound ``received``, in seconds since the epoch."""
+    """Filters for the list of dead letters. ``since`` and ``until`` are Unix times that limit the arrival time."""
 
     LIST = _LIST
 
-    engine: Annotated[str | None, text("Only letters of this engine.")] = None
-    field: Annotated[str | None, text("Only letters refused for this field.")] = None
-    replayed: Annotated[bool | None, flag("Only letters that were, or were not, replayed.")] = None
-    discarded: Annotated[bool | None, flag("Only letters that were, or were not, discarded.")] = None
+    engine: Annotated[str | None, text("Only dead letters of this engine.")] = None
+    field: Annotated[str | None, text("Only dead letters rejected because of this field.")] = None
+    replayed: Annotated[bool | None, flag("Only dead letters that were, or were not, replayed.")] = None
+    discarded: Annotated[bool | None, flag("Only dead letters that were, or were not, discarded.")] = None
     search: Annotated[str, words("Words to find in the reason.")] = ""
-    since: Annotated[float | None, moment("Only letters received at this time or later.")] = msgspec.field(
+    since: Annotated[float | None, moment("Only dead letters received at this time or later.")] = msgspec.field(
         name="from", default=None
     )
-    until: Annotated[float | None, moment("Only letters received before this time.")] = msgspec.field(
+    until: Annotated[float | None, moment("Only dead letters received before this time.")] = msgspec.field(
         name="to", default=None
     )
 
@@ -88,27 +88,24 @@ def listing(db: Store, query: DeadLetterQuery) -> Page:
 
 
 def recent(db: Store, seconds: float) -> tuple[int, str]:
-    """Return how many dead letters came within ``seconds``, 1,000 at most, and why the newest did.
-
-    Raises StoreError.
-    """
+    """Count the dead letters of the last ``seconds`` (up to 1,000), with the latest reason. Raises StoreError."""
     condition: Document = {"received": {"$gte": datetime.now(UTC) - timedelta(seconds=seconds)}}
     with store_errors("counting dead letters"):
-        count = db[COLLECTION].count_documents(condition, limit=_MOST_COUNTED)
+        count = db[COLLECTION].count_documents(condition, limit=_MAX_COUNTED)
         newest = db[COLLECTION].find_one(condition, {"reason": True}, sort=[("received", -1)]) if count else None
     return count, str(newest["reason"]) if newest else ""
 
 
 def get(db: Store, letter_id: object, weigh: Weigh = free) -> Document | None:
-    """Return a dead letter with its body, once ``weigh`` allows its size. Raises StoreError."""
+    """Return a dead letter with its body. ``weigh`` gets its size first and may reject it. Raises StoreError."""
     return one(db, COLLECTION, letter_id, weigh)
 
 
 def mark_replayed(db: Store, letter: Document, user: str, mended: bool = False) -> bool:
-    """Note that ``user`` had the ``letter`` replayed now, ``mended`` or as it was; False when it is gone.
+    """Record that ``user`` replayed a dead letter, edited (``mended``) or not. Return False if it no longer exists.
 
-    One that came again since it was read is not done with: the replay is noted, and it counts as not
-    replayed. Raises StoreError.
+    If the same message failed again since it was read, the replay is counted but the entry stays pending. Raises
+    StoreError.
     """
     seen: Document = {"_id": letter["_id"], "count": letter.get("count")}
     facts: Document = {"$set": {"replayed_by": user, "mended": mended}, "$inc": {"replays": 1}}
@@ -117,7 +114,7 @@ def mark_replayed(db: Store, letter: Document, user: str, mended: bool = False) 
 
 
 def mark_discarded(db: Store, letter_id: object, user: str, comment: str = "") -> bool:
-    """Note that ``user`` wants nothing more of the letter; False when there is none. Raises StoreError."""
+    """Record that ``user`` discarded a dead letter. Return False if it does not exist. Raises StoreError."""
     facts = {"discarded_by": user, "comment": comment}
     return _update(db, {"_id": letter_id}, {"$currentDate": {"discarded": True}, "$set": facts})
 

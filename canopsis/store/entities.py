@@ -1,9 +1,9 @@
-"""Entities: the components, resources and connectors that events are about, and what is known of them.
+"""Stores entities (hosts, services and event sources) and their facts, such as team, tags and infos.
 
-Keys of ``infos`` are stored escaped (``mongo/field_names.py``). ``pinned`` names the facts that a person or an import
-set (``team``, ``infos.site``): events and rules leave those alone. Whoever changes a fact adds ``CHANGED`` and raises
-``rev`` in the same write; the context engine's beat then tells the engines (``entity_timers.py``). Whoever deletes an
-entity also sets ``deleted``, and that beat removes the document.
+Keys of ``infos`` are stored escaped (``mongo/field_names.py``). ``pinned`` lists the facts that a person or an import
+set, which events and rules do not overwrite. A write that changes a fact must also set ``CHANGED`` and increment
+``rev``, so that the context engine's periodic job announces it (``entity_timers.py``). To delete an entity, also set
+``deleted``; that job then removes the document.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ from canopsis.store.mongo.query import Listing, Page, Paging, condition_of, fetc
 COLLECTION = members.ENTITIES
 
 AT_ONCE = 1.0
-"""The ``wake_at`` of what is due now, whatever the clocks of the hosts say."""
+"""A ``wake_at`` value that is due immediately, even if the hosts' clocks differ."""
 
 CHANGED: Document = {"changed": True, "wake_at": AT_ONCE}
 
 _SILENT: Document = {"type": "connector", "silent_since": {"$gt": 0}}
-_MOST_SILENT = 1000
+_MAX_SILENT = 1000
 
 INDEXES = (
     IndexModel([("type", ASCENDING), ("name", ASCENDING), ("_id", ASCENDING)], name="by_type"),
@@ -74,7 +74,7 @@ _LIST = Listing(
 
 
 class ShownFacts(msgspec.Struct, kw_only=True):
-    """What is known of an entity. ``parents`` are entity ids; those of a service include its own host."""
+    """The inventory data of an entity. ``parents`` holds entity ids, and for a service includes its own host."""
 
     enabled: bool = True
     team: str = ""
@@ -85,10 +85,13 @@ class ShownFacts(msgspec.Struct, kw_only=True):
 
 
 class Entity(ShownFacts, kw_only=True):
-    """A component, resource or connector, with its own facts. ``connectors`` are entity ids; times are Unix times.
+    """A component (host), resource (service) or connector (event source), with its inventory data.
 
-    ``inherited`` is what a service has from its host beside them. Events and rules leave the ``pinned`` facts alone.
-    ``origins`` are the imports that list it. Only an entity that is watched for silence has ``heard``, its last event.
+    - ``connectors``: the entity ids of the connectors that report on it.
+    - ``inherited``: the additional data that a service inherits from its host.
+    - ``pinned``: the fields set by a person or an import, which events and rules do not overwrite.
+    - ``origins``: the imports that list it.
+    - ``heard``: the Unix time of its last event, if it is watched for silence.
     """
 
     id: str = msgspec.field(name="_id")
@@ -110,7 +113,7 @@ _SHOWN = frozenset(each.encode_name for each in msgspec.structs.fields(Entity))
 
 
 class EntityQuery(TaggedQuery, frozen=True):
-    """Which entities. A service is also found by the facts that it inherits."""
+    """Filters for the list of entities. A service also matches on the facts that it inherits from its host."""
 
     LIST = _LIST
 
@@ -126,17 +129,17 @@ class EntityQuery(TaggedQuery, frozen=True):
 
 
 def listing(db: Store, query: EntityQuery) -> Page:
-    """Return a page of entities as ``Entity`` has them, by id by default. Raises InputError, StoreError."""
+    """Return a page of entities in the format of ``Entity``, by id by default. Raises InputError, StoreError."""
     condition = matching(db, query, query.paging.within)
-    # Without a condition the database knows the total; deleted entities count in it for the seconds that they stay.
+    # An empty filter makes the total cheap. It then includes deleted entities for the few seconds until their removal.
     page = fetch(db, _LIST, {} if condition == PRESENT else condition, replace(query.paging, within=None))
     documents = with_hosts(db, page.data)
-    return replace(page, data=[_shown(each, documents) for each in page.data])
+    return replace(page, data=[_to_api(each, documents) for each in page.data])
 
 
 def matching(db: Store, query: EntityQuery, scope: Scope | None) -> Condition:
-    """Return the condition on the entities within ``scope`` that ``query`` asks for. Raises InputError, StoreError."""
-    # By its id, a parent has its own services too.
+    """Return the MongoDB filter for the entities in ``scope`` that match ``query``. Raises InputError, StoreError."""
+    # A parent given as an entity id also matches that host's own services.
     is_by_id = any(each.startswith(KINDS) for each in query.parent)
     ids = [each if each.startswith(KINDS) else id_of(each) for each in query.parent] if is_by_id else None
     condition = given(type=query.type, connectors=query.connector, parents=ids, origins=query.origin) | PRESENT
@@ -157,7 +160,7 @@ def _disabled(db: Store) -> list[Condition]:
 
 
 def pages(db: Store, condition: Condition, fields: Sequence[str], size: int) -> Iterator[list[Document]]:
-    """Yield ``fields`` of all entities that meet ``condition``, by id, a query for each page. Raises StoreError."""
+    """Yield pages of the entities that match ``condition``, sorted by id, with only ``fields``. Raises StoreError."""
     last = ""
     while True:
         with store_errors("reading entities"):
@@ -170,35 +173,34 @@ def pages(db: Store, condition: Condition, fields: Sequence[str], size: int) -> 
 
 
 def show(db: Store, entity_id: str) -> Document | None:
-    """Return an entity as ``Entity`` has it; None if it is unknown or deleted. Raises StoreError."""
+    """Return an entity in the format of ``Entity``, or None if it is unknown or deleted. Raises StoreError."""
     documents = known(db, and_hosts([entity_id]))
     found = documents.get(entity_id)
-    return None if found is None or found.get("deleted") else _shown(found, documents)
+    return None if found is None or found.get("deleted") else _to_api(found, documents)
 
 
-def _shown(document: Document, documents: Mapping[str, Document]) -> Document:
+def _to_api(document: Document, documents: Mapping[str, Document]) -> Document:
     found = {"rev": 0} | {name: value for name, value in document.items() if name in _SHOWN and value is not None}
     own = own_facts(document)
     found |= {"enabled": own.enabled, INFOS: own.infos}
     host = host_of(document["_id"])
-    return found if host is None else found | {"inherited": _beside(own, facts_of(document["_id"], documents))}
+    return found if host is None else found | {"inherited": _inherited_only(own, facts_of(document["_id"], documents))}
 
 
-def _beside(own: KnownEntity, whole: KnownEntity) -> Document:
-    """Return what ``whole`` has and ``own`` has not, as ``ShownFacts``."""
+def _inherited_only(own: KnownEntity, combined: KnownEntity) -> Document:
+    """Return the facts that a service inherits and does not have itself, in the format of ``ShownFacts``."""
     found = {
-        "team": not own.team and whole.team,
-        "owner": not own.owner and whole.owner,
-        "tags": [each for each in whole.tags if each not in own.tags],
-        "parents": [id_of(each) for each in whole.parents if each not in own.parents],
-        INFOS: {name: value for name, value in whole.infos.items() if name not in own.infos},
+        "team": not own.team and combined.team,
+        "owner": not own.owner and combined.owner,
+        "tags": [each for each in combined.tags if each not in own.tags],
+        "parents": [id_of(each) for each in combined.parents if each not in own.parents],
+        INFOS: {name: value for name, value in combined.infos.items() if name not in own.infos},
     }
-    disabled = {} if own.enabled == whole.enabled else {"enabled": False}
+    disabled = {} if own.enabled == combined.enabled else {"enabled": False}
     return disabled | {name: value for name, value in found.items() if value}
 
 
 def get(db: Store, entity_id: str) -> Document | None:
-    """Return an entity by its id. Raises StoreError."""
     with store_errors("reading entities"):
         return db[COLLECTION].find_one({"_id": entity_id})
 
@@ -210,10 +212,10 @@ def known(db: Store, entity_ids: Sequence[str]) -> dict[str, Document]:
 
 
 def silent_sources(db: Store) -> list[SilentSource]:
-    """Return the enabled sources that are silent, the longest silence first. Raises StoreError."""
+    """Return the enabled event sources that have stopped sending, longest silence first. Raises StoreError."""
     wanted = _SILENT | {"enabled": {"$ne": False}, "deleted": {"$in": [None, False]}}
     with store_errors("reading entities"):
-        found = list(db[COLLECTION].find(wanted, ["silent_since"]).sort("silent_since").limit(_MOST_SILENT))
+        found = list(db[COLLECTION].find(wanted, ["silent_since"]).sort("silent_since").limit(_MAX_SILENT))
     names = (names_in(each["_id"]) for each in found)
     return [
         SilentSource(kind, name or "", each["silent_since"]) for each, (_, kind, name) in zip(found, names, strict=True)
@@ -221,13 +223,14 @@ def silent_sources(db: Store) -> list[SilentSource]:
 
 
 def own_facts(document: Document | None) -> KnownEntity:
-    """Return what a stored entity says of itself, without what it inherits."""
+    """Return the facts stored on an entity (team, tags, infos and so on), without those inherited from its host."""
     if document is None or document.get("deleted"):
         return UNKNOWN
     given = {name: document[name] for name in KnownEntity.__struct_fields__ if document.get(name) is not None}
-    # Many entities have the same few names and values.
+    # Many entities share the same few names and values, so interning saves memory.
     infos = {
-        _name(key): intern(value) if type(value) is str else value for key, value in given.get("infos", {}).items()
+        _unescape_cached(key): intern(value) if type(value) is str else value
+        for key, value in given.get("infos", {}).items()
     }
     parents = hosts_above(document["_id"], given.get("parents", ()))
     given |= {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))}
@@ -235,21 +238,21 @@ def own_facts(document: Document | None) -> KnownEntity:
     return UNKNOWN if found == UNKNOWN else found
 
 
-_name = lru_cache(10_000)(unescape)
+_unescape_cached = lru_cache(10_000)(unescape)
 
 
 def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:
-    """Return what is known of an entity; ``documents`` has it and its host, as far as they are stored."""
+    """Return an entity's facts, including those inherited from its host. Both are looked up in ``documents``."""
     return inherited(own_facts(documents.get(entity_id)), own_facts(documents.get(host_of(entity_id) or "")))
 
 
 def and_hosts(entity_ids: Iterable[str]) -> list[str]:
-    """Return these ids, and those of the hosts of the services among them."""
+    """Return the given entity ids, plus the host id of each service among them."""
     return sorted({each for own in entity_ids for each in (own, host_of(own)) if each is not None})
 
 
 def with_hosts(db: Store, documents: Sequence[Document]) -> dict[str, Document]:
-    """Return these entities and the hosts of the services among them, by id. Raises StoreError."""
+    """Return the given entities by id, plus the host of each service, read from the database. Raises StoreError."""
     found = {each["_id"]: each for each in documents}
     missing = {host for host in map(host_of, found) if host is not None} - found.keys()
     return found | (known(db, sorted(missing)) if missing else {})

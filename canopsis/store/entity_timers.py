@@ -1,9 +1,13 @@
-"""The timers of entities: changes that the engines have yet to hear of, and entities that are watched for silence.
+"""Timers on entities, which the context engine's periodic job uses to announce changes and detect silence.
 
-Of an entity's document: ``wake_at`` is when the context engine's beat looks at it; ``changed`` and ``announce`` say
-that its facts, or its silence, are news. ``watch`` is what is expected of it from ``watched_since`` on, ``heard`` when
-an event was last written down, and ``silent_since`` the same once that is too long ago. A source that is ``polled``
-has a ``habit``. The collection ``entity_timers`` has one document about the beat itself.
+Fields of an entity document:
+    wake_at: When the job next examines the entity.
+    changed, announce: Its facts, or its silence status, changed and have not been announced yet.
+    watch, watched_since: How often events are expected, and since when.
+    heard: The time of the last recorded event. It is copied to ``silent_since`` when the entity goes silent.
+    polled, habit: Whether a source polls regularly, and its longest recent pauses.
+
+The collection ``entity_timers`` holds one document, with the progress of the job itself.
 """
 
 from __future__ import annotations
@@ -18,18 +22,21 @@ from canopsis.store.entities import AT_ONCE, CHANGED, COLLECTION
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Document, Operation, Update, Upsert, Writes
 
-PROGRESS, _OWN = "entity_timers", "silence"
+PROGRESS, _JOB_ID = "entity_timers", "silence"
 
 OUTAGE = 30.0
-"""Seconds without a beat, by the database's clock, that count as an outage of the site."""
+"""The site counts as having been down if the periodic job has not run for this many seconds (database time)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """The site has run without an outage ``since``, in seconds since the epoch.
+    """The progress of the periodic job that detects silent entities.
 
-    Entities up to the id ``after`` (None: all) have met the silence ``rules`` of this mark; ``heartbeats`` is the
-    version of the heartbeats that have their entities.
+    Attributes:
+        since: The Unix time since which the site has run without an outage.
+        rules: A fingerprint of the silence rules that are being applied to the entities.
+        after: The id of the last entity that they were applied to, or None if all are done.
+        heartbeats: The version of the heartbeat definitions whose entities have been created.
     """
 
     since: float
@@ -39,43 +46,40 @@ class Progress:
 
 
 def progress(db: Store, now: float, *, renew: bool) -> Progress:
-    """Return how far the beat is; if ``renew``, note that it runs. Raises StoreError."""
+    """Return the progress of the silence detection job. With ``renew``, record that it is alive. Raises StoreError."""
     is_unbroken = {"$gt": ["$beat", {"$subtract": ["$$NOW", OUTAGE * 1000]}]}
     change = [{"$set": {"since": {"$cond": [is_unbroken, {"$min": ["$since", now]}, now]}, "beat": "$$NOW"}}]
     with store_errors("reading the timers of entities"):
         if renew:
-            found = db[PROGRESS].find_one_and_update({"_id": _OWN}, change, return_document=ReturnDocument.AFTER)
+            found = db[PROGRESS].find_one_and_update({"_id": _JOB_ID}, change, return_document=ReturnDocument.AFTER)
         else:
-            found = db[PROGRESS].find_one({"_id": _OWN})
+            found = db[PROGRESS].find_one({"_id": _JOB_ID})
         if found is None:
             first = {"$setOnInsert": {"since": now}, "$currentDate": {"beat": True}}
-            db[PROGRESS].update_one({"_id": _OWN}, first, upsert=True)
+            db[PROGRESS].update_one({"_id": _JOB_ID}, first, upsert=True)
     return msgspec.convert(found or {"since": now}, Progress)
 
 
 def advanced(fields: Document) -> Writes:
-    """Return the write that sets ``fields`` of the progress, if there are any."""
-    return {PROGRESS: [Upsert(_OWN, {"$set": fields})]} if fields else {}
+    """Return the write that updates ``fields`` of the job's progress document, or no write if there are none."""
+    return {PROGRESS: [Upsert(_JOB_ID, {"$set": fields})]} if fields else {}
 
 
 def due(db: Store, now: float, limit: int) -> list[Document]:
-    """Return entities whose ``wake_at`` has come, the earliest first. Raises StoreError."""
+    """Return the entities whose timer is due, earliest first. Raises StoreError."""
     wanted = {"wake_at": {"$gt": 0, "$lte": now}}
     with store_errors("reading the timers of entities"):
         return list(db[COLLECTION].find(wanted, sort=[("wake_at", ASCENDING)], limit=limit))
 
 
 def page(db: Store, after: str, limit: int) -> list[Document]:
-    """Return the entities that follow the id ``after``. Raises StoreError."""
+    """Return up to ``limit`` entities with an id greater than ``after``, in id order. Raises StoreError."""
     with store_errors("reading entities"):
         return list(db[COLLECTION].find({"_id": {"$gt": after}}, sort=[("_id", ASCENDING)], limit=limit))
 
 
 def heirs(db: Store, hosts: Sequence[str]) -> list[Document]:
-    """Return id and connectors of what inherits from the hosts of these names: services and sources.
-
-    Raises StoreError.
-    """
+    """Return the id and connectors of the services and sources that inherit from these hosts. Raises StoreError."""
     names = {"$in": list(hosts)}
     wanted = {"$or": [{"component": names, "type": "resource"}, {"type": "connector", "name": names}]}
     with store_errors("reading entities"):
@@ -83,7 +87,10 @@ def heirs(db: Store, hosts: Sequence[str]) -> list[Document]:
 
 
 def heard(entity_ids: Collection[str], now: float, *, polled: bool = False) -> Update:
-    """Return the write that notes an event of entities and ends their silence. The beat learns ``polled`` ones."""
+    """Return the write that records an event for these entities and clears their silent status.
+
+    With ``polled``, it also wakes the periodic job, which learns how often they send.
+    """
     is_silent = {"$gt": ["$silent_since", None]}
     fields: Document = {"heard": {"$max": ["$heard", now]}, "announce": {"$cond": [is_silent, True, "$announce"]}}
     fields |= {"wake_at": {"$cond": [is_silent, AT_ONCE, "$wake_at"]}}
@@ -92,25 +99,25 @@ def heard(entity_ids: Collection[str], now: float, *, polled: bool = False) -> U
 
 
 def woken(connector: str) -> Update:
-    """Return the write that has the beat look at all entities of a connector."""
+    """Return the write that makes the periodic job re-examine all entities of a connector."""
     return Update({"connectors": connector}, {"$set": {"wake_at": AT_ONCE}, "$inc": {"rev": 1}})
 
 
 def wake_watched_services(hosts: Sequence[str]) -> Update:
-    """Return the write that makes the beat reconsider the watched services of the hosts with these names."""
+    """Return the write that makes the periodic job re-examine these hosts' services that are watched for silence."""
     services = {"component": {"$in": list(hosts)}, "type": "resource", "watch": {"$exists": True}}
     return Update(services, {"$set": {"wake_at": AT_ONCE}, "$inc": {"rev": 1}})
 
 
 def removed(document: Document) -> Delete:
-    """Return the write that removes a deleted entity, unless an event has brought it back."""
+    """Return the write that removes an entity marked as deleted, unless a new event has restored it."""
     return Delete(document["_id"], {"deleted": True})
 
 
 def looked_at(changes: Iterable[tuple[Document, Document]]) -> list[Operation]:
-    """Return the writes of fields (None removes one) to documents as they were read.
+    """Return the updates for (entity document, new fields) pairs. A field set to None is removed.
 
-    One that has changed since is left alone, and is looked at again.
+    An entity that has changed since it was read is not updated, so the periodic job examines it again.
     """
     groups: dict[bytes, tuple[Document, Document, list[str]]] = {}
     for document, fields in changes:
@@ -126,12 +133,12 @@ def _change(fields: Document) -> Document:
 
 
 def announce_infos(db: Store) -> None:
-    """Have the alarms of entities get the infos that an earlier release stored. Raises StoreError."""
+    """Migration: mark entities with infos as changed, so that their alarms receive the infos. Raises StoreError."""
     _announce(db, {"infos": {"$exists": True}})
 
 
 def announce_needs(db: Store) -> None:
-    """Have the alarms of services with parents beside their host get these as ``needs``. Raises StoreError."""
+    """Migration: mark services with extra parents as changed, so that their alarms get ``needs``. Raises StoreError."""
     _announce(db, {"type": "resource", "parents.1": {"$exists": True}})
 
 
@@ -139,8 +146,8 @@ def _announce(db: Store, condition: Document) -> None:
     wanted = condition | {"changed": {"$exists": False}}
     with store_errors("marking entities"):
         ids = [each["_id"] for each in db[COLLECTION].find(wanted, ["_id"])]
-        for start in range(0, len(ids), _PART):
-            db[COLLECTION].update_many({"_id": {"$in": ids[start : start + _PART]}}, {"$set": CHANGED})
+        for start in range(0, len(ids), _BATCH_SIZE):
+            db[COLLECTION].update_many({"_id": {"$in": ids[start : start + _BATCH_SIZE]}}, {"$set": CHANGED})
 
 
-_PART = 5000
+_BATCH_SIZE = 5000

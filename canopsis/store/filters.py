@@ -1,4 +1,4 @@
-"""The filters that lists share, and the patterns that they stand for."""
+"""Query filters that several API lists share, and their translation into match patterns."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ from canopsis.store.mongo.query import Query, given
 
 Tags = Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to require several.", "a tag")]
 Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
-Owners = Annotated[Sequence[str], texts("Only what this person owns; repeat it for any of several.")]
-Parents = Annotated[Sequence[str], texts("Only what is behind this host; repeat it for any of several.")]
+Owners = Annotated[Sequence[str], texts("Only this owner; repeat it for any of several.")]
+Parents = Annotated[Sequence[str], texts("Only entities with this parent host; repeat it for any of several.")]
 Literally = Annotated[bool, flag("Take `*` in names, tags and words as an ordinary character.")]
 Infos = Annotated[
     Sequence[tuple[str, str]], texts("Only this value of an info, as in `infos.site`; repeat it for any of several.")
 ]
-"""Names and values. Declare it as ``infos: Infos = msgspec.field(name=ANY_INFO, default=())``."""
+"""Pairs of info name and value. Declare the field as ``infos: Infos = msgspec.field(name=ANY_INFO, default=())``."""
 
 ANY_INFO = INFOS + ANY_KEY
 
 
 def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[Condition]:
-    """Return the patterns that facts must all match, where they stand as in an alarm. Raises InputError."""
+    """Return the patterns that filter alarm documents by team, owner, parent and infos. Raises InputError."""
     by_field = {"team": team, "owner": owner, "parents": parent}
     return [any_of(field, names) for field, names in by_field.items() if names] + of_infos(infos)
 
 
 class FactQuery(Query, frozen=True):
-    """Asks for what is known of the entity. Lists whose documents do not carry that use ``lists/members.py``."""
+    """Filters on an entity's team, owner, parent and infos. If documents lack them, use ``lists/members.py``."""
 
     team: Teams = ()
     owner: Owners = ()
@@ -44,7 +44,7 @@ class FactQuery(Query, frozen=True):
     infos: Infos = msgspec.field(name=ANY_INFO, default=())
 
     def selection(self) -> Selection:
-        """Return the entities that are asked for; without terms, all are. Raises InputError."""
+        """Return these filters as an entity selection. An empty selection matches all entities. Raises InputError."""
         return selection_of(self._facts())
 
     def _facts(self) -> list[tuple[str, str]]:
@@ -53,7 +53,7 @@ class FactQuery(Query, frozen=True):
 
 
 class TaggedQuery(FactQuery, frozen=True):
-    """Also asks for the tags of the entity, in a list whose documents have no tags of their own."""
+    """Adds a filter on the entity's tags, for lists whose documents have no tags of their own."""
 
     tag: Tags = None
 
@@ -62,7 +62,7 @@ class TaggedQuery(FactQuery, frozen=True):
 
 
 class SubjectQuery(FactQuery, frozen=True):
-    """Asks for a state and for the fields of ``core/entities/subject.py``. In a name or a tag, ``*`` is any text."""
+    """Filters on state, entity names and tags, shared by alarms and events. ``*`` is a wildcard in names and tags."""
 
     state: Annotated[Sequence[int] | None, several("Only these states.", (0, 1, 2, 3), STATES)] = None
     connector: Annotated[str | None, text("Only this connector.")] = None
@@ -74,7 +74,7 @@ class SubjectQuery(FactQuery, frozen=True):
     literal: Literally = False
 
     def pattern(self, words: str, searched: Sequence[str]) -> Condition:
-        """Return the pattern of these filters, with ``words`` in the fields ``searched``. Raises InputError."""
+        """Return the match pattern for these filters plus a text search in ``searched``. Raises InputError."""
         every = [named({"tags": each}, literal=self.literal) for each in self.tag or ()]
         every += all_words(words, searched, literal=self.literal).get("$and", [])
         found = named(names_of(self), literal=self.literal) | given(state=self.state, entity_id=self.entity_id)

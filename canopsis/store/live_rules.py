@@ -22,29 +22,29 @@ R = TypeVar("R", bound=Rule)
 A = TypeVar("A")
 
 LOOK_SECONDS = 1.0
-"""How often the database is asked whether there are others: a change is in force two seconds later at most."""
+"""How often the database is polled for changed rules. A change takes effect within two seconds."""
 
-_LATELY = 3600.0
-"""Seconds for which an expired rule is still loaded: a clock may be set back."""
+_EXPIRY_GRACE = 3600.0
+"""Expired rules are still loaded for this many seconds, in case a clock is set back."""
 
 _LOG = logging.getLogger(__name__)
 
 
 class Asking(Protocol):
-    """Who may ask the database, and what time it is there: an engine's context, a call of the API."""
+    """Provides database access and the current time. Implemented by the engine context and by an API call."""
 
     @property
     def now(self) -> float:
-        """Seconds since the epoch."""
+        """The current Unix time."""
         ...
 
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Return what a function of ``store`` answers. Raises StoreError."""
+        """Call ``function`` with the database as its first argument, and return the result. Raises StoreError."""
         ...
 
 
 class LiveRules(Generic[R, A]):
-    """The rules of one kind. Any thread may ask: one reads, and the others go on with those that were in force."""
+    """A thread-safe cache of the rules of one kind. While one thread reloads, the others use the previous rules."""
 
     def __init__(self, kind: Kind[R, A]) -> None:
         self._kind = kind
@@ -54,7 +54,7 @@ class LiveRules(Generic[R, A]):
         self._lock = threading.Lock()
 
     def current(self, asking: Asking, *, fresh: bool = False) -> RuleSet[R, A]:
-        """Return the rules that are in force, if ``fresh`` with every change up to now. Raises StoreError."""
+        """Return the cached rules. With ``fresh``, check the database for changes first. Raises StoreError."""
         if (fresh or self._is_due(asking.now)) and self._lock.acquire(blocking=fresh or self._looked is None):
             try:
                 if fresh or self._is_due(asking.now):
@@ -71,7 +71,7 @@ class LiveRules(Generic[R, A]):
     def _look(self, asking: Asking) -> None:
         name, tables = self._kind.name, table.KIND.name
         kinds = (name, tables) if self._kind.uses_tables else (name,)
-        since = [asking.now - _LATELY] if self._kind.expires else []
+        since = [asking.now - _EXPIRY_GRACE] if self._kind.expires else []
         found = asking.ask(rules.changed, kinds, self._versions, *since)
         if found is not None:
             before = self._rules if found.versions.get(tables) == self._versions.get(tables) else None
@@ -84,19 +84,19 @@ class LiveRules(Generic[R, A]):
 
 
 class LiveKinds:
-    """The rules of the kinds that a process uses, each read once for all who ask."""
+    """A process-wide cache with one ``LiveRules`` per kind of rule, so that each kind is loaded only once."""
 
     def __init__(self) -> None:
         self._kinds: dict[str, LiveRules[Any, Any]] = {}
 
     def current(self, kind: Kind[R, A], asking: Asking, *, fresh: bool = False) -> RuleSet[R, A]:
-        """Return the rules of ``kind`` in force, if ``fresh`` with every change up to now. Raises StoreError."""
+        """Return the cached rules of ``kind``. With ``fresh``, check for changes first. Raises StoreError."""
         live: LiveRules[R, A] = self._kinds.setdefault(kind.name, LiveRules(kind))
         return live.current(asking, fresh=fresh)
 
 
 class LiveDeclared:
-    """What is stored of kinds that have no pattern, such as receivers. For one thread."""
+    """A cache of stored configuration objects that have no match pattern, such as receivers. Not thread-safe."""
 
     def __init__(self, kinds: Sequence[DeclaredKind[Any]]) -> None:
         self._kinds = {kind.name: kind for kind in kinds}
@@ -105,7 +105,7 @@ class LiveDeclared:
         self._looked = -inf
 
     def current(self, asking: Asking, *, fresh: bool = False) -> dict[str, dict[str, Any]]:
-        """Return them by kind and id, if ``fresh`` with every change up to now. Raises StoreError."""
+        """Return the cached objects by kind and id. With ``fresh``, check for changes first. Raises StoreError."""
         if fresh or not 0 <= asking.now - self._looked < LOOK_SECONDS:
             found = asking.ask(rules.changed, tuple(self._kinds), self._versions)
             if found is not None:

@@ -1,8 +1,8 @@
 """Reads metrics: their names, recent points from the event log, and older points from hourly documents.
 
-Hourly: ``{_id: {e: entity id, m: metric, h: ms of the hour}, p: {ms into the hour: value}, at: Date}``.
-Names: ``{_id: {e: entity id, m: metric}, u: unit}``, inserted when first seen. A window of one
-series is a range of ``_id`` in each. ``Progress`` tells where in the log what is not in hourly documents begins.
+Hourly: ``{_id: {e: entity id, m: metric, h: start of the hour in ms}, p: {ms into the hour: value}, at: Date}``. Names:
+``{_id: {e: entity id, m: metric}, u: unit}``, inserted when first seen. A time range of one series is thus a range of
+``_id``. The event log's progress document records how far it has been copied to hourly documents.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _NAMES_LIST = Listing(NAMES, {"_id": "_id"}, "_id", ("_id",), entity="_id.e")
 
 HOUR_MS = 3_600_000
 MAX_POINTS = 20_000
-"""Points of one answer."""
+"""The maximum number of points in one response."""
 
 _POINT_BYTES = 200
 
@@ -46,11 +46,11 @@ Aggregate = Literal["avg", "min", "max", "sum", "count", "last"]
 AGGREGATES: tuple[Aggregate, ...] = get_args(Aggregate)
 
 Point = tuple[float, float]
-"""Seconds since the epoch, value."""
+"""A Unix time in seconds, and the value."""
 
 
 class MetricQuery(TaggedQuery, frozen=True):
-    """Which metrics."""
+    """Filters for the list of metric names."""
 
     LIST = _NAMES_LIST
 
@@ -69,12 +69,12 @@ class Series:
 
 
 def name(entity_id: str, metric: str, unit: str | None = None) -> Insert:
-    """Return the write that makes a metric known; do it when a metric is first seen."""
+    """Return the insert that registers a metric's name and unit. Use it when the metric is first seen."""
     return Insert({"_id": {"e": entity_id, "m": metric}, "u": unit})
 
 
 def hourly(entity_id: str, series: Mapping[str, Sequence[Value]]) -> list[Operation]:
-    """Return the writes that put the values of an entity, by metric, into hourly documents; twice is as once."""
+    """Return the idempotent upserts that store an entity's metric values in one document per metric and hour."""
     hours: dict[tuple[str, int], dict[str, float]] = {}
     for metric, values in series.items():
         for moment, value in values:
@@ -87,10 +87,7 @@ def hourly(entity_id: str, series: Mapping[str, Sequence[Value]]) -> list[Operat
 
 
 def names(db: Store, query: MetricQuery) -> Page:
-    """Return a page of which metrics exist: ``{_id: {e, m}, u}``, by entity and name.
-
-    Raises InputError, StoreError.
-    """
+    """Return a page of the known metrics as ``{_id: {e, m}, u}``, by entity and name. Raises InputError, StoreError."""
     condition = search(query.search, ("_id.e", "_id.m"))
     if query.entity_id is not None:
         condition["_id"] = {"$gte": {"e": query.entity_id}, "$lt": {"e": query.entity_id, "m": MaxKey()}}
@@ -108,11 +105,10 @@ def window(
     aggregate: str = "avg",
     weigh: Weigh = free,
 ) -> Series | None:
-    """Return the points in [since, until), or one each ``interval`` seconds; None for an unknown metric.
+    """Return a metric's points between the Unix times ``since`` and ``until`` (exclusive), or None if it is unknown.
 
-    Times are in seconds. A bucket's time is its beginning, a multiple of ``interval``; an empty bucket has no point.
-    However many points there are, what is kept of them is what is returned; ``weigh`` is told what is read at once.
-    Raises InputError naming ``interval``, ``aggregate`` or ``until``; StoreError.
+    With ``interval``, points are aggregated into buckets that start at multiples of it; empty buckets are omitted.
+    Points are streamed, and ``weigh`` is called with the bytes held in memory. Raises InputError, StoreError.
     """
     _check(since, until, interval, aggregate)
     with store_errors("reading metrics"):
@@ -127,7 +123,7 @@ def window(
 
 
 def aggregated(points: Iterable[Point], interval: float, aggregate: str) -> list[Point]:
-    """Return one point a bucket of ``interval`` seconds; ``points`` are in order of time, and not kept."""
+    """Aggregate a stream of points, sorted by time, into one point per bucket of ``interval`` seconds."""
     reduce = _REDUCE[aggregate]
     buckets = groupby(points, lambda point: int(point[0] // interval))
     return [(bucket * interval, reduce(value for _, value in of_bucket)) for bucket, of_bucket in buckets]
@@ -161,7 +157,7 @@ def _check(since: float, until: float, interval: float | None, aggregate: str) -
 
 
 class _Span(NamedTuple):
-    """A series, and the times in [since, until) milliseconds."""
+    """One metric of one entity, and a time range [since, until) in milliseconds."""
 
     entity_id: str
     metric: str
@@ -169,8 +165,8 @@ class _Span(NamedTuple):
     until: int
 
 
-class _Found(NamedTuple):
-    """A point: milliseconds since the epoch, whether it is of an hourly document, value."""
+class _StoredPoint(NamedTuple):
+    """A metric point with its Unix time in milliseconds, and whether it was read from an hourly document."""
 
     moment: int
     is_hourly: bool
@@ -178,8 +174,8 @@ class _Found(NamedTuple):
 
 
 def _points(db: Store, span: _Span, weigh: Weigh) -> Iterator[Point]:
-    """Yield the points in order of time."""
-    # First how far the log is in hourly documents: what gets there meanwhile stands in both, and counts once.
+    """Yield a metric's points in time order, merged from the event log and the hourly documents."""
+    # Read the progress first: a point that is copied in the meantime appears in both sources, and is deduplicated.
     recent = _recent_points(db, span, event_log.progress(db, event_log.HOURLY).segment, weigh)
     newest = None
     for moment, _, value in merge(recent, _hourly_points(db, span, weigh), key=lambda p: p[:2]):
@@ -188,22 +184,22 @@ def _points(db: Store, span: _Span, weigh: Weigh) -> Iterator[Point]:
         newest = moment
 
 
-def _recent_points(db: Store, span: _Span, done: int, weigh: Weigh) -> list[_Found]:
-    """Return the points that are in the event log alone."""
+def _recent_points(db: Store, span: _Span, done: int, weigh: Weigh) -> list[_StoredPoint]:
+    """Return the points in the event log that have not been copied to hourly documents yet."""
     found: dict[int, float] = {}
     for segment in event_log.behind(db, span.entity_id, span.since / 1000, span.until / 1000, done):
         for moment, value in segments.values(segment, span.entity_id, span.metric):
             if span.since <= moment < span.until:
                 found[moment] = value
     weigh(_POINT_BYTES * len(found))
-    return [_Found(moment, False, found[moment]) for moment in sorted(found)]
+    return [_StoredPoint(moment, False, found[moment]) for moment in sorted(found)]
 
 
-def _hourly_points(db: Store, span: _Span, weigh: Weigh) -> Iterator[_Found]:
+def _hourly_points(db: Store, span: _Span, weigh: Weigh) -> Iterator[_StoredPoint]:
     series = {"e": span.entity_id, "m": span.metric}
     keys = {"$gte": series | {"h": span.since - span.since % HOUR_MS}, "$lt": series | {"h": span.until}}
     weighed = 0
-    # One is decoded at a time: of a series of many points an hour may have hundreds of thousands.
+    # Decode one document at a time, because an hour of a dense series can hold hundreds of thousands of points.
     collection: Collection[Any] = db.get_collection(HOURLY, _RAW)
     for document in collection.find({"_id": keys}).sort("_id", ASCENDING):
         size = len(document.raw)
@@ -214,7 +210,7 @@ def _hourly_points(db: Store, span: _Span, weigh: Weigh) -> Iterator[_Found]:
         hour, points = found["_id"]["h"], found["p"]
         for offset in sorted(map(int, points)):
             if span.since <= hour + offset < span.until:
-                yield _Found(hour + offset, True, points[str(offset)])
+                yield _StoredPoint(hour + offset, True, points[str(offset)])
 
 
 _RAW: CodecOptions[RawBSONDocument] = CodecOptions(document_class=RawBSONDocument)

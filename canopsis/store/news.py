@@ -1,7 +1,7 @@
-"""News: what a batch of the worker leaves for a beat, in the transaction that changes the alarms.
+"""A change feed from the event workers to the periodic jobs, written in the transaction that changes the alarms.
 
-``{_id, topic, at, created, items}``, one document a batch; ``items`` is a JSON list in bytes. The beat deletes what it
-has dealt with, so it never has to go through the open alarms to find the few that changed.
+Each batch is one document, ``{_id, topic, at, created, items}``, where ``items`` is a JSON list in bytes. A job deletes
+the entries that it has processed, so it never has to scan the open alarms to find the few that changed.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ T = TypeVar("T")
 COLLECTION = "news"
 
 GROUPING, NOTICES = "grouping", "notices"
-"""The topics: ids of alarms whose group may be another, and what the dispatcher of notifications is to hear."""
+"""The feed's topics: ids of alarms that may need regrouping, and alarm changes for the notification dispatcher."""
 
 _UNSETTLED = "unsettled"
-"""The id and topic of the one document that says since when alarms wait for the groups that were found for them."""
+"""The id and topic of the single document that records since when a computed regrouping has been pending."""
 
 KEPT = 30 * 86_400
-"""Seconds that news waits for a beat that does not run."""
+"""Seconds that an unprocessed feed entry is kept if its periodic job does not run."""
 
 INDEXES = (
     IndexModel([("topic", ASCENDING), ("at", ASCENDING)], name="by_topic"),
@@ -38,26 +38,26 @@ MOST_BATCHES = 1000
 
 
 def posted(topic: str, items: Sequence[object], new_id: str, now: float) -> Insert:
-    """Return the write of one batch's news."""
+    """Return the insert that adds one batch's items to the change feed."""
     document = {"_id": new_id, "topic": topic, "at": now, "created": datetime.fromtimestamp(now, UTC)}
     return Insert(document | {"items": msgspec.json.encode(items)}, guarded=True)
 
 
 def add(db: Store, news: Insert) -> None:
-    """Store news that belongs to no batch. Raises StoreError."""
-    with store_errors("writing news"):
+    """Insert a change feed entry directly, outside of any batch. Raises StoreError."""
+    with store_errors("writing the change feed"):
         db[COLLECTION].insert_one(news.document)
 
 
 def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], list[Operation]]:
-    """Return the oldest items, whole batches until there are ``enough``, and the writes that delete them.
+    """Return the oldest items of a change feed topic, and the writes that delete them. Raises StoreError.
 
-    Raises StoreError.
+    Complete batches are read until there are at least ``enough`` items.
     """
     items: list[T] = []
     done: list[Operation] = []
     with (
-        store_errors("reading news"),
+        store_errors("reading the change feed"),
         db[COLLECTION].find({"topic": topic}, ["items"], sort=[("at", ASCENDING)], limit=MOST_BATCHES) as found,
     ):
         for each in found:
@@ -69,13 +69,13 @@ def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], 
 
 
 def unsettled(since: float | None) -> Operation:
-    """Return the write that says since when alarms wait for their groups; None if none does."""
+    """Return the write that records since when a regrouping of alarms has been pending. None clears it."""
     return Delete(_UNSETTLED) if since is None else Upsert(_UNSETTLED, {"$set": {"topic": _UNSETTLED, "at": since}})
 
 
 def grouped_until(db: Store) -> float | None:
-    """Return the time of the oldest change that the stored groups do not reflect yet, if any. Raises StoreError."""
+    """Return the time of the oldest alarm change that grouping has not processed yet, if any. Raises StoreError."""
     topics = [GROUPING, _UNSETTLED]
-    with store_errors("reading news"):
+    with store_errors("reading the change feed"):
         found = db[COLLECTION].find_one({"topic": {"$in": topics}}, ["at"], sort=[("at", ASCENDING)])
     return None if found is None else float(found["at"])

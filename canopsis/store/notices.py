@@ -1,4 +1,4 @@
-"""Stores notices (``core/notifications/notice.py``). Only the dispatcher writes them."""
+"""Stores notices: the notification state of one alarm under one rule. Only the dispatcher writes them."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _BATCH_SIZE = 10_000
 
 
 def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
-    """Return the notices about these alarms. Raises StoreError."""
+    """Return the notices of these alarms, converting those stored by earlier releases. Raises StoreError."""
     with store_errors("reading notices"):
         documents = list(db[COLLECTION].find({"alarm_id": {"$in": sorted(alarm_ids)}}, batch_size=_BATCH_SIZE))
     legacy = [each for each in documents if legacy_notices.is_legacy(each)]
@@ -59,7 +59,7 @@ def due(db: Store, now: float, limit: int) -> list[str]:
 
 
 def followers(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
-    """Return ``under`` and ``problem`` of each notice that is grouped under one of these. Raises StoreError."""
+    """Return (cause's notice id, problem) for each notice grouped under one of these notices. Raises StoreError."""
     fields = ["under", "problem", "alarm_id", "names"]
     with store_errors("reading notices"):
         found = db[COLLECTION].find({"under": {"$in": sorted(notice_ids)}}, fields, batch_size=_BATCH_SIZE)
@@ -73,7 +73,6 @@ def _problem_of(document: Document) -> Problem:
 
 
 def saved(notice: Notice, now: float, *, is_new: bool) -> Upsert:
-    """Return the write that stores a notice."""
     document: Document = msgspec.to_builtins(notice, builtin_types=(bytes, datetime))
     del document["_id"]
     kept = notifications.KEPT if notice.phase is Phase.CLOSED else KEPT_OPEN
@@ -83,17 +82,17 @@ def saved(notice: Notice, now: float, *, is_new: bool) -> Upsert:
 
 
 def waking_notifying(now: float) -> Update:
-    """Return the write that wakes every notice with a running escalation."""
+    """Return the write that makes the timer of every notice with a running escalation due now."""
     return _waking({"phase": Phase.NOTIFYING.value}, now)
 
 
 def waking_rules(rule_ids: Collection[str], now: float) -> Update:
-    """Return the write that wakes the open notices of these rules."""
+    """Return the write that makes the timers of these rules' open notices due now."""
     return _waking({"phase": {"$in": _OPEN_PHASES}, "rule": {"$in": sorted(rule_ids)}}, now)
 
 
 def waking_legacy(now: float) -> Update:
-    """Return the write that wakes the open notices of earlier releases, which have no timer for a handover."""
+    """Return the write that makes open notices of earlier releases due now, as they lack an on-call handover timer."""
     return _waking({"phase": {"$exists": False}, "over": {"$ne": True}}, now)
 
 

@@ -1,9 +1,10 @@
-"""The outbox: each notification with its result and the time of its next attempt.
+"""The outbox: each notification with its delivery result and the time of its next attempt.
 
-``{_id, rule, alarm_id, entity_id, event_id, happened, state, attempts, queued, order, wake_at, created, alert}``.
-``alert`` is JSON in bytes. What waits has ``wake_at``; who delivers one claims it first: ``attempts`` is raised, and
-``wake_at`` moved behind the time that an attempt may take. Only who made the newest attempt says what came of it.
-One with a ``receiver`` goes there, any other by the notifier of its rule. See also ``store.outbox``.
+``{_id, rule, alarm_id, entity_id, event_id, happened, state, attempts, queued, order, wake_at, created, alert}``
+
+``alert`` is JSON in bytes. A pending notification has ``wake_at``. A sender claims it by incrementing ``attempts`` and
+moving ``wake_at`` past the attempt's timeout; only the latest claim may record a result. A notification without a
+``receiver`` is delivered by its rule's own notifier. See also ``store.outbox``.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ from canopsis.store.mongo.query import Listing, Page, date_of, fetch, given, win
 COLLECTION = "notifications"
 
 KEPT = 30 * 86_400
-"""Seconds that a notification can be asked for."""
+"""Seconds that a notification is kept in the database."""
 
 APART = 1e-6
-"""Seconds between two notifications that are written together: what comes later is told later."""
+"""Seconds added between notifications that are written together, so that they are delivered in order."""
 
 _DUE = {"wake_at": {"$gt": 0}}
 
@@ -50,7 +51,7 @@ _WAITING_FOR_RECEIVER = {
 UNREPORTED: Document = {"watched": True, "state": {"$in": ["sent", "failed"]}}
 """The notifications with a result that the dispatcher has not seen yet; see ``store.outbox.results``."""
 
-_NAMED = {"$gt": ""}
+_NOT_EMPTY = {"$gt": ""}
 _NEWEST = [("created", DESCENDING), ("_id", DESCENDING)]
 
 INDEXES = (
@@ -59,12 +60,12 @@ INDEXES = (
         for name, fields in _WAITING.items()
     ),
     *(
-        IndexModel(list(fields), name=name, partialFilterExpression=_DUE | {"receiver": _NAMED})
+        IndexModel(list(fields), name=name, partialFilterExpression=_DUE | {"receiver": _NOT_EMPTY})
         for name, fields in _WAITING_FOR_RECEIVER.items()
     ),
     *(
         IndexModel([field, *_NEWEST], name=f"newest_by_{field}", partialFilterExpression={field: some})
-        for field, some in (("receiver", _NAMED), ("digest", _NAMED), ("state", "failed"))
+        for field, some in (("receiver", _NOT_EMPTY), ("digest", _NOT_EMPTY), ("state", "failed"))
     ),
     IndexModel([("watched", ASCENDING)], name="unreported", partialFilterExpression=UNREPORTED),
     IndexModel(_NEWEST, name="newest"),
@@ -84,9 +85,12 @@ _ENCODER = msgspec.json.Encoder(enc_hook=repr)
 class Notification(msgspec.Struct, kw_only=True):
     """A notification and the result of its delivery.
 
-    ``happened`` is what it tells of; ``wake_at`` when it is tried next, in seconds since the epoch. ``receipt`` is
-    what the receiver answered, ``reason`` why the newest attempt failed. A digest has the number of messages
-    ``folded`` into it, and no rule, alarm or entity; each of those messages names its ``digest``.
+    - ``happened``: the alarm changes that it reports.
+    - ``wake_at``: the Unix time of the next attempt.
+    - ``receipt``: the receiver's response.
+    - ``reason``: why the last attempt failed.
+    - ``folded``: the number of messages combined in it, if it is a digest. A digest has no rule, alarm or entity.
+    - ``digest``: the id of the digest that includes it, if any.
     """
 
     id: str = msgspec.field(name="_id")
@@ -111,14 +115,14 @@ class Notification(msgspec.Struct, kw_only=True):
 
 
 class NotificationQuery(TaggedQuery, frozen=True):
-    """Which notifications. ``since`` and ``until`` bound ``created``, in seconds since the epoch."""
+    """Filters for the list of notifications. ``since`` and ``until`` are Unix times that limit the creation time."""
 
     LIST = _LIST
 
     state: Annotated[State | None, choice("Only notifications in this state.", get_args(State))] = None
     rule: Annotated[str | None, text("Only notifications of this rule.")] = None
     receiver: Annotated[str | None, text("Only notifications to this receiver or mail address.")] = None
-    digest: Annotated[str | None, text("Only notifications folded into this digest.")] = None
+    digest: Annotated[str | None, text("Only notifications included in this digest.")] = None
     alarm_id: Annotated[str | None, text("Only notifications of this alarm.")] = None
     entity_id: Annotated[str | None, text("Only notifications of this entity.")] = None
     since: Annotated[float | None, moment("Only notifications created at this time or later.")] = msgspec.field(
@@ -130,28 +134,30 @@ class NotificationQuery(TaggedQuery, frozen=True):
 
 
 class Lane(NamedTuple):
-    """Notifications that go one after the other: those of a receiver, or of a rule with a notifier of its own."""
+    """A queue of notifications that are sent one at a time: to one receiver, or through one rule's own notifier."""
 
     field: Literal["receiver", "rule"]
     name: str
 
     @property
     def waiting(self) -> Document:
-        """The condition for those that wait."""
+        """The MongoDB filter for the pending notifications in this queue."""
         return {"receiver": None, self.field: self.name, **_DUE}
 
     @property
     def by_alarm(self) -> str:
-        """The index that has those of an alarm in order."""
+        """The name of the index that returns this queue's notifications for one alarm in order."""
         return "by_order" if self.field == "rule" else "by_receiver_order"
 
 
 @dataclass(frozen=True, slots=True)
 class Claimed:
-    """A notification in the hands of who delivers it; ``queued`` is since when it waits, in seconds.
+    """A notification that a sender has claimed for one delivery attempt.
 
-    ``reached`` are those of its receivers who have it from an earlier attempt. A digest has a ``subject``, and the
-    messages ``folded`` into it.
+    Attributes:
+        queued: The Unix time when it was queued.
+        reached: The recipients that an earlier attempt already delivered it to.
+        subject, folded: For a digest, its subject line and the messages that it combines.
     """
 
     id: str
@@ -165,7 +171,7 @@ class Claimed:
 
 
 def key_of(rule: str, alarm_id: str, event_id: str) -> str:
-    """Return the id of the notification of what an event did to an alarm: the same when the event comes again."""
+    """Return a deterministic notification id, so that a redelivered event does not create a duplicate."""
     return notification_id(rule, alarm_id, event_id)
 
 
@@ -178,10 +184,10 @@ def waiting(
     *,
     watched: bool = False,
 ) -> Insert:
-    """Return the write of a notification that is due at once; ``now`` tells in which order those of an alarm go.
+    """Return the insert that queues a notification for immediate delivery. ``now`` orders it within its alarm.
 
-    ``receiver`` is the id of one or a mail address; without it, the rule has a notifier of its own.
-    The result of a ``watched`` notification is reported to the state machine.
+    ``receiver`` is a receiver id or a mail address; without it, the rule's own notifier is used. The result of a
+    ``watched`` notification is reported back to the dispatcher.
     """
     names = ("alarm_id", "entity_id", "event_id")
     document: Document = {"_id": key_of(rule, alert["alarm_id"], alert["event_id"]), "rule": rule}
@@ -192,18 +198,18 @@ def waiting(
     document |= {"created": datetime.fromtimestamp(now, UTC), "alert": _ENCODER.encode(alert)}
     if watched:
         document["watched"] = True
-    # With the alarm or not at all: after a crash, nobody knows how the alarm was between two events of a batch.
+    # Written in the alarm's transaction: after a crash, the alarm's state between two events of a batch is lost.
     return Insert(document, guarded=True, may_exist=True)
 
 
 def add(db: Store, notification: Insert) -> None:
-    """Store a notification that waits. Raises StoreError."""
+    """Insert a pending notification into the outbox. Raises StoreError."""
     with store_errors("writing notifications"):
         db[COLLECTION].insert_one(notification.document)
 
 
 def told(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
-    """Return alarm and rule of each notification of these alarms. Raises StoreError."""
+    """Return the (alarm id, rule) pairs for which these alarms already have a notification. Raises StoreError."""
     pair = {"alarm_id": "$alarm_id", "rule": "$rule"}
     stages: list[Document] = [{"$match": {"alarm_id": {"$in": sorted(alarm_ids)}}}, {"$group": {"_id": pair}}]
     with store_errors("reading notifications"):
@@ -212,7 +218,7 @@ def told(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
 
 def last_message_ids(db: Store, alarm_ids: Collection[str]) -> dict[tuple[str, str], dict[str, str]]:
     """Return the id of the newest notification to each receiver, by alarm and rule. Raises StoreError."""
-    condition = {"alarm_id": {"$in": sorted(alarm_ids)}, "receiver": _NAMED}
+    condition = {"alarm_id": {"$in": sorted(alarm_ids)}, "receiver": _NOT_EMPTY}
     found: dict[tuple[str, str], dict[str, str]] = {}
     with store_errors("reading notifications"):
         rows = list(db[COLLECTION].find(condition, ["alarm_id", "rule", "receiver", "order"], hint="by_alarm"))
@@ -222,7 +228,7 @@ def last_message_ids(db: Store, alarm_ids: Collection[str]) -> dict[tuple[str, s
 
 
 def due_lanes(db: Store, now: float) -> list[Lane]:
-    """Return the lanes that have notifications due, the one that waits longest first. Raises StoreError."""
+    """Return the delivery queues that have notifications due, longest wait first. Raises StoreError."""
     stages: list[Document] = [
         {"$match": {"wake_at": {"$gt": 0, "$lte": now}}},
         {"$group": {"_id": {"rule": "$rule", "receiver": "$receiver"}, "since": {"$min": "$wake_at"}}},
@@ -235,10 +241,10 @@ def due_lanes(db: Store, now: float) -> list[Lane]:
 
 
 def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> Claimed | None:
-    """Take a notification of ``lane`` that is due and no digest, for ``seconds``; None when none is.
+    """Claim the next due notification in ``lane`` for ``seconds``, or return None. Digests are skipped.
 
-    Of an alarm it is the first that waits: one whose first is not due yet is added to ``blocked``, and those in there
-    are left alone. Raises StoreError.
+    The notifications of an alarm are sent in order. If an alarm's first one cannot be claimed, the alarm is added to
+    ``blocked``, and alarms in that set are skipped. Raises StoreError.
     """
     rows = db[COLLECTION]
     with store_errors("taking a notification"):
@@ -253,7 +259,7 @@ def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) 
 
 
 def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float) -> Claimed | None:
-    """Take the first notification of an alarm that waits in ``lane``, if it is due. Raises StoreError."""
+    """Claim an alarm's oldest pending notification in ``lane``, if it is due. Raises StoreError."""
     of_alarm = lane.waiting | {"alarm_id": alarm_id}
     with store_errors("taking a notification"):
         first = db[COLLECTION].find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
@@ -261,14 +267,14 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
 
 
 def lone_alarm(db: Store, lane: Lane) -> str:
-    """Return the alarm of the only notification that waits in ``lane``; nothing for a digest. Raises StoreError."""
+    """Return the alarm id if ``lane`` has exactly one pending notification, else "". Raises StoreError."""
     with store_errors("reading notifications"):
         found = list(db[COLLECTION].find(lane.waiting, ["alarm_id"], limit=2, hint=f"by_{lane.field}"))
     return str(found[0]["alarm_id"]) if len(found) == 1 else ""
 
 
 def claim_one(db: Store, notification_id: str, until: float) -> Claimed | None:
-    """Take a notification that waits, due or not, ``until`` a time; None when it does not. Raises StoreError."""
+    """Claim a notification by id, even if it is not due. Return None if it is not pending. Raises StoreError."""
     with store_errors("taking a notification"):
         found = db[COLLECTION].find_one({"_id": notification_id, "state": "waiting"})
         return None if found is None else _claim(db, found, until)
@@ -285,27 +291,24 @@ def _claim(db: Store, row: Document, until: float) -> Claimed | None:
 
 
 def sent(db: Store, claimed: Claimed, receipt: str) -> bool:
-    """Note that the receiver has a notification, and the subject that ``claimed`` has by now.
-
-    Returns False when another has claimed it meanwhile. Raises StoreError.
-    """
+    """Record a successful delivery. Return False if another sender has claimed it since. Raises StoreError."""
     change: Document = {"$set": {"state": "sent", "receipt": receipt}, "$currentDate": {"sent": True}}
-    return _settle(db, claimed, change | {"$unset": {"wake_at": True, "reason": True}})
+    return _record_result(db, claimed, change | {"$unset": {"wake_at": True, "reason": True}})
 
 
 def again(db: Store, claimed: Claimed, reason: str, at: float, reached: Collection[str] = ()) -> bool:
-    """Have a notification tried again ``at`` a time, for all receivers but those that it ``reached``; see ``sent``."""
+    """Schedule another delivery attempt, without the recipients in ``reached``. Return False if the claim was lost."""
     have = {"$addToSet": {"reached": {"$each": sorted(reached)}}} if reached else {}
-    return _settle(db, claimed, {"$set": {"reason": reason, "wake_at": at}} | have)
+    return _record_result(db, claimed, {"$set": {"reason": reason, "wake_at": at}} | have)
 
 
 def failed(db: Store, claimed: Claimed, reason: str) -> bool:
-    """Give a notification up; see ``sent``."""
+    """Mark a notification as permanently failed. Return False if another sender has claimed it since."""
     change: Document = {"$set": {"state": "failed", "reason": reason}, "$currentDate": {"failed": True}}
-    return _settle(db, claimed, change | {"$unset": {"wake_at": True}})
+    return _record_result(db, claimed, change | {"$unset": {"wake_at": True}})
 
 
-def _settle(db: Store, claimed: Claimed, change: Document) -> bool:
+def _record_result(db: Store, claimed: Claimed, change: Document) -> bool:
     mine = {"_id": claimed.id, "state": "waiting", "attempts": claimed.attempts}
     change["$set"]["subject"] = claimed.subject
     with store_errors("writing notifications"):
@@ -313,7 +316,7 @@ def _settle(db: Store, claimed: Claimed, change: Document) -> bool:
 
 
 def retry(db: Store, notification_id: str, user: str, now: float) -> bool:
-    """Have one that failed tried again at once; False when it is not there, or has not failed. Raises StoreError."""
+    """Requeue a failed notification. Return False if it does not exist or has not failed. Raises StoreError."""
     fresh = {"state": "waiting", "attempts": 0, "queued": now, "wake_at": now, "retried_by": user, "watched": True}
     with store_errors("writing notifications"):
         change: Document = {"$set": fresh, "$unset": {"failed": True}}

@@ -1,12 +1,12 @@
 """Stores rules of all kinds, their lookup tables and their counters.
 
-``rules``: ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, times as dates;
-``ends`` is when a maintenance window is over for good, in seconds since the epoch, infinite for never.
-``origin`` says what made it, where that matters; it outlasts changes.
-``unusable`` says why this release cannot use a rule that an earlier one stored.
-``rule_versions``: ``{_id: <kind>, version}``, raised in the same transaction as each change (an engine's: right
-after): a worker asks for it once a second, and reads the rules when it is another.
-``rule_counts``: what rules did, under the same ids as ``rules``.
+``rules`` holds ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, and optionally:
+    ends: The Unix time when a maintenance window ends for the last time, or infinity.
+    origin: What created the rule. It is kept when the rule changes.
+    unusable: Why this release cannot use a rule that an earlier release stored.
+``rule_versions`` holds ``{_id: <kind>, version}``. Each change increments it in the same transaction (an engine does so
+right afterwards). Workers poll it every second, and reload the rules when it differs.
+``rule_counts`` holds the match counters, under the same ids as ``rules``.
 """
 
 from __future__ import annotations
@@ -43,13 +43,13 @@ INDEXES = (
 
 _LIST = Listing(COLLECTION, {"priority": "rule.priority", "id": "id", "updated": "updated"}, "priority")
 _SEARCHED = ("id", "rule.description")
-_FIRST_FORM = "filter_rules"
-_LONGEST_ID = 64
-_NO_ID = re.compile(r"[^A-Za-z0-9_.-]")
+_LEGACY_COLLECTION = "filter_rules"
+_MAX_ID_LENGTH = 64
+_FORBIDDEN_IN_ID = re.compile(r"[^A-Za-z0-9_.-]")
 
 
 class RuleQuery(Query, frozen=True):
-    """Which rules of a kind."""
+    """Filters for the list of rules of one kind."""
 
     LIST = _LIST
 
@@ -60,7 +60,7 @@ class RuleQuery(Query, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """The rules of some kinds, by kind, and the version of each kind that they are of."""
+    """The stored rules by kind, with the version of each kind at the time they were read."""
 
     versions: Mapping[str, int]
     of_kind: Mapping[str, Sequence[Document]]
@@ -68,7 +68,7 @@ class Rules:
 
 @dataclass(slots=True)
 class RuleCount:
-    """What a rule did: events that it matched, of them dropped, and failed, with why the newest of them did."""
+    """How many events a rule matched, dropped and failed on, with the reason and event id of the last failure."""
 
     matched: int = 0
     dropped: int = 0
@@ -78,7 +78,7 @@ class RuleCount:
     at: float = 0.0
 
     def add(self, other: RuleCount) -> None:
-        """Count ``other``, which is newer, in."""
+        """Add the newer counters in ``other`` to these."""
         self.matched += other.matched
         self.dropped += other.dropped
         self.failed += other.failed
@@ -88,16 +88,16 @@ class RuleCount:
 
 
 Counts = dict[tuple[str, str], RuleCount]
-"""By kind and id of the rule."""
+"""Rule counters, keyed by the kind and id of the rule."""
 
 
 Replaced = tuple[Document | None, Document]
-"""A rule as it was, None where there was none, and as it is now; without its counts."""
+"""A rule before and after a change, without its counters. The first is None for a new rule."""
 
 
 @dataclass(frozen=True, slots=True)
 class RuleUpdate:
-    """A rule to be stored: ``document`` is the rule itself, ``author`` who wants it so."""
+    """A request to store a rule, with the rule's document and the author of the change."""
 
     kind: str
     document: Document
@@ -107,16 +107,16 @@ class RuleUpdate:
 
 
 def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: float = 0.0) -> Rules | None:
-    """Return the rules of ``kinds``, or None where their versions are still those ``known``. Raises StoreError.
+    """Return the rules of ``kinds``, or None if their versions still equal ``known``. Raises StoreError.
 
-    Those that expired before ``since``, in seconds since the epoch, are left out.
+    Rules that expired before the Unix time ``since`` are omitted.
     """
     with store_errors("reading rules"):
         found = dict.fromkeys(kinds, 0)
         found |= {each["_id"]: each["version"] for each in db[VERSIONS].find({"_id": {"$in": list(kinds)}})}
         if found == known:
             return None
-        # Read after the version: a change in between is read twice, and none is missed.
+        # Read the rules after the version, so that a concurrent change is loaded twice rather than missed.
         of_kind: dict[str, list[Document]] = {name: [] for name in kinds}
         wanted = {"kind": {"$in": list(kinds)}, "ends": {"$not": {"$lt": since}}}
         for each in db[COLLECTION].find(wanted, {"kind": True, "rule": True}):
@@ -125,78 +125,78 @@ def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: 
 
 
 def listing(db: Store, kind: str, query: RuleQuery) -> Page:
-    """Return a page of the rules of ``kind``, each with its counts, in their order. Raises InputError, StoreError."""
+    """Return a page of the rules of ``kind`` with their counters, by priority. Raises InputError, StoreError."""
     condition = given(**{"rule.enabled": query.enabled, "rule.type": query.type})
     return page_of(db, _LIST, {"kind": kind} | condition | search(query.search, _SEARCHED), query.paging)
 
 
 def page_of(db: Store, listed: Listing, condition: Document, paging: Paging) -> Page:
-    """Return a page of the rules that meet ``condition``, each with its counts. Raises InputError, StoreError."""
+    """Return a page of the rules that match ``condition``, with their counters. Raises InputError, StoreError."""
     page = fetch(db, listed, condition, paging)
     with store_errors("reading rules"):
         names = [each["_id"] for each in page.data]
         counts = {each["_id"]: each for each in db[COUNTS].find({"_id": {"$in": names}})}
-    return replace(page, data=[_shown(each, counts.get(each["_id"])) for each in page.data])
+    return replace(page, data=[_to_api(each, counts.get(each["_id"])) for each in page.data])
 
 
 def get(db: Store, kind: str, rule_id: str) -> Document | None:
-    """Return a rule with its counts, or None. Raises StoreError."""
+    """Return a rule with its match counters, or None. Raises StoreError."""
     with store_errors("reading a rule"):
         found = db[COLLECTION].find_one({"_id": _key(kind, rule_id)})
-        return None if found is None else _shown(found, db[COUNTS].find_one({"_id": found["_id"]}))
+        return None if found is None else _to_api(found, db[COUNTS].find_one({"_id": found["_id"]}))
 
 
 def get_all(db: Store, kind: str, rule_ids: Collection[str]) -> dict[str, Document]:
-    """Return the stored rules among ``rule_ids``, by id, without their counts. Raises StoreError."""
+    """Return the stored rules among ``rule_ids``, by id, without their counters. Raises StoreError."""
     with store_errors("reading rules"):
-        found = db[COLLECTION].find(_among(kind, rule_ids))
-        return {each["id"]: _shown(each, None) for each in found}
+        found = db[COLLECTION].find(_id_filter(kind, rule_ids))
+        return {each["id"]: _to_api(each, None) for each in found}
 
 
 def of_kind(db: Store, kind: str, since: float, named: Collection[str] = ()) -> dict[str, Document]:
-    """Return all rules of ``kind`` by id, without their counts. Raises StoreError.
+    """Return all rules of ``kind`` by id, without their counters. Raises StoreError.
 
-    Those that expired before ``since``, in seconds since the epoch, are left out unless they are ``named``.
+    Rules that expired before the Unix time ``since`` are omitted, unless their id is in ``named``.
     """
     with store_errors("reading rules"):
         wanted = {"kind": kind, "ends": {"$not": {"$lt": since}}}
-        found = {each["id"]: _shown(each, None) for each in db[COLLECTION].find(wanted)}
+        found = {each["id"]: _to_api(each, None) for each in db[COLLECTION].find(wanted)}
     return found | get_all(db, kind, [each for each in named if each not in found])
 
 
 def note_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> None:
-    """Note what made some rules. Raises StoreError."""
+    """Record which tool or import created these rules. Raises StoreError."""
     with store_errors("writing rules"):
-        db[COLLECTION].update_many(_among(kind, rule_ids), {"$set": {"origin": origin}})
+        db[COLLECTION].update_many(_id_filter(kind, rule_ids), {"$set": {"origin": origin}})
 
 
 def of_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> set[str]:
-    """Return those of ``rule_ids`` that ``origin`` made. Raises StoreError."""
+    """Return the ids in ``rule_ids`` of the rules that ``origin`` created. Raises StoreError."""
     with store_errors("reading rules"):
-        return {each["id"] for each in db[COLLECTION].find(_among(kind, rule_ids) | {"origin": origin}, ["id"])}
+        return {each["id"] for each in db[COLLECTION].find(_id_filter(kind, rule_ids) | {"origin": origin}, ["id"])}
 
 
-def _among(kind: str, rule_ids: Collection[str]) -> Document:
+def _id_filter(kind: str, rule_ids: Collection[str]) -> Document:
     return {"_id": {"$in": [_key(kind, each) for each in rule_ids]}}
 
 
-def _shown(stored: Document, counts: Document | None) -> Document:
-    """Return the fields of a rule beside those that the store adds."""
+def _to_api(stored: Document, counts: Document | None) -> Document:
+    """Return a rule as the API shows it: its own fields, plus storage metadata and counters."""
     own = {name: (counts or {}).get(name, 0) for name in ("matched", "dropped", "failed")}
-    told = {name: counts[name] for name in ("last", "failure") if name in counts} if counts else {}
+    counters = {name: counts[name] for name in ("last", "failure") if name in counts} if counts else {}
     rule: Document = stored["rule"]
-    return rule | {name: stored[name] for name in ADDED if name in stored} | {"counts": own | told}
+    return rule | {name: stored[name] for name in ADDED if name in stored} | {"counts": own | counters}
 
 
 def written(shown: Document) -> Document:
-    """Return the rule alone of one that the store shows."""
+    """Return a rule without the metadata that the store adds, such as its revision and counters."""
     return {name: value for name, value in shown.items() if name not in ADDED}
 
 
 def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | None:
-    """Store a rule, a new one or in place of another; ``rev`` is the revision that is replaced, 0 for none.
+    """Create or replace a rule, and return it as stored. Raises StoreError.
 
-    Returns the rule as it is stored; None when it has another revision. Raises StoreError.
+    If ``rev`` is given (0 for a new rule) and differs from the stored revision, return None without writing.
     """
     key = _key(change.kind, change.document["id"])
 
@@ -204,16 +204,16 @@ def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | Non
         old = db[COLLECTION].find_one({"_id": key}, session=session)
         if rev is not None and rev != (old["rev"] if old else 0):
             return None
-        document = _after(change, old)
+        document = _stored_document(change, old)
         db[COLLECTION].replace_one({"_id": key}, document, upsert=True, session=session)
         return document
 
-    stored = _in_force(db, change.kind, replace)
-    return None if stored is None else get(db, change.kind, change.document["id"]) or _shown(stored, None)
+    stored = _write_versioned(db, change.kind, replace)
+    return None if stored is None else get(db, change.kind, change.document["id"]) or _to_api(stored, None)
 
 
 def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[Replaced]:
-    """Store rules of one kind, all or none of them; return what became of each. Raises StoreError."""
+    """Store rules of one kind in one transaction, and return each rule's old and new version. Raises StoreError."""
     done: list[Replaced] = []
 
     def replace(session: ClientSession) -> Document | None:
@@ -222,20 +222,20 @@ def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[Replace
         there = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": keys}}, session=session)}
         writes = []
         for key, change in zip(keys, changes, strict=True):
-            old, new = there.get(key), _after(change, there.get(key))
+            old, new = there.get(key), _stored_document(change, there.get(key))
             writes.append(ReplaceOne({"_id": key}, new, upsert=True))
-            done.append((None if old is None else _shown(old, None), _shown(new, None)))
+            done.append((None if old is None else _to_api(old, None), _to_api(new, None)))
             there[key] = new
         db[COLLECTION].bulk_write(writes, session=session)
         return {}
 
     if changes:
-        _in_force(db, kind, replace)
+        _write_versioned(db, kind, replace)
     return done
 
 
-def _after(change: RuleUpdate, old: Document | None) -> Document:
-    """Return what is stored once ``change`` is done to ``old``, None for no rule."""
+def _stored_document(change: RuleUpdate, old: Document | None) -> Document:
+    """Return the document to store when ``change`` is applied to ``old``, which is None for a new rule."""
     facts: Document = {
         "_id": _key(change.kind, change.document["id"]),
         "kind": change.kind,
@@ -249,7 +249,7 @@ def _after(change: RuleUpdate, old: Document | None) -> Document:
 
 
 def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
-    """Delete a rule and what is counted of it; False when there is none, of revision ``rev``. Raises StoreError."""
+    """Delete a rule and its counters. Return False if it is missing or not at revision ``rev``. Raises StoreError."""
     key = _key(kind, rule_id)
     condition: Document = {"_id": key} if rev is None else {"_id": key, "rev": rev}
 
@@ -259,22 +259,22 @@ def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
             db[COUNTS].delete_one({"_id": key}, session=session)
         return found
 
-    return _in_force(db, kind, remove) is not None
+    return _write_versioned(db, kind, remove) is not None
 
 
 def delete_all(db: Store, kind: str, rule_ids: Collection[str]) -> None:
-    """Delete rules of one kind and their counts, all or none of them. Raises StoreError."""
+    """Delete rules of one kind and their counters in one transaction. Raises StoreError."""
 
     def remove(session: ClientSession) -> Document | None:
         for name in (COLLECTION, COUNTS):
-            db[name].delete_many(_among(kind, rule_ids), session=session)
+            db[name].delete_many(_id_filter(kind, rule_ids), session=session)
         return {}
 
-    _in_force(db, kind, remove)
+    _write_versioned(db, kind, remove)
 
 
-def _in_force(db: Store, kind: str, change: Callable[[ClientSession], Document | None]) -> Document | None:
-    """Do ``change`` and raise the version of ``kind``, both or neither; a change that returns None changes nothing."""
+def _write_versioned(db: Store, kind: str, change: Callable[[ClientSession], Document | None]) -> Document | None:
+    """Run ``change`` in a transaction that also increments the version of ``kind``, unless it returns None."""
 
     def both(session: ClientSession) -> Document | None:
         done = change(session)
@@ -287,10 +287,10 @@ def _in_force(db: Store, kind: str, change: Callable[[ClientSession], Document |
 
 
 def update_of(kind: str, rule: Declared, author: str) -> RuleUpdate:
-    """Return a rule as it is to be stored."""
+    """Convert a parsed rule into the ``RuleUpdate`` that stores it."""
     document, ends = document_of(rule), None
     if isinstance(rule, Rule):
-        # The list is sorted and searched by these: what is left out as usual would have no place in it.
+        # The list sorts and filters by these fields, so they are stored even when they have their default values.
         document |= {"priority": rule.priority, "enabled": rule.enabled}
         known = known_kinds().get(kind)
         ends = rule.schedule().end() if known is not None and known.expires else None
@@ -298,12 +298,12 @@ def update_of(kind: str, rule: Declared, author: str) -> RuleUpdate:
 
 
 def guarded(change: RuleUpdate, old: Document | None) -> Operation:
-    """Return ``change`` as the write of an engine, which must add ``next_version``; ``old`` is what ``get`` showed.
+    """Return a rule change as a write for an engine's batch. The engine must also write ``next_version``.
 
-    Only the fields that differ are written: what a person changes in the others meanwhile stays.
+    ``old`` is the rule as ``get`` returned it. Only changed fields are written, so concurrent edits of others survive.
     """
     if old is None:
-        return Insert(_after(change, None), guarded=True)
+        return Insert(_stored_document(change, None), guarded=True)
     before, after = written(old), change.document
     changed = {f"rule.{name}": value for name, value in after.items() if before.get(name) != value}
     changed |= {"author": change.author, "updated": change.at} | given(ends=change.ends)
@@ -312,7 +312,7 @@ def guarded(change: RuleUpdate, old: Document | None) -> Operation:
 
 
 def next_version(kind: str) -> Upsert:
-    """Return the write that makes every process read the rules of ``kind`` again; a repeat does no harm."""
+    """Return the write that makes every process reload the rules of ``kind``. Repeating it is harmless."""
     return Upsert(kind, {"$inc": {"version": 1}})
 
 
@@ -320,57 +320,54 @@ D = TypeVar("D", bound=Declared)
 
 
 class Stored(Generic[D]):
-    """The functions of this module for one kind of rule."""
+    """Lists, reads, writes and deletes the stored rules of one kind."""
 
     def __init__(self, kind: str) -> None:
         self.kind = kind
 
     def listing(self, db: Store, query: RuleQuery) -> Page:
-        """See ``listing``."""
         return listing(db, self.kind, query)
 
     def get(self, db: Store, rule_id: str) -> Document | None:
-        """See ``get``."""
         return get(db, self.kind, rule_id)
 
     def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
-        """See ``put``."""
         return put(db, self._change(db, rule, author), rev)
 
     def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
-        """See ``put_all``."""
         return put_all(db, self.kind, [self._change(db, each, author) for each in rules])
 
-    def whole(self, db: Store, rule: D) -> D:  # noqa: ARG002 - for a kind that does not show everything
-        """Return a rule that was sent with what it left out of the stored one. Raises StoreError."""
+    def whole(self, db: Store, rule: D) -> D:  # noqa: ARG002 - subclasses use it
+        """Fill in the fields that a client omitted from the stored rule. Kinds that hide secrets override this."""
         return rule
 
     def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:
         return update_of(self.kind, self.whole(db, rule), author)
 
     def delete(self, db: Store, rule_id: str, rev: int | None) -> bool:
-        """See ``delete``."""
         return delete(db, self.kind, rule_id, rev)
 
     def delete_all(self, db: Store, rule_ids: Collection[str]) -> None:
-        """See ``delete_all``."""
         delete_all(db, self.kind, rule_ids)
 
 
 def count(db: Store, counts: Counts) -> None:
-    """Add to what is counted of rules; of one that was deleted meanwhile a count may be left. Raises StoreError."""
-    updates = [UpdateOne({"_id": _key(*name)}, _added(name, told), upsert=True) for name, told in counts.items()]
+    """Add to the stored rule counters. A rule deleted meanwhile may leave an orphaned counter. Raises StoreError."""
+    updates = [UpdateOne({"_id": _key(*name)}, _increment(name, added), upsert=True) for name, added in counts.items()]
     if updates:
         with store_errors("updating rule counters"):
             db[COUNTS].bulk_write(updates, ordered=False)
 
 
-def _added(name: tuple[str, str], told: RuleCount) -> Document:
-    at = datetime.fromtimestamp(told.at, UTC)
+def _increment(name: tuple[str, str], counters: RuleCount) -> Document:
+    at = datetime.fromtimestamp(counters.at, UTC)
     facts: Document = {"kind": name[0], "id": name[1], "last": at}
-    if told.reason:
-        facts["failure"] = {"reason": told.reason, "event_id": told.event_id, "at": at}
-    return {"$inc": {"matched": told.matched, "dropped": told.dropped, "failed": told.failed}, "$set": facts}
+    if counters.reason:
+        facts["failure"] = {"reason": counters.reason, "event_id": counters.event_id, "at": at}
+    return {
+        "$inc": {"matched": counters.matched, "dropped": counters.dropped, "failed": counters.failed},
+        "$set": facts,
+    }
 
 
 def _key(kind: str, rule_id: str) -> str:
@@ -378,9 +375,9 @@ def _key(kind: str, rule_id: str) -> str:
 
 
 def mark_unusable(db: Store) -> list[str]:
-    """Note on each rule whether it is unusable or ambiguous in this release; return what changed. Raises StoreError.
+    """Flag the stored rules that are invalid or ambiguous in this release, and return a line for each change.
 
-    Only a release can make a stored rule unusable: a rule is checked when it is saved, which also ends its mark.
+    Only an upgrade can invalidate a stored rule: saving a rule validates it and clears the flag. Raises StoreError.
     """
     changes = []
     with store_errors("checking rules"):
@@ -413,29 +410,29 @@ def _why_unusable(stored: Document) -> str:
 
 
 def unusable(db: Store) -> list[UnusableRule]:
-    """Return the rules that are enabled and cannot be used. Raises StoreError."""
+    """Return the enabled rules that are flagged as invalid in this release. Raises StoreError."""
     marked = {"unusable": {"$gt": ""}, "rule.enabled": {"$ne": False}}
     with store_errors("reading rules"):
         return sorted(UnusableRule(each["kind"], each["id"]) for each in db[COLLECTION].find(marked, ["kind", "id"]))
 
 
 def adopt_first_form(db: Store) -> None:
-    """Make rules of the event filter of what the collection ``filter_rules`` holds. Raises StoreError.
+    """Migration: convert the legacy ``filter_rules`` collection into event filter rules. Raises StoreError.
 
-    The collection stays: the engines of that release filter by it until they are restarted.
+    The old collection is kept, because engines of the previous release use it until they are restarted.
     """
     with store_errors("reading the rules of an earlier release"):
-        found = list(db[_FIRST_FORM].find().sort([("priority", ASCENDING), ("_id", ASCENDING)]))
+        found = list(db[_LEGACY_COLLECTION].find().sort([("priority", ASCENDING), ("_id", ASCENDING)]))
     by_id: dict[str, Document] = {}
     for old in found:
         by_id[_id_of(old, by_id)] = old
     for priority, rule_id in _in_order(by_id):
-        rule = _of_first_form(by_id[rule_id]) | {"id": rule_id, "priority": priority}
+        rule = _convert_legacy_rule(by_id[rule_id]) | {"id": rule_id, "priority": priority}
         put(db, RuleUpdate("event-filter", rule, "migration"))
 
 
 def fill_in_order(db: Store) -> None:
-    """Write the usual priority and ``enabled`` into rules that were stored without. Raises StoreError."""
+    """Migration: add the default priority and ``enabled`` to rules stored without them. Raises StoreError."""
     with store_errors("giving rules their order"):
         for name, default in (("priority", 100), ("enabled", True)):
             wanted = {"rule.pattern": {"$exists": True}, f"rule.{name}": {"$exists": False}}
@@ -443,16 +440,16 @@ def fill_in_order(db: Store) -> None:
 
 
 def _id_of(old: Document, taken: Collection[str]) -> str:
-    """Return the id of an old rule, without the signs that none may have now; none that is ``taken``."""
+    """Return a valid id for a legacy rule: replace forbidden characters, and add a hash if the id is ``taken``."""
     given = str(old["_id"])
-    kept = _NO_ID.sub("-", given)[:_LONGEST_ID] or "-"
+    kept = _FORBIDDEN_IN_ID.sub("-", given)[:_MAX_ID_LENGTH] or "-"
     if kept not in taken:
         return kept
-    return f"{kept[: _LONGEST_ID - 9]}-{blake2b(given.encode(errors='replace'), digest_size=4).hexdigest()}"
+    return f"{kept[: _MAX_ID_LENGTH - 9]}-{blake2b(given.encode(errors='replace'), digest_size=4).hexdigest()}"
 
 
 def _in_order(by_id: Mapping[str, Document]) -> list[tuple[int, str]]:
-    """Return priority and id of old rules, which keep their order; they are numbered anew only where they must be."""
+    """Return (priority, id) for each legacy rule. Priorities are renumbered only if needed to keep the order."""
     lowest = min([0, *map(_priority, by_id.values())])
     kept = [(min(_priority(old) - lowest, MOST_PRIORITY), rule_id) for rule_id, old in by_id.items()]
     return kept if kept == sorted(kept) else list(enumerate(by_id))
@@ -463,8 +460,8 @@ def _priority(old: Document) -> int:
     return int(found) if isinstance(found, (int, float)) else 0
 
 
-def _of_first_form(old: Document) -> Document:
-    """Return the rule that an old one is: ``pass`` let an event through at once, and no pattern was any event."""
+def _convert_legacy_rule(old: Document) -> Document:
+    """Convert a legacy filter rule. Its type ``pass`` becomes ``break``, and an empty pattern matches any event."""
     return {
         "description": str(old.get("description") or "")[:1000],
         "type": "drop" if old.get("type") == "drop" else "break",

@@ -15,9 +15,9 @@ from canopsis.store.mongo.operations import Operation, Update
 
 
 def marking(via: str, marks: Mapping[str, Unnotified]) -> list[Operation]:
-    """Return the writes after which exactly the alarms in ``marks`` are marked because of the alarm ``via``.
+    """Return the writes that set "nobody notified" on the alarms in ``marks``, attributed to the alarm ``via``.
 
-    The writes for several alarms may run in any order, also when a mark moves from one cause to another.
+    Any other mark attributed to ``via`` is cleared. Writes for different ``via`` alarms may run in any order.
     """
     alarm_ids_by_mark: dict[Unnotified, list[str]] = {}
     for alarm_id, mark in marks.items():

@@ -1,7 +1,7 @@
-"""Saved views of lists, private or shared.
+"""Stores saved views: the filters and layout of a list in the web console.
 
-``{_id, title, screen, query, layout, shared, start, owner, rev, created, updated}``. One that is not shared is its
-owner's alone: nobody else finds it.
+``{_id, title, screen, query, layout, shared, start, owner, rev, created, updated}``. A view that is not shared is
+visible only to its owner.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ INDEXES = (
 )
 
 MOST_VIEWS = 200
-"""Of one user."""
+"""The maximum number of views per user."""
 
 _LIST = Listing(COLLECTION, {"title": "title"}, "title", personal=True)
 
 
 class View(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """A view. ``query`` has the parameters of its list, ``start`` the roles whose first page it is."""
+    """A saved view of a list. ``query`` holds its filters, and ``start`` the roles that have it as their start page."""
 
     id: str
     title: str
@@ -47,7 +47,7 @@ class View(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
 
 class ViewQuery(Query, frozen=True):
-    """Which views."""
+    """Filters for the list of saved views."""
 
     LIST = _LIST
 
@@ -58,39 +58,38 @@ class ViewQuery(Query, frozen=True):
 
 
 def listing(db: Store, query: ViewQuery, user: str) -> Page:
-    """Return a page of the views that ``user`` sees, by title. Raises InputError, StoreError."""
+    """Return a page of the saved views visible to ``user``, by title. Raises InputError, StoreError."""
     condition = given(screen=query.screen, start=query.role, shared=query.shared) | search(query.search, ("title",))
-    page = fetch(db, _LIST, {"$and": [condition, _seen_by(user)]}, query.paging)
-    return replace(page, data=list(map(_shown, page.data)))
+    page = fetch(db, _LIST, {"$and": [condition, _visible_to(user)]}, query.paging)
+    return replace(page, data=list(map(_to_api, page.data)))
 
 
 def get(db: Store, view_id: str, user: str) -> Document | None:
-    """Return a view, None where ``user`` sees none. Raises StoreError."""
+    """Return a saved view, or None if it does not exist or is private to another user. Raises StoreError."""
     with store_errors("reading views"):
-        found = db[COLLECTION].find_one({"_id": view_id} | _seen_by(user))
-    return _shown(found) if found else None
+        found = db[COLLECTION].find_one({"_id": view_id} | _visible_to(user))
+    return _to_api(found) if found else None
 
 
 def shared(db: Store) -> dict[str, Document]:
-    """Return the shared views by id. Raises StoreError."""
     with store_errors("reading views"):
-        return {each["_id"]: _shown(each) for each in db[COLLECTION].find({"shared": True})}
+        return {each["_id"]: _to_api(each) for each in db[COLLECTION].find({"shared": True})}
 
 
 def obstacles(db: Store, view_ids: Sequence[str], author: str) -> dict[str, InputError]:
-    """Return what ``put`` would raise for each of these new shared views, stored in this order. Raises StoreError."""
+    """Return the errors that saving these new shared views in order would raise, by view id. Raises StoreError."""
     with store_errors("reading views"):
         owners = {each["_id"]: each["owner"] for each in db[COLLECTION].find({"_id": {"$in": view_ids}}, ["owner"])}
         room = max(0, MOST_VIEWS - db[COLLECTION].count_documents({"owner": author}))
-    taken = {key: _taken(key) for key, owner in owners.items() if owner != author}
-    return taken | {key: _no_room() for key in [key for key in view_ids if key not in owners][room:]}
+    taken = {key: _id_taken_error(key) for key, owner in owners.items() if owner != author}
+    return taken | {key: _quota_error() for key in [key for key in view_ids if key not in owners][room:]}
 
 
 def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
-    """Store a view, a new one or in place of another; ``rev`` is the revision that is replaced, 0 for none.
+    """Create or replace a saved view, and return it as stored. An existing view keeps its owner.
 
-    Returns the view as it is stored; None when it has another revision. It stays its owner's, whoever changes it.
-    Raises InputError for an id that somebody else's own view has, and for too many views; StoreError.
+    If ``rev`` is given (0 for a new view) and differs from the stored revision, return None without writing. Raises
+    InputError if another user's private view has the id, or the author has too many views; StoreError.
     """
     facts = msgspec.structs.asdict(view)
     key = facts.pop("id")
@@ -100,9 +99,9 @@ def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
         if rev is not None and rev != (old["rev"] if old else 0):
             return None
         if old is None:
-            _demand_room(db, author, session)
+            _check_quota(db, author, session)
         elif not old["shared"] and old["owner"] != author:
-            raise _taken(key)
+            raise _id_taken_error(key)
         now = datetime.now(UTC)
         kept = {"owner": old["owner"], "created": old["created"]} if old else {"owner": author, "created": now}
         document = {"_id": key} | facts | kept | {"updated": now, "rev": old["rev"] + 1 if old else 1}
@@ -111,37 +110,37 @@ def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
 
     with store_errors("writing views"), db.client.start_session() as session:
         stored = session.with_transaction(write)
-    return _shown(stored) if stored else None
+    return _to_api(stored) if stored else None
 
 
 def delete(db: Store, view_id: str, rev: int | None) -> bool:
-    """Delete a view; False when there is none, of revision ``rev``. Raises StoreError."""
+    """Delete a saved view. Return False if it is missing or not at revision ``rev``. Raises StoreError."""
     with store_errors("writing views"):
         return db[COLLECTION].delete_one({"_id": view_id} | given(rev=rev)).deleted_count == 1
 
 
 def delete_of(db: Store, user: str) -> None:
-    """Delete the views that only ``user`` sees. Raises StoreError."""
+    """Delete the private views of ``user``. Raises StoreError."""
     with store_errors("writing views"):
         db[COLLECTION].delete_many({"owner": user, "shared": False})
 
 
-def _demand_room(db: Store, owner: str, session: ClientSession) -> None:
+def _check_quota(db: Store, owner: str, session: ClientSession) -> None:
     if db[COLLECTION].count_documents({"owner": owner}, limit=MOST_VIEWS, session=session) >= MOST_VIEWS:
-        raise _no_room()
+        raise _quota_error()
 
 
-def _no_room() -> InputError:
+def _quota_error() -> InputError:
     return InputError("id", "one more", f"at most {MOST_VIEWS} views per user: delete one first")
 
 
-def _taken(view_id: str) -> InputError:
+def _id_taken_error(view_id: str) -> InputError:
     return InputError("id", view_id, "an id that no other view has")
 
 
-def _seen_by(user: str) -> Document:
+def _visible_to(user: str) -> Document:
     return {"$or": [{"owner": user}, {"shared": True}]}
 
 
-def _shown(stored: Document) -> Document:
+def _to_api(stored: Document) -> Document:
     return {"id": stored["_id"]} | {name: value for name, value in stored.items() if name != "_id"}

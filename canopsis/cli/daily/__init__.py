@@ -1,1 +1,1 @@
-"""Commands for alarms, events and rules."""
+"""The CLI commands for daily operations: alarms, entities, rules, maintenance and on-call."""

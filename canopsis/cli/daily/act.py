@@ -1,4 +1,4 @@
-"""``canopsis act``: acknowledge, snooze, cancel and the like, one alarm or many."""
+"""``canopsis act``: acknowledge, snooze, cancel or otherwise act on one or many alarms."""
 
 from __future__ import annotations
 
@@ -38,24 +38,24 @@ canopsis act lead M3RD-5XQA                        this follower is the cause
 """
 
 _TASKS = f"{PREFIX}/alarms/actions"
-_MOST_SHOWN = 20
+_MAX_FAILURES_SHOWN = 20
 _LEAD = "lead"
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis act``; return its exit code: 0 when every alarm was changed."""
+    """Run ``canopsis act``. The exit code is 0 if every selected alarm was changed."""
     args = _parse(argv)
     api = Api(files.client(Prefix.find()))
     args.ids = [id_of(api, each) for each in args.ids]
     if args.action == _LEAD:
         return _lead(api, args)
-    body = {"action": args.action, "parameters": _parameters(args), **_which(args)}
+    body = {"action": args.action, "parameters": _parameters(args), **_selection(args)}
     body |= {"with_followers": True} if args.with_followers else {}
     if "filter" in body and not args.yes:
         _confirm(api, body["filter"], args)
     (task,) = api.data("POST", _TASKS, json.dumps(body).encode())
-    return _told(_followed(api, task, args), args)
+    return _print_result(_wait_for_task(api, task, args), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -102,7 +102,7 @@ def _add(parse: argparse.ArgumentParser, action: EventType) -> None:
 
 
 def _lead(api: Api, args: argparse.Namespace) -> int:
-    """Swap an alarm and its cause. Raises SiteError."""
+    """Make an alarm the root cause of its group, in place of the current cause. Raises SiteError."""
     body = {name: getattr(args, name) for name in ("message", "author") if getattr(args, name) is not None}
     api.data("POST", f"{PREFIX}/alarms/{quote(args.ids[0], safe='')}/{_LEAD}", json.dumps(body).encode())
     say(f"{_LEAD}: accepted; the group follows this alarm within seconds")
@@ -110,7 +110,7 @@ def _lead(api: Api, args: argparse.Namespace) -> int:
 
 
 def _parameters(args: argparse.Namespace) -> dict[str, Any]:
-    """Return what the action takes; a number is sent as one. Raises InputError."""
+    """Return the action's parameters from the command line, converted to their JSON types. Raises InputError."""
     own = ACTIONS[args.action].fields
     given = {name: getattr(args, name) for name in ("message", "author", *own) if getattr(args, name) is not None}
     return {name: _value(name, value, own[name].schema if name in own else {}) for name, value in given.items()}
@@ -129,7 +129,7 @@ def _value(name: str, text: str, schema: Mapping[str, Any]) -> object:
         raise InputError(f"--{name}", text, str(schema.get("description", "a number"))) from None
 
 
-def _which(args: argparse.Namespace) -> dict[str, Any]:
+def _selection(args: argparse.Namespace) -> dict[str, Any]:
     found = {name: value for name, value in (filters(args) | {"q": args.query}).items() if value is not None}
     if args.ids and found:
         raise InputError("ID", args.ids[0], "either alarm ids or filter options, not both")
@@ -139,11 +139,11 @@ def _which(args: argparse.Namespace) -> dict[str, Any]:
 
 
 def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> None:
-    """Ask before many alarms are changed. Raises SiteError when the answer is not yes."""
-    answer = api.call("GET", f"{PREFIX}/alarms", query={**which, "limit": 0})
-    if not answer.good:
-        raise SiteError(f"cannot count the alarms: {answer.problem()}")
-    question = f"{args.action}: {counted(answer.json()['total'], 'alarm')}"
+    """Ask the user to confirm a bulk action, showing the number of alarms. Raises SiteError unless confirmed."""
+    response = api.call("GET", f"{PREFIX}/alarms", query={**which, "limit": 0})
+    if not response.good:
+        raise SiteError(f"cannot count the alarms: {response.problem()}")
+    question = f"{args.action}: {counted(response.json()['total'], 'alarm')}"
     question += " and those behind" if args.with_followers else ""
     if not sys.stdin.isatty():
         raise SiteError(f"{question}; use --yes to confirm")
@@ -152,11 +152,11 @@ def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> No
         raise SiteError("nothing was done")
 
 
-def _followed(api: Api, task: dict[str, Any], args: argparse.Namespace) -> dict[str, Any]:
-    """Return the task once every event is handled, or as it is when the time to wait is over."""
+def _wait_for_task(api: Api, task: dict[str, Any], args: argparse.Namespace) -> dict[str, Any]:
+    """Poll a bulk action until it completes or ``--wait`` expires, and return its latest status."""
     latest = task
 
-    def is_over() -> bool:
+    def is_finished() -> bool:
         nonlocal latest
         (latest,) = api.data("GET", f"{_TASKS}/{task['task_id']}")
         return not latest["pending"]
@@ -166,17 +166,17 @@ def _followed(api: Api, task: dict[str, Any], args: argparse.Namespace) -> dict[
             murmur(f"{latest['total'] - latest['pending']} of {latest['total']}")
 
     if task["pending"] and args.wait > 0:
-        wait.until(is_over, args.wait, tick=tick)
+        wait.until(is_finished, args.wait, tick=tick)
     return latest
 
 
-def _told(task: Mapping[str, Any], args: argparse.Namespace) -> int:
+def _print_result(task: Mapping[str, Any], args: argparse.Namespace) -> int:
     if args.json:
         show_json(task)
     else:
         pending = f", {task['pending']} pending (task {task['task_id']})" if task["pending"] else ""
         total = counted(task["total"], "alarm")
         say(f"{args.action}: {total}, {task['applied']} changed, {task['failed']} failed{pending}")
-        for each in task["failures"][:_MOST_SHOWN]:
+        for each in task["failures"][:_MAX_FAILURES_SHOWN]:
             complain(f"{each['alarm_id']}: {each['reason']}")
     return DONE if task["applied"] == task["total"] else NOT_DONE

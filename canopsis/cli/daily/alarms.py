@@ -1,4 +1,4 @@
-"""``canopsis alarms``: the alarms of the site as a table."""
+"""``canopsis alarms``: list alarms as a table."""
 
 from __future__ import annotations
 
@@ -46,16 +46,16 @@ canopsis alarms --json | jq '.[].output'
 """
 
 USUAL = ("state", "status", "age", "ack", "name", "what", "output")
-"""The columns that ``row`` returns."""
+"""The default columns, in the order in which ``row`` returns them."""
 
 FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags", "group")
-"""Further columns, beside those of ``MARKS`` and the infos."""
+"""Optional columns that show an alarm field as it is."""
 
 MARKS = {"maintenance": "window", "assignee": "name", "ticket": "number", "unnotified": "reason"}
-"""Columns that show one field of a mark."""
+"""Optional columns that show one key of a nested alarm field."""
 
 FOLDED = (*USUAL[:-1], "group", "output")
-"""The columns of a folded list."""
+"""The default columns with ``--fold``, which shows one line per root cause."""
 
 STEPS_HEADER = ("TIME", "STEP", "VALUE", "AUTHOR", "MESSAGE")
 
@@ -71,13 +71,12 @@ LINKS = {
     "field": "the rule {} finds the same fields",
     "hand": "grouped by {}",
 }
-_NARROWEST_OUTPUT = 20
+_MIN_OUTPUT_WIDTH = 20
 _UNITS = ((86400, "d"), (3600, "h"), (60, "m"))
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis alarms``; return its exit code."""
     args = _parse(argv)
     api = Api(files.client(Prefix.find()))
     query = _query(args) | {"cause": args.cause and id_of(api, args.cause)}
@@ -89,7 +88,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found["data"])
     else:
-        say(_rendered(found, args) + _causes(api, query, found))
+        say(_rendered(found, args) + _fold_hint(api, query, found))
     return DONE
 
 
@@ -100,8 +99,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
         "--show", choices=("open", "resolved", "all"), default="open", help="which alarms to show (%(default)s)"
     )
     add_filters(parse)
-    parse.add_argument("--fold", action="store_true", help="show a cause and the alarms behind it as one line")
-    parse.add_argument("--cause", metavar="ID", help="only the alarms behind the alarm with this id or name")
+    parse.add_argument("--fold", action="store_true", help="show a cause and its grouped alarms as one line")
+    parse.add_argument("--cause", metavar="ID", help="only the alarms grouped under this alarm (id or name)")
     parse.add_argument("--sort", metavar="FIELD", help="sort by this field (default: newest first)")
     parse.add_argument("--descending", action="store_true", help="with --sort: in descending order")
     parse.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
@@ -116,7 +115,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     shown.add_argument("--watch", action="store_true", help="refresh until Ctrl-C; Enter refreshes immediately")
     parse.add_argument("--interval", type=seconds_argument, default=2.0, help="seconds between refreshes (%(default)g)")
     parse.add_argument("--json", action="store_true", help="print JSON; with --watch one line per refresh")
-    # argparse takes "-state:ok" for options, unless a blank stands before it.
+    # argparse reads "-state:ok" as an option unless it has a leading space.
     given = [f" {each}" if _EXCLUDED.match(each) else each for each in (sys.argv[1:] if argv is None else argv)]
     args = parse.parse_args(given)
     args.words, args.sort = [each.strip() for each in args.words], args.sort and args.sort.strip()
@@ -127,7 +126,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _columns(text: str) -> list[str]:
-    """Return the names of columns. Raises InputError."""
+    """Parse and validate the value of ``--columns``. Raises InputError."""
     names = [each.strip() for each in text.split(",")]
     for name in names:
         if name not in (*USUAL, *FIELDS, *MARKS) and not re.fullmatch(rf"{INFOS}\..+", name):
@@ -136,7 +135,7 @@ def _columns(text: str) -> list[str]:
 
 
 def add_filters(parse: argparse.ArgumentParser, state: str = "--state") -> None:
-    """Add the options that say which alarms; ``state`` is the name of the one of states."""
+    """Add the options that filter alarms to a parser. ``state`` is the flag to use for the state filter."""
     parse.add_argument(state, dest="of_state", help=f"only these states: {', '.join(STATES)}, comma-separated")
     for name in ("connector", "component", "resource", "tag"):
         parse.add_argument(f"--{name}", help=f"only alarms of this {name}")
@@ -159,7 +158,7 @@ FILTERS = ("state", "connector", "component", "resource", "tag", "search", "acke
 
 
 def filters(args: argparse.Namespace) -> dict[str, str | None]:
-    """Return which alarms are meant, as the API wants it; None for what was not given. Raises InputError."""
+    """Return the alarm filter options as API query parameters, with None for unset ones. Raises InputError."""
     found = {name: getattr(args, name) for name in FILTERS if name != "state"}
     found["state"] = states(args.of_state) if args.of_state else None
     # --literal selects nothing by itself, so it must not count as the filter that a bulk action needs.
@@ -178,14 +177,14 @@ def _query(args: argparse.Namespace) -> dict[str, object]:
 
 
 def id_of(api: Api, given: str) -> str:
-    """Return the id of the open alarm that has the name ``given``; an id is itself. Raises SiteError."""
+    """Resolve an open alarm's display name to its id. Any other value is returned as is. Raises SiteError."""
     if not DISPLAY_NAME.fullmatch(given.upper()):
         return given
     return str(api.data("GET", f"{PREFIX}/alarms/{given.upper()}")[0]["_id"])
 
 
 def states(text: str) -> str:
-    """Return state names or numbers as the API wants them. Raises InputError."""
+    """Convert comma-separated state names or numbers to the numbers that the API expects. Raises InputError."""
     words = [word.strip().lower() for word in text.split(",")]
     numbers = [str(STATES.index(word)) if word in STATES else word for word in words]
     if not set(numbers) <= {"0", "1", "2", "3"}:
@@ -194,22 +193,22 @@ def states(text: str) -> str:
 
 
 def _listing(api: Api, query: Mapping[str, object]) -> Mapping[str, Any]:
-    answer = api.call("GET", f"{PREFIX}/alarm-groups" if "by" in query else f"{PREFIX}/alarms", query=query)
-    if not answer.good:
-        raise SiteError(f"cannot list alarms: {answer.problem()}")
-    found: Mapping[str, Any] = answer.json()
+    response = api.call("GET", f"{PREFIX}/alarm-groups" if "by" in query else f"{PREFIX}/alarms", query=query)
+    if not response.good:
+        raise SiteError(f"cannot list alarms: {response.problem()}")
+    found: Mapping[str, Any] = response.json()
     return found
 
 
 def _show_steps(api: Api, found: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> int:
-    """Show the steps of each alarm."""
     steps = [list(islice(parts(api, f"{PREFIX}/alarms/{alarm['_id']}/steps"), args.limit)) for alarm in found]
     if args.json:
         show_json([{**alarm, "steps": own} for alarm, own in zip(found, steps, strict=True)])
         return DONE
     now, width = time.time(), _width()
     shown = [
-        f"{' '.join(row(alarm, now)[:2])}  {_what(alarm)}\n{_cut_lines(table(STEPS_HEADER, map(step_row, own)), width)}"
+        f"{' '.join(row(alarm, now)[:2])}  {_name_of(alarm)}\n"
+        f"{_cut_lines(table(STEPS_HEADER, map(step_row, own)), width)}"
         for alarm, own in zip(found, steps, strict=True)
     ]
     say("\n\n".join(shown) or NONE)
@@ -217,28 +216,28 @@ def _show_steps(api: Api, found: Sequence[Mapping[str, Any]], args: argparse.Nam
 
 
 def step_row(step: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the cells of one step; times are those of this host."""
+    """Return the table row for one entry of an alarm's history, in the local time zone."""
     moment = datetime.fromtimestamp(step["t"]).astimezone().isoformat(" ", "seconds")
     return (moment, step["type"], str(step["value"]), step["author"], " ".join(step["message"].split()))
 
 
 def _watch(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> int:
-    """Show alarms again and again, until Ctrl-C or until nobody reads any more."""
+    """Redraw the alarm list periodically, until Ctrl-C or until the output pipe is closed."""
     try:
         while True:
             _show_once(api, query, args)
             _pause(args.interval)
     except KeyboardInterrupt:
-        # How a watch ends: nothing was interrupted.
+        # Ctrl-C is the normal way to stop watching, so print no error.
         return 128 + signal.SIGINT
 
 
 def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> None:
     try:
         found = _listing(api, query)
-        text = "" if args.json else _rendered(found, args) + _causes(api, query, found)
+        text = "" if args.json else _rendered(found, args) + _fold_hint(api, query, found)
     except SiteError as error:
-        # An API that restarts is no reason to stop watching.
+        # Keep watching while the API restarts.
         found, text = {"error": str(error)}, f"{error}\ntrying again"
     if args.json:
         show_json(found, lines=True)
@@ -257,22 +256,22 @@ def _rendered(found: Mapping[str, Any], args: argparse.Namespace) -> str:
     return render_groups(found, args.group_by) if args.group_by else render(found, time.time(), _width(), args.columns)
 
 
-def _causes(api: Api, query: Mapping[str, object], found: Mapping[str, Any]) -> str:
-    """Return what the counter of a list adds that could be folded. Raises SiteError."""
+def _fold_hint(api: Api, query: Mapping[str, object], found: Mapping[str, Any]) -> str:
+    """Return a footer hint such as ``, 3 causes (see --fold)`` if the list has grouped alarms. Raises SiteError."""
     if "alarms" in found or not any(each.get("cause") for each in found["data"]):
         return ""
     lines = _listing(api, {**query, "fold": "true", "limit": 0})
     return f", {counted(lines['total'], 'cause')} (see --fold)" if lines["total"] < lines["alarms"] else ""
 
 
-def _part(found: Mapping[str, Any], noun: str) -> str:
-    """Return ``3 alarms``, or ``3 of 70 alarms``."""
+def _count_text(found: Mapping[str, Any], noun: str) -> str:
+    """Format the size of a page as ``3 alarms``, or as ``3 of 70 alarms`` if there are more."""
     shown = len(found["data"])
     return f"{shown} of {counted(found['total'], noun)}" if found["total"] > shown else counted(shown, noun)
 
 
 def render_groups(found: Mapping[str, Any], field: str) -> str:
-    """Return a page of groups as a table."""
+    """Format the alarm counts of ``--group-by`` as a table."""
     groups = found["data"]
     if not groups:
         return NONE
@@ -280,7 +279,7 @@ def render_groups(found: Mapping[str, Any], field: str) -> str:
         (STATES[each["state"]].upper(), each["count"], each["unhandled"], _cell(each["value"]) or "(none)")
         for each in groups
     ]
-    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_part(found, 'group')}"
+    return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_count_text(found, 'group')}"
 
 
 def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = USUAL) -> str:
@@ -288,21 +287,23 @@ def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[s
     alarms = found["data"]
     if not alarms:
         return NONE
-    lines = map(_as_line, alarms) if "alarms" in found else alarms
+    lines = map(_with_worst_state, alarms) if "alarms" in found else alarms
     text = table([each.upper() for each in columns], [_cells(alarm, now, columns) for alarm in lines])
     hides = found.get("alarms", 0) > found["total"]
-    shown = f"{_part(found, 'cause')}, {counted(found['alarms'], 'alarm')}" if hides else _part(found, "alarm")
+    shown = (
+        f"{_count_text(found, 'cause')}, {counted(found['alarms'], 'alarm')}" if hides else _count_text(found, "alarm")
+    )
     return f"{_cut_lines(text, width)}\n{shown}"
 
 
-def _as_line(alarm: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return an alarm of a folded list, with the worst state behind it."""
+def _with_worst_state(alarm: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a root-cause alarm with its state replaced by the worst state in its group."""
     group = alarm.get("followers")
     return {**alarm, "state": max(alarm["state"], group["state"], key=WEIGHTS.__getitem__)} if group else alarm
 
 
 def _group(alarm: Mapping[str, Any]) -> str:
-    """Return what stands behind an alarm or what it stands behind, and why."""
+    """Return the ``group`` column: an alarm's cause or number of followers, and why they were grouped."""
     found = alarm.get("followers") or alarm.get("cause")
     if not found:
         return ""
@@ -311,17 +312,17 @@ def _group(alarm: Mapping[str, Any]) -> str:
 
 
 def _cut_lines(text: str, width: int) -> str:
-    """Return a table cut to ``width``, with some room for its last column."""
+    """Truncate a table's lines to ``width``, but always leave some room for the last column."""
     lines = text.splitlines()
-    room = max(width, len(lines[0]) + _NARROWEST_OUTPUT)
+    room = max(width, len(lines[0]) + _MIN_OUTPUT_WIDTH)
     return "\n".join(cut(line, room) for line in lines)
 
 
 def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list[str]:
     infos = {f"{INFOS}.{name}": value for name, value in alarm.get(INFOS, {}).items()}
     marks = {name: (alarm.get(name) or {}).get(field) for name, field in MARKS.items()}
-    usual = dict(zip(USUAL, row(alarm, now), strict=True))
-    known = {**alarm, **infos, **marks, **usual, "group": _group(alarm)}
+    defaults = dict(zip(USUAL, row(alarm, now), strict=True))
+    known = {**alarm, **infos, **marks, **defaults, "group": _group(alarm)}
     return [_cell(known.get(name)) for name in columns]
 
 
@@ -334,34 +335,34 @@ def _cell(value: object) -> str:
 
 
 def row(alarm: Mapping[str, Any], now: float) -> tuple[str, ...]:
-    """Return the cells of one alarm."""
+    """Return the cells of an alarm for the default columns."""
     state, status = alarm["state"], alarm["status"]
     acked = (alarm.get("ack") or {}).get("author", "")
     output = " ".join(str(alarm.get("output", "")).split())
     name = STATES[state].upper() if 0 <= state < len(STATES) else str(state)
-    # An open alarm whose status is off is OK again.
+    # An open alarm with the status "off" has recovered.
     shown = ("ok" if status == OFF else STATUSES.get(status, str(status))) if alarm.get("open", True) else "resolved"
     shown += "".join(f",{word}" for field, word in _HELD.items() if alarm.get(field))
     if alarm.get("unnotified") and alarm.get("open", True):
         shown += ",UNNOTIFIED"
-    return (name, shown, age(now - alarm["created"]), acked, alarm.get("display_name", ""), _what(alarm), output)
+    return (name, shown, age(now - alarm["created"]), acked, alarm.get("display_name", ""), _name_of(alarm), output)
 
 
-def _what(alarm: Mapping[str, Any]) -> str:
+def _name_of(alarm: Mapping[str, Any]) -> str:
     return f"{alarm['component']}/{alarm['resource']}" if alarm.get("resource") else str(alarm["component"])
 
 
 def age(seconds: float) -> str:
-    """Return a time as one number and unit."""
+    """Format a duration in its largest unit, such as ``3h``."""
     seconds = max(0.0, seconds)
     return next((f"{seconds / size:.0f}{unit}" for size, unit in _UNITS if seconds >= size), f"{seconds:.0f}s")
 
 
 def cut(line: str, width: int) -> str:
-    """Return ``line`` cut to ``width`` characters."""
+    """Truncate ``line`` to ``width`` characters, ending with an ellipsis."""
     return line if len(line) <= width else line[: width - 1] + "…"
 
 
 def _width() -> int:
-    # What is not a terminal (a file, a program) gets whole lines.
+    # Do not truncate output that goes to a file or a pipe.
     return shutil.get_terminal_size().columns if sys.stdout.isatty() else 10_000

@@ -1,4 +1,4 @@
-"""``canopsis api``: any call of the API with the key of the site."""
+"""``canopsis api``: call any API endpoint with the configured API key."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE")
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis api``; return its exit code: 0 when the answer is below 400."""
+    """Run ``canopsis api``. The exit code is 0 if the HTTP status is below 400."""
     parse = parser("canopsis api", "Call the site's API and print the response.", EXAMPLES)
     parse.add_argument("method", type=str.upper, choices=METHODS, metavar="METHOD", help=", ".join(METHODS))
     parse.add_argument("path", metavar="PATH", help="path and query, such as /api/v1/alarms?limit=5")
@@ -35,13 +35,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     if not args.path.startswith("/"):
         raise InputError("PATH", args.path, "a path that begins with /, such as /api/v1/status")
     body = None if args.data is None else read_data(args.data)
-    answer = Api(files.client(Prefix.find())).call(args.method, args.path, body)
-    show(answer)
-    return DONE if answer.good else NOT_DONE
+    response = Api(files.client(Prefix.find())).call(args.method, args.path, body)
+    show(response)
+    return DONE if response.good else NOT_DONE
 
 
 def read_data(given: str) -> bytes:
-    """Return the bytes that ``--data`` names. Raises InputError."""
+    """Return the request body for ``--data``: literal text, ``@FILE``, or ``-`` for stdin. Raises InputError."""
     if given == "-":
         return sys.stdin.buffer.read()
     if not given.startswith("@"):
@@ -52,11 +52,11 @@ def read_data(given: str) -> bytes:
         raise InputError("--data", given, f"@ followed by a readable file ({error.strerror})") from error
 
 
-def show(answer: Answer) -> None:
-    """Print the content of ``answer``; its status goes to standard error when it is an error."""
-    if answer.content_type.endswith("json"):
-        say(json.dumps(answer.json(), indent=2, ensure_ascii=False))
-    elif answer.content:
-        say(answer.content.decode(errors="replace"))
-    if not answer.good:
-        complain(answer.problem())
+def show(response: Answer) -> None:
+    """Print an API response's body. For an error response, also print the error to stderr."""
+    if response.content_type.endswith("json"):
+        say(json.dumps(response.json(), indent=2, ensure_ascii=False))
+    elif response.content:
+        say(response.content.decode(errors="replace"))
+    if not response.good:
+        complain(response.problem())

@@ -1,4 +1,4 @@
-"""``canopsis availability``: how long hosts and services were in each state, without their maintenance."""
+"""``canopsis availability``: report how long hosts and services were in each state, excluding maintenance."""
 
 from __future__ import annotations
 
@@ -31,7 +31,6 @@ _HEADER = ("WHAT", "AVAILABLE", *(each.upper() for each in STATES), "MAINTENANCE
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis availability``; return its exit code."""
     args = _parse(argv)
     api, zone, now = Api(client(Prefix.find())), times.zone_named(args.zone), time.time()
     query = {
@@ -64,7 +63,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _moment(text: str, field: str, zone: ZoneInfo, now: float) -> str:
-    """Return a time in the past, in seconds since the epoch: a weekday or a time of day means the last such one."""
+    """Parse a past time into a Unix time string. A weekday or time of day means its most recent occurrence."""
     if has_unit(text):
         return str(int(now - read_duration(text, field)))
     wall = local(now, zone)
@@ -74,7 +73,7 @@ def _moment(text: str, field: str, zone: ZoneInfo, now: float) -> str:
 
 def _cells(found: Mapping[str, Any], zone: ZoneInfo) -> list[str]:
     share = found["availability"]
-    # Rounded down: a short outage must not read as 100 %.
+    # Round down, so that a short outage does not show as 100 %.
     available = "no data" if share is None else f"{int(round(share * 100_000, 6)) / 1000:.3f} %"
     spent = [text_of(found["seconds"][name]) for name in (*STATES, "maintenance")]
     return [available, *spent, times.shown(found["from"], found["to"], zone)]

@@ -1,4 +1,4 @@
-"""``canopsis check``: run a Nagios plugin, send its result."""
+"""``canopsis check``: run a Nagios plugin and send its result as an event."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ canopsis check --dry-run -- ./my_plugin       show the event without sending it
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis check``; return 0 once the result is sent or spooled, or its state with ``--exit-code``."""
+    """Run ``canopsis check``. Exit with 0 once the result is sent or spooled, or its state with ``--exit-code``."""
     args = _parse(argv)
     sender = None if args.dry_run else sender_of(args)
     ran = plugin_runner.run(args.command, args.timeout, STATES.index(args.broken))
@@ -64,7 +64,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def event_of(ran: Ran, args: argparse.Namespace) -> dict[str, Any]:
-    """Return the check event of a plugin run. Performance data that cannot be read never cost the state."""
+    """Build the event for a plugin run. Performance data is passed on unparsed, so bad data cannot lose the state."""
     printed = plugin_output.parse_output(ran.output)
     notes = [printed.long_output, ran.note if printed.output else ""]
     event = {
@@ -84,7 +84,7 @@ def event_of(ran: Ran, args: argparse.Namespace) -> dict[str, Any]:
 
 
 def expected_warnings(event: dict[str, Any]) -> list[str]:
-    """Return what the API would warn of, for an event that is not sent."""
+    """Return the warnings that the API would report for an event, for ``--dry-run``."""
     try:
         return normalise(event, time.time()).warnings
     except InvalidEvent as error:
@@ -97,8 +97,8 @@ def _show(event: dict[str, Any], result: Result | None, args: argparse.Namespace
     spooled = bool(result and result.spooled)
     if args.json:
         sent = bool(result and not error and not spooled)
-        told = {"event_id": result.event_id if result else "", "error": error, "warnings": warnings}
-        show_json({"event": event, "sent": sent, "spooled": spooled} | told)
+        report = {"event_id": result.event_id if result else "", "error": error, "warnings": warnings}
+        show_json({"event": event, "sent": sent, "spooled": spooled} | report)
         return
     what = f"{event['component']}/{event['resource']}"
     say(f"{what}: {STATES[event['state']].upper()} - {event['output']}")

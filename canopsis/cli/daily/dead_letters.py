@@ -33,7 +33,6 @@ _WIDTH = 120
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis dead-letters``; return its exit code."""
     args = _parse(argv)
     run: Callable[[Api, argparse.Namespace], int] = args.run
     return run(Api(files.client(Prefix.find())), args)
@@ -95,17 +94,17 @@ def _show(api: Api, args: argparse.Namespace) -> int:
 
 def _replay(api: Api, args: argparse.Namespace) -> int:
     body = {"body": args.body.read()} if args.body else None
-    wanted = _unplayed(api) if args.all else args.ids
-    return _tell(args, {letter_id: _do(api, letter_id, "replay", body) for letter_id in wanted}, "replayed")
+    wanted = _pending_ids(api) if args.all else args.ids
+    return _report(args, {letter_id: _post(api, letter_id, "replay", body) for letter_id in wanted}, "replayed")
 
 
 def _discard(api: Api, args: argparse.Namespace) -> int:
     comment = {"comment": args.comment}
-    return _tell(args, {letter_id: _do(api, letter_id, "discard", comment) for letter_id in args.ids}, "discarded")
+    return _report(args, {letter_id: _post(api, letter_id, "discard", comment) for letter_id in args.ids}, "discarded")
 
 
-def _tell(args: argparse.Namespace, results: Mapping[str, str], done: str) -> int:
-    """Say what came of each letter: an error, or that it is ``done``."""
+def _report(args: argparse.Namespace, results: Mapping[str, str], done: str) -> int:
+    """Print the error, or the word ``done``, for each dead letter. Return the exit code."""
     if args.json:
         show_json([{"id": letter_id, "error": error} for letter_id, error in results.items()])
     for letter_id, error in results.items() if not args.json else ():
@@ -113,12 +112,12 @@ def _tell(args: argparse.Namespace, results: Mapping[str, str], done: str) -> in
     return NOT_DONE if any(results.values()) else DONE
 
 
-def _unplayed(api: Api) -> list[str]:
+def _pending_ids(api: Api) -> list[str]:
     query = {"replayed": "false", "discarded": "false", "sort": "received"}
     return [letter["_id"] for letter in pages(api, f"{PREFIX}/dead-letters", query, _PAGE)]
 
 
-def _do(api: Api, letter_id: str, what: str, body: Mapping[str, str] | None) -> str:
+def _post(api: Api, letter_id: str, what: str, body: Mapping[str, str] | None) -> str:
     data = None if body is None else json.dumps(body).encode()
     try:
         api.data("POST", f"{PREFIX}/dead-letters/{quote(letter_id, safe='')}/{what}", data)

@@ -1,4 +1,4 @@
-"""``canopsis entities``: what is known of hosts and services."""
+"""``canopsis entities``: show, edit, import and export the inventory of hosts and services."""
 
 from __future__ import annotations
 
@@ -44,25 +44,24 @@ HEADER = ("ENTITY", "TYPE", "STATUS", "TEAM", "OWNER", "PARENTS", "TAGS", "INFOS
 _PATH = f"{PREFIX}/entities"
 _ENTITY = "HOST, HOST/SERVICE, or an entity id"
 _SIGNS = {"made": "+", "changed": "~", "deleted": "-", "refused": "!"}
-_PATIENCE = 300.0
-"""Seconds: the API reads a whole file, or all names of infos, before it answers."""
+_TRANSFER_TIMEOUT = 300.0
+"""The timeout in seconds for imports and exports, where the API reads all the data before it responds."""
 
 Found = Mapping[str, Any]
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis entities``; return its exit code."""
     args = _parse(argv)
     run: Callable[[Api, argparse.Namespace], int] = args.run
     settings = files.client(Prefix.find())
     if args.verb in ("import", "export"):
-        settings = replace(settings, timeout=max(settings.timeout, _PATIENCE))
+        settings = replace(settings, timeout=max(settings.timeout, _TRANSFER_TIMEOUT))
     return run(Api(settings), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
-    parse = parser("canopsis entities", "Show, change, import or export what is known of hosts and services.", EXAMPLES)
+    parse = parser("canopsis entities", "Show, change, import or export the inventory of hosts and services.", EXAMPLES)
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
 
     def verb(name: str, run: object, about: str, entities: str | int = 0) -> argparse.ArgumentParser:
@@ -93,8 +92,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 def _with_import_options(verb: argparse.ArgumentParser) -> argparse.ArgumentParser:
     verb.add_argument("file", type=argparse.FileType("rb"), metavar="FILE", help="- for standard input")
     verb.add_argument("--dry-run", action="store_true", help="only show what would change")
-    verb.add_argument("--origin", metavar="NAME", help="a name for where such files come from, such as cmdb")
-    verb.add_argument("--whole", action="store_true", help="also delete what this origin brought and no longer has")
+    verb.add_argument("--origin", metavar="NAME", help="a name for the source of the file, such as cmdb")
+    verb.add_argument("--whole", action="store_true", help="also delete this origin's entities that the file omits")
     verb.add_argument("--host-column", metavar="NAME", help="the CSV column that names the hosts")
     verb.add_argument("--skip-bad-rows", action="store_true", help="leave out invalid and repeated rows")
     return verb
@@ -118,14 +117,14 @@ def _path(entity_id: str) -> str:
     return f"{_PATH}/{quote(entity_id, safe='')}"
 
 
-def _good(answer: Answer) -> Answer:
-    if not answer.good:
-        raise SiteError(answer.problem())
-    return answer
+def _checked(response: Answer) -> Answer:
+    if not response.good:
+        raise SiteError(response.problem())
+    return response
 
 
 def _list(api: Api, args: argparse.Namespace) -> int:
-    page = _good(api.call("GET", _PATH, query={"q": search.write(args.words) or None, "limit": args.limit})).json()
+    page = _checked(api.call("GET", _PATH, query={"q": search.write(args.words) or None, "limit": args.limit})).json()
     if args.json:
         show_json(page["data"])
         return DONE
@@ -150,7 +149,7 @@ def _row(entity: Found) -> tuple[str, ...]:
 
 
 def _facts(entity_id: str, shown: Found) -> dict[str, Any]:
-    """Return the facts that have a value, flat."""
+    """Return an entity's non-empty fields as a flat dict, with each info as ``infos.NAME``."""
     named = {name: shown.get(name) for name in ("team", "owner", "tags")}
     named["parents"] = list(hosts_above(entity_id, shown.get("parents", ())))
     found = ({} if shown.get("enabled", True) else {"enabled": False}) | {name: v for name, v in named.items() if v}
@@ -165,7 +164,7 @@ def _text(value: object) -> str:
 
 def _show(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    [entity] = _good(api.call("GET", _path(entity_id))).json()["data"]
+    [entity] = _checked(api.call("GET", _path(entity_id))).json()["data"]
     comments = api.data("GET", f"{_path(entity_id)}/comments")
     if args.json:
         show_json(entity | {"comments": comments})
@@ -187,19 +186,19 @@ def _time(seconds: float) -> str:
 
 def _set(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    facts = _given(args.facts)
-    answer = api.call("PATCH", _path(entity_id), json.dumps(facts).encode())
+    facts = _parse_assignments(args.facts)
+    response = api.call("PATCH", _path(entity_id), json.dumps(facts).encode())
     kind, host, service = names_in(entity_id)
-    is_new = answer.status == HTTPStatus.NOT_FOUND and kind != "connector"
+    is_new = response.status == HTTPStatus.NOT_FOUND and kind != "connector"
     if is_new:
-        answer = api.call("POST", _PATH, json.dumps({"component": host, "resource": service} | facts).encode())
-    _good(answer)
+        response = api.call("POST", _PATH, json.dumps({"component": host, "resource": service} | facts).encode())
+    _checked(response)
     say(f"{entity_id}: {'created' if is_new else 'saved'}")
     return DONE
 
 
-def _given(pairs: Sequence[str]) -> dict[str, object]:
-    """Return the facts that ``NAME=VALUE`` stand for; a value is written as in a cell of CSV."""
+def _parse_assignments(pairs: Sequence[str]) -> dict[str, object]:
+    """Parse ``NAME=VALUE`` arguments into entity fields. Values use the same syntax as CSV cells in an import."""
     infos: dict[str, object] = {}
     found: dict[str, object] = {INFOS: infos}
     for pair in pairs:
@@ -215,21 +214,21 @@ def _given(pairs: Sequence[str]) -> dict[str, object]:
 
 def _switch(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
-        _good(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
+        _checked(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
         say(f"{entity_id}: {args.verb}d")
     return DONE
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
-        _good(api.call("DELETE", _path(entity_id)))
+        _checked(api.call("DELETE", _path(entity_id)))
         say(f"{entity_id}: deleted")
     return DONE
 
 
 def _comment(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    _good(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
+    _checked(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
     say(f"{entity_id}: comment added")
     return DONE
 
@@ -257,8 +256,8 @@ def _import(api: Api, args: argparse.Namespace) -> int:
         show_json({"dry_run": args.dry_run, "counts": counts, "entities": outcomes, "skipped_count": skipped_count})
     else:
         counts["skipped"] = skipped_count
-        told = ", ".join(f"{count} {name.replace('made', 'new')}" for name, count in counts.items() if count)
-        say(f"{'dry run, nothing is written: ' if args.dry_run else ''}{told or 'no entities'}")
+        summary = ", ".join(f"{count} {name.replace('made', 'new')}" for name, count in counts.items() if count)
+        say(f"{'dry run, nothing is written: ' if args.dry_run else ''}{summary or 'no entities'}")
     return NOT_DONE if counts["refused"] else DONE
 
 
@@ -277,7 +276,7 @@ def _quoted(value: object) -> str:
 def _export(api: Api, args: argparse.Namespace) -> int:
     form = args.format or ("json" if args.output and args.output.suffix.lower() == ".json" else "csv")
     query = {"q": search.write(args.words) or None, "separator": "semicolon" if args.semicolons else None}
-    content = _good(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
+    content = _checked(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
     if args.output is None:
         write_export(content)
         return DONE

@@ -25,17 +25,17 @@ canopsis rules list --kind heartbeat                        every heartbeat, wit
 """
 
 _NOT_FOUND, _NOT_RUNNABLE, _SIGNALLED = 127, 126, 128
-"""Exit codes as a shell has them."""
+"""The exit codes that a shell uses for these cases."""
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis heartbeat``; return the exit code of a job that failed, else 0 once the call is accepted."""
+    """Run ``canopsis heartbeat``. Exit with a failed job's exit code, or with 0 once the heartbeat is accepted."""
     args, job = _parse(list(sys.argv[1:] if argv is None else argv))
-    # The job comes first: neither a site that is down nor a broken client.conf may cost a backup.
-    code, said = _run(job) if job else (DONE, "")
+    # Run the job first, so that an unreachable server or a broken client.conf cannot prevent it.
+    code, summary = _run(job) if job else (DONE, "")
     try:
-        _report(args, code, args.message or said)
+        _report(args, code, args.message or summary)
     except CanopsisError as error:
         complain(str(error))
         return code or NOT_DONE
@@ -54,25 +54,25 @@ def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
 
 
 def _run(job: Sequence[str]) -> tuple[int, str]:
-    """Return the exit code of a job and what to say of it.
+    """Run a job, and return its exit code and a one-line summary.
 
-    It keeps its input and output. The runner of plugins would kill a job that prints much or takes long.
+    The job inherits stdin and stdout. The plugin runner is not used, because it kills slow or verbose commands.
     """
     begun = time.monotonic()
     try:
         code = subprocess.run(job, check=False).returncode
     except OSError as error:
-        said = f"cannot run {job[0]}: {error.strerror}"
-        complain(said)
-        return _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_RUNNABLE, said
-    # Its arguments may hold secrets.
-    said = f"{Path(job[0]).name} {'failed after' if code else 'ran for'} {text_of(time.monotonic() - begun)}"
-    return code if code >= 0 else _SIGNALLED - code, said
+        summary = f"cannot run {job[0]}: {error.strerror}"
+        complain(summary)
+        return _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_RUNNABLE, summary
+    # Omit the arguments, which may contain secrets.
+    summary = f"{Path(job[0]).name} {'failed after' if code else 'ran for'} {text_of(time.monotonic() - begun)}"
+    return code if code >= 0 else _SIGNALLED - code, summary
 
 
 def _report(args: argparse.Namespace, code: int, message: str) -> None:
     path = f"{PREFIX}/heartbeats/{quote(args.name, safe='')}"
     query = {"exit": code or None, "state": args.state}
-    answer = direct_sender_of(args).post(path, message.encode(errors="replace"), query, "text/plain")
-    if not answer.good:
-        raise SiteError(f"heartbeat {args.name}: {answer.problem()}")
+    response = direct_sender_of(args).post(path, message.encode(errors="replace"), query, "text/plain")
+    if not response.good:
+        raise SiteError(f"heartbeat {args.name}: {response.problem()}")

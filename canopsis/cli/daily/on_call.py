@@ -1,4 +1,4 @@
-"""``canopsis on-call``: who is on call, shifts, overrides, and their exchange with calendars."""
+"""``canopsis on-call``: show who is on call, manage overrides, and import or export shifts as iCalendar."""
 
 from __future__ import annotations
 
@@ -41,7 +41,6 @@ Verb = Callable[[Api, argparse.Namespace, ZoneInfo], int]
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis on-call``; return its exit code."""
     given = list(sys.argv[1:] if argv is None else argv)
     has_verb = given and (not given[0].startswith("-") or given[0] in ("-h", "--help"))
     args = _parse(given if has_verb else ["now", *given])
@@ -49,23 +48,23 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _parse(argv: Sequence[str]) -> argparse.Namespace:
-    parse = parser("canopsis on-call", "Show who is on call, and let others stand in.", EXAMPLES)
+    parse = parser("canopsis on-call", "Show who is on call, and manage overrides.", EXAMPLES)
     parse.set_defaults(zone="UTC")
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
-    of = {name: verbs.add_parser(name, help=told, description=told) for name, (_, told) in _VERBS.items()}
+    parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
     for name in ("shifts", "override", "overrides", "remove", "import"):
-        of[name].add_argument("rota", metavar="ROTA")
+        parsers[name].add_argument("rota", metavar="ROTA")
     for name in ("now", "shifts", "override", "overrides", "import"):
-        of[name].add_argument("--zone", help="the zone of times, such as Europe/Paris (default: this machine's)")
-        of[name].add_argument("--json", action="store_true", help="print JSON")
+        parsers[name].add_argument("--zone", help="the zone of times, such as Europe/Paris (default: this machine's)")
+        parsers[name].add_argument("--json", action="store_true", help="print JSON")
     for name in ("override", "import"):
-        of[name].add_argument("--place", type=int, default=1, help="1 for the first on call, 2 for the second")
-    _add_period(of["shifts"], required=False)
-    _add_period(of["override"], required=True)
-    _add_exchange(of["import"], of["export"])
-    of["now"].add_argument("--at", metavar="TIME", help="03:00, sunday 22:00, 2026-05-01 22:00 (now)")
-    of["override"].add_argument("contact", metavar="CONTACT", help="who stands in")
-    of["remove"].add_argument("id", metavar="ID", help="the id of an override, or imported for all imported ones")
+        parsers[name].add_argument("--place", type=int, default=1, help="1 for the first on call, 2 for the second")
+    _add_period(parsers["shifts"], required=False)
+    _add_period(parsers["override"], required=True)
+    _add_exchange(parsers["import"], parsers["export"])
+    parsers["now"].add_argument("--at", metavar="TIME", help="03:00, sunday 22:00, 2026-05-01 22:00 (now)")
+    parsers["override"].add_argument("contact", metavar="CONTACT", help="who stands in")
+    parsers["remove"].add_argument("id", metavar="ID", help="the id of an override, or imported for all imported ones")
     return parse.parse_args(argv)
 
 
@@ -76,22 +75,24 @@ def _add_period(verb: argparse.ArgumentParser, *, required: bool) -> None:
     end.add_argument("--for", dest="length", metavar="DURATION", help="the length, such as 12h, 2d or 4w")
 
 
-def _add_exchange(taking: argparse.ArgumentParser, giving: argparse.ArgumentParser) -> None:
-    taking.add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
-    taking.add_argument("--name", action="append", default=[], metavar="NAME=CONTACT", help="who a name in it means")
-    taking.add_argument("--days", type=int, default=366, help="take the shifts of this many days (%(default)s)")
-    taking.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
-    whose = giving.add_mutually_exclusive_group(required=True)
-    whose.add_argument("rota", nargs="?", metavar="ROTA")
-    whose.add_argument("--contact", help="this contact's shifts in all rotas")
+def _add_exchange(importing: argparse.ArgumentParser, exporting: argparse.ArgumentParser) -> None:
+    importing.add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
+    importing.add_argument(
+        "--name", action="append", default=[], metavar="NAME=CONTACT", help="map a name to a contact"
+    )
+    importing.add_argument("--days", type=int, default=366, help="take the shifts of this many days (%(default)s)")
+    importing.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
+    target = exporting.add_mutually_exclusive_group(required=True)
+    target.add_argument("rota", nargs="?", metavar="ROTA")
+    target.add_argument("--contact", help="this contact's shifts in all rotas")
 
 
 def _now(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     query = {"at": args.at and _start(args.at, "--at", zone), "limit": _PAGE}
-    page = _ask(api, "GET", f"{PREFIX}/on-call", query=query)
+    page = _request(api, "GET", f"{PREFIX}/on-call", query=query)
     found = page["data"]
     for start in range(_PAGE, page["total"], _PAGE):
-        found += _ask(api, "GET", f"{PREFIX}/on-call", query=query | {"start": start})["data"]
+        found += _request(api, "GET", f"{PREFIX}/on-call", query=query | {"start": start})["data"]
     rows = [_duty(each, zone) for each in found]
     return _show(args, found, ("ROTA", "FIRST", "SECOND", "UNTIL", "THEN", "NEXT GAP"), rows, "there is no rota")
 
@@ -106,7 +107,7 @@ def _duty(duty: Found, zone: ZoneInfo) -> list[str]:
 
 def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = _period(args, zone)
-    found = _ask(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
+    found = _request(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
     rows = [
         (
             times.shown(each["start"], each["stop"], zone),
@@ -116,17 +117,17 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
         )
         for each in found
     ]
-    return _show(args, found, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "the time is empty")
+    return _show(args, found, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "no shifts in this period")
 
 
 def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
     body = {"contact": args.contact, "start": start, "stop": stop, "place": args.place}
-    return _show_overrides(args, _ask(api, "POST", _path(args, "overrides"), body)["data"], zone)
+    return _show_overrides(args, _request(api, "POST", _path(args, "overrides"), body)["data"], zone)
 
 
 def _overrides(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
-    return _show_overrides(args, _ask(api, "GET", _path(args, "overrides"))["data"], zone)
+    return _show_overrides(args, _request(api, "GET", _path(args, "overrides"))["data"], zone)
 
 
 def _show_overrides(args: argparse.Namespace, found: Sequence[Found], zone: ZoneInfo) -> int:
@@ -140,7 +141,7 @@ def _show_overrides(args: argparse.Namespace, found: Sequence[Found], zone: Zone
 
 
 def _remove(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
-    _ask(api, "DELETE", _path(args, f"overrides/{quote(args.id, safe='')}"))
+    _request(api, "DELETE", _path(args, f"overrides/{quote(args.id, safe='')}"))
     say(f"{args.id}: removed")
     return DONE
 
@@ -148,7 +149,7 @@ def _remove(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
 def _import(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     body = {name: getattr(args, name) for name in ("rota", "place", "days", "dry_run")}
     body |= {"names": dict(map(_alias, args.name)), "content": read_text(args.file), "timezone": args.zone or ""}
-    found = _ask(api, "POST", _CALENDAR, body)["data"]
+    found = _request(api, "POST", _CALENDAR, body)["data"]
     fields = ("summary", "outcome", "contact", "shifts", "reason")
     rows = [[each.get(name, "") for name in fields] for each in found]
     _show(args, found, ("EVENT", "OUTCOME", "CONTACT", "SHIFTS", "NOTE"), rows, "the file has no shifts")
@@ -166,10 +167,10 @@ def _alias(text: str) -> tuple[str, str]:
 
 
 def _export(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
-    answer = api.call("GET", _CALENDAR, query={"rota": args.rota, "contact": args.contact})
-    if not answer.good:
-        raise SiteError(answer.problem())
-    write_export(answer.content)
+    response = api.call("GET", _CALENDAR, query={"rota": args.rota, "contact": args.contact})
+    if not response.good:
+        raise SiteError(response.problem())
+    write_export(response.content)
     return DONE
 
 
@@ -179,7 +180,10 @@ def _start(text: str | None, field: str, zone: ZoneInfo) -> int:
 
 
 def _period(args: argparse.Namespace, zone: ZoneInfo) -> tuple[int, int | None]:
-    """Return the start and the end; days follow the clocks, as handovers do. Raises InputError."""
+    """Return the period of ``--from`` and ``--until`` or ``--for`` as Unix times. Raises InputError.
+
+    A length in full days keeps the local time of day across a DST change, as on-call handovers do.
+    """
     start = _start(args.start, "--from", zone)
     if args.until is not None:
         stop = times.read(args.until, "--until", local(time.time(), zone), local(start, zone))
@@ -198,7 +202,7 @@ def _show(
     if args.json:
         show_json(found)
     else:
-        # Names and titles come from other people: they must not steer the terminal.
+        # Names and titles are untrusted, so remove terminal control characters.
         plain = [["".join(each if each.isprintable() else " " for each in str(cell)) for cell in row] for row in rows]
         say(table(header, plain) if rows else empty)
     return DONE
@@ -208,11 +212,11 @@ def _path(args: argparse.Namespace, below: str) -> str:
     return f"{PREFIX}/rotas/{quote(args.rota, safe='')}/{below}"
 
 
-def _ask(api: Api, method: str, path: str, body: Found | None = None, query: Found | None = None) -> dict[str, Any]:
-    answer = api.call(method, path, None if body is None else json.dumps(body).encode(), query=query)
-    if not answer.good:
-        raise SiteError(answer.problem())
-    found: dict[str, Any] = answer.json()
+def _request(api: Api, method: str, path: str, body: Found | None = None, query: Found | None = None) -> dict[str, Any]:
+    response = api.call(method, path, None if body is None else json.dumps(body).encode(), query=query)
+    if not response.good:
+        raise SiteError(response.problem())
+    found: dict[str, Any] = response.json()
     return found
 
 

@@ -36,7 +36,7 @@ canopsis rules show owners               one rule as YAML, with its counts and l
 canopsis rules apply rules.yml more/     create or replace rules (YAML or JSON; - for standard input)
 canopsis rules try rules.yml --event event.json        dry run, together with the saved rules
 canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored event, without the saved rules
-canopsis rules try ops.yml --alarm web1/disk --at "sunday 03:00"   who would be told of an alarm, and when
+canopsis rules try ops.yml --alarm web1/disk --at "sunday 03:00"   who would be notified, and when
 canopsis rules delete owners
 canopsis rules list --kind table         lookup tables
 canopsis rules list --kind notification-rule           notification rules
@@ -47,7 +47,7 @@ canopsis rules try mapper.yml --payload payload.json   dry run of a mapper on a 
 
 KINDS = kinds()
 FIRST = USUAL_KIND
-"""The kind of a rule that does not say it."""
+"""The kind that is assumed for a rule that does not specify one."""
 
 _DONE = {"create": "made", "change": "replaced"}
 _PAGE = 200
@@ -57,23 +57,22 @@ _WIDTH = 140
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis rules``; return its exit code."""
     return run("canopsis rules", "List, test and apply rules.", EXAMPLES, FIRST, argv)
 
 
 def run(prog: str, description: str, examples: str, first: str, argv: Sequence[str] | None) -> int:
-    """Run a command for rules, which are of the kind ``first`` where nothing else is said; return its exit code."""
+    """Run a command that manages rules, with ``first`` as their default kind. Return the exit code."""
     return run_verb(_parse(parser(prog, description, examples), first, argv))
 
 
 def run_verb(args: argparse.Namespace) -> int:
-    """Run the verb that ``args`` name; return its exit code."""
+    """Run the subcommand selected in the parsed arguments, and return its exit code."""
     verb: Callable[[Api, argparse.Namespace], int] = args.run
     return verb(Api(client(Prefix.find())), args)
 
 
 def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParsersAction[argparse.ArgumentParser]:
-    """Add the verbs that every kind has; return where a command adds its own."""
+    """Add the list, show, apply and delete subcommands. Return the subparsers, so that the caller can add more."""
     noun = "rule" if first == FIRST else first
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
     listing = verbs.add_parser("list", help=f"list {noun}s")
@@ -102,7 +101,7 @@ def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | Non
         # Scripts may still call it as "canopsis role try". Without a help text it is not listed.
         _add_try(verbs.add_parser("try"))
     args = parse.parse_args(argv)
-    if args.verb == "try" and len(_tried(args)) != 1:
+    if args.verb == "try" and len(_kinds_to_try(args)) != 1:
         ways = [f"--{kind.tried_on} FILE" for kind in KINDS.values() if kind.tried_on]
         parse.error(f"give the input for the dry run: {', '.join(ways)}, --stored EVENT_ID or --alarm ALARM")
     if args.verb == "try" and args.at and not args.alarm:
@@ -143,7 +142,7 @@ def _list(api: Api, args: argparse.Namespace) -> int:
 
 
 def _row(kind: DeclaredKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
-    """Return what the list shows of a rule, by column."""
+    """Return a rule's row in ``rules list``, keyed by column heading."""
     own = {name: _cell(rule.get(name)) for name in kind.columns}
     shown = {"id": rule["id"]} | own
     if issubclass(kind.struct, Rule):
@@ -154,7 +153,7 @@ def _row(kind: DeclaredKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _cell(value: object) -> str:
-    """Return a value in a word: of texts all, of other things how many."""
+    """Format a value for a table cell. Lists of strings are joined; other lists and dicts show their length."""
     if isinstance(value, list) and all(isinstance(each, str) for each in value):
         return ",".join(value)
     if isinstance(value, bool):
@@ -181,7 +180,7 @@ def _failure(failure: Mapping[str, Any]) -> str:
 
 
 def _apply(api: Api, args: argparse.Namespace) -> int:
-    # All are read before one is sent: a file that cannot be read changes nothing. Of two with one id, the last wins.
+    # Read all files first, so that an unreadable file changes nothing. If two rules share an id, the last one wins.
     wanted = {(each.item.kind, each.item.id): each for each in with_secrets(items_in(args.files, args.kind))}
     order = kind_names()
     results: dict[str, tuple[bool, str]] = {}
@@ -189,11 +188,11 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
         results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
         for change in config.send(api, "apply", part, {"partial": True}).changes:
             results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
-    return _tell(args, results)
+    return _print_results(args, results)
 
 
 def _parts(items: Sequence[Located]) -> Iterator[list[Located]]:
-    """Yield ``items`` in parts that a request can hold."""
+    """Split ``items`` into batches that each fit in one API request."""
     part: list[Located] = []
     size = 0
     for each in items:
@@ -210,12 +209,12 @@ def _parts(items: Sequence[Located]) -> Iterator[list[Located]]:
 def _delete(api: Api, args: argparse.Namespace) -> int:
     results = {}
     for name in args.ids:
-        answer = api.call("DELETE", _path(args.kind, name))
-        results[f"{args.kind} {name}"] = (answer.good, "deleted" if answer.good else answer.problem())
-    return _tell(args, results)
+        response = api.call("DELETE", _path(args.kind, name))
+        results[f"{args.kind} {name}"] = (response.good, "deleted" if response.good else response.problem())
+    return _print_results(args, results)
 
 
-def _tell(args: argparse.Namespace, results: Mapping[str, tuple[bool, str]]) -> int:
+def _print_results(args: argparse.Namespace, results: Mapping[str, tuple[bool, str]]) -> int:
     if args.json:
         show_json([{"rule": name, "done": good, "result": text} for name, (good, text) in results.items()])
     for name, (good, text) in results.items() if not args.json else ():
@@ -223,8 +222,8 @@ def _tell(args: argparse.Namespace, results: Mapping[str, tuple[bool, str]]) -> 
     return DONE if all(good for good, _ in results.values()) else NOT_DONE
 
 
-def _tried(args: argparse.Namespace) -> set[str]:
-    """Return the kinds of rules that are to be tried, as what they are tried on tells."""
+def _kinds_to_try(args: argparse.Namespace) -> set[str]:
+    """Return the kinds of rules that ``rules try`` should test, inferred from the input options."""
     given = {kind.name for kind in KINDS.values() if kind.tried_on and getattr(args, kind.tried_on)}
     return given | {name for name, ids in ((FIRST, args.stored), (notification.KIND.name, args.alarm)) if ids}
 
@@ -233,11 +232,11 @@ def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
     name, now = notification.KIND.name, time.time()
     rules = [document for file in args.files for kind, document in rules_in(file, name) if kind == name]
     named = {alarm_named(api, each): each for each in args.alarm}
-    wish = {"rules": rules, "alarm_ids": [*named], "alone": args.alone}
+    body = {"rules": rules, "alarm_ids": [*named], "alone": args.alone}
     if args.at:
         local = datetime.fromtimestamp(now)
-        wish["at"] = times.read(args.at, "--at", local, local).astimezone()
-    found = api.data("POST", f"{_path(name)}/try", _json(wish))
+        body["at"] = times.read(args.at, "--at", local, local).astimezone()
+    found = api.data("POST", f"{_path(name)}/try", _json(body))
     if args.json:
         show_json(found)
         return DONE
@@ -250,26 +249,26 @@ def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
 def _try(api: Api, args: argparse.Namespace) -> int:
     if args.alarm:
         return _try_on_alarms(api, args)
-    (tried,) = map(KINDS.__getitem__, _tried(args))
+    (tried,) = map(KINDS.__getitem__, _kinds_to_try(args))
     given = [pair for name in args.files for pair in rules_in(name)]
     files = getattr(args, tried.tried_on)
-    wish = {
+    body = {
         "rules": [document for kind, document in given if kind == tried.name],
         "tables": [document for kind, document in given if kind == "table"],
         f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in listed(document)],
         "event_ids": args.stored,
         "alone": args.alone,
     }
-    found = api.data("POST", f"{_path(tried.name)}/try", _json({name: value for name, value in wish.items() if value}))
+    found = api.data("POST", f"{_path(tried.name)}/try", _json({name: value for name, value in body.items() if value}))
     if args.json:
         show_json(found)
         return DONE
     for each in found:
-        say("\n".join(_told(each)))
+        say("\n".join(_dry_run_lines(each)))
     return DONE
 
 
-def _told(found: Mapping[str, Any]) -> Iterator[str]:
+def _dry_run_lines(found: Mapping[str, Any]) -> Iterator[str]:
     event = found["event"]
     reason = f": {found['reason']}" if found.get("reason") else ""
     yield f"{event.get('entity_id', '')}  {found['outcome']}{reason}"
@@ -284,15 +283,15 @@ def _told(found: Mapping[str, Any]) -> Iterator[str]:
 
 
 def rules_in(name: str, first: str = FIRST) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield kind and document of each rule in a file or folder; ``first`` is the kind of one that does not say it.
+    """Yield (kind, document) for each rule in a file or folder. Raises InputError, SiteError.
 
-    Raises InputError, SiteError.
+    ``first`` is the kind for rules that do not specify one.
     """
     yield from (each.item for each in with_secrets(items_in([name], first)))
 
 
 def _json(document: object) -> bytes:
-    """Return what YAML makes of a file as JSON; its times are texts of RFC 3339."""
+    """Encode parsed YAML as JSON. Timestamps become RFC 3339 strings."""
     return msgspec.json.encode(document)
 
 

@@ -1,4 +1,4 @@
-"""``canopsis ticket``: sends an alarm to a ticket system, and shows what that answers."""
+"""``canopsis ticket``: send an alarm to a ticket system and show its response."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ canopsis ticket K7QX-27AB helpdesk --wait 0  do not wait for the number
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis ticket``; return its exit code: 0 when the receiver has the alarm, or nobody waits for that."""
+    """Run ``canopsis ticket``. The exit code is 0 if the alarm was delivered, or was queued with ``--wait 0``."""
     args = _parse(argv)
     api = Api(files.client(Prefix.find()))
     path = f"{PREFIX}/alarms/{quote(id_of(api, args.alarm), safe='')}/send"
     (accepted,) = api.data("POST", path, json.dumps({"receiver": args.receiver}).encode())
-    found = _attempted(api, accepted, args) if args.wait > 0 else None
+    found = _wait_for_attempt(api, accepted, args) if args.wait > 0 else None
     is_done = args.wait <= 0 or (found is not None and found["state"] == "sent")
     if args.json:
         show_json(found or accepted)
@@ -39,7 +39,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
-    parse = parser("canopsis ticket", "Make a ticket of an alarm, or send it to another receiver.", EXAMPLES)
+    parse = parser("canopsis ticket", "Create a ticket for an alarm, or send it to another receiver.", EXAMPLES)
     parse.add_argument("alarm", metavar="ALARM", help="the id or the name of an open alarm")
     parse.add_argument("receiver", metavar="RECEIVER", help="the id of a receiver")
     parse.add_argument(
@@ -53,8 +53,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return parse.parse_args(argv)
 
 
-def _attempted(api: Api, accepted: Mapping[str, Any], args: argparse.Namespace) -> Mapping[str, Any] | None:
-    """Return the notification once an attempt has a result; None when the time to wait is over. Raises SiteError."""
+def _wait_for_attempt(api: Api, accepted: Mapping[str, Any], args: argparse.Namespace) -> Mapping[str, Any] | None:
+    """Wait for the first delivery attempt and return the notification, or None on timeout. Raises SiteError."""
     asked = {"alarm_id": accepted["alarm_id"], "receiver": args.receiver}
     found: list[Mapping[str, Any]] = []
 

@@ -1,1 +1,1 @@
-"""Users, their keys and sessions, and the audit trail."""
+"""Stores users, their API keys and sessions, and the audit trail."""

@@ -1,4 +1,4 @@
-"""Lists users and their keys, without any hashes."""
+"""Lists users and their API keys, without the hashes of passwords and keys."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _SEARCHED = ("_id", "full_name", "mail")
 
 
 class UserQuery(Query, frozen=True):
-    """Which users."""
+    """Filters for the list of users."""
 
     LIST = _LIST
 
@@ -30,13 +30,13 @@ class UserQuery(Query, frozen=True):
 
 
 class OwnKeyQuery(Query, frozen=True):
-    """The keys of who asks."""
+    """A query for the current user's own API keys."""
 
     LIST = _LIST
 
 
 class KeyQuery(OwnKeyQuery, frozen=True):
-    """Whose keys."""
+    """A query for the API keys of all users, or of one user."""
 
     user: Annotated[str | None, text("Only keys of this user.", users.MOST_NAME)] = None
 
@@ -45,18 +45,17 @@ def listing(db: Store, query: UserQuery) -> Page:
     """Return a page of users by name. Raises InputError, StoreError."""
     condition = given(roles=query.role, source=query.source, enabled=query.enabled) | search(query.search, _SEARCHED)
     page = fetch(db, _LIST, condition, query.paging)
-    return replace(page, data=list(map(_shown, page.data)))
+    return replace(page, data=list(map(_to_api, page.data)))
 
 
 def get(db: Store, name: str) -> Document | None:
-    """Return a user, or None. Raises StoreError."""
     with store_errors("reading users"):
         found = db[users.COLLECTION].find_one({"_id": name})
-    return _shown(found) if found else None
+    return _to_api(found) if found else None
 
 
 def facts_of(user: User) -> Document:
-    """Return what may be shown of a user: whether there is a password, and the names of the keys."""
+    """Return a user's fields for the API, without secrets: only whether a password is set, and the key names."""
     return {
         "id": user.name,
         "roles": user.roles,
@@ -70,7 +69,7 @@ def facts_of(user: User) -> Document:
 
 
 def keys(db: Store, query: KeyQuery) -> Page:
-    """Return a page of keys, by user and name. Raises InputError, StoreError."""
+    """Return a page of API keys, sorted by user and key name. Raises InputError, StoreError."""
     check_paging(query.paging)
     having: Document = {"authkeys.0": {"$exists": True}} | given(_id=query.user)
     with store_errors("reading users"):
@@ -81,7 +80,7 @@ def keys(db: Store, query: KeyQuery) -> Page:
 
 
 def key_facts(user: str, key: AuthKey, used: datetime | None = None) -> Document:
-    """Return what may be shown of a key of ``user``."""
+    """Return the fields of an API key that are safe to show, which excludes its hash."""
     return {
         "id": key.id,
         "user": user,
@@ -100,5 +99,5 @@ def _keys_of(stored: Document) -> Iterator[Document]:
         yield key_facts(user.name, key, used.get(key.sha256))
 
 
-def _shown(stored: Document) -> Document:
+def _to_api(stored: Document) -> Document:
     return facts_of(users.read(stored)) | {"last_login": stored.get("last_login"), "rev": revision(stored)}

@@ -1,8 +1,8 @@
 """The audit trail: each change with its user, time, origin, and old and new value.
 
-``{_id, at, user, via, address, right, method, path, status, reason, before, after}``; ids are in order of time,
-``before`` and ``after`` are JSON in bytes. An entry is written before the change, so that none goes without one, and
-gets its outcome afterwards. Nothing else changes an entry; the database deletes those whose time is over.
+``{_id, at, user, via, address, right, method, path, status, reason, before, after}``. Ids sort by time, and ``before``
+and ``after`` are JSON in bytes. An entry is written before the change, so that no change goes unrecorded, and its
+outcome is added afterwards. It is then immutable until it expires.
 """
 
 from __future__ import annotations
@@ -25,17 +25,20 @@ COLLECTION = "audit"
 INDEXES = (IndexModel([("user", ASCENDING), ("_id", ASCENDING)], name="by_user"),)
 
 MOST_BYTES = 1 << 20
-"""Bytes of JSON that are kept of what was there before, and of what is there after."""
+"""The maximum size of the JSON stored for the old value, and for the new value."""
 
 _LIST = Listing(COLLECTION, {"at": "_id"}, "-at", ("at",), by_key=True)
 _ENCODER = msgspec.json.Encoder(enc_hook=str)
-_KEPT = ("before", "after")
+_JSON_FIELDS = ("before", "after")
 
 
 class Entry(msgspec.Struct, kw_only=True):
-    """One action of a user. ``right`` is the right that it needed, such as ``alarms:act``; ``via`` the login method.
+    """An audit record of one user action.
 
-    ``status`` is that of the answer, None while it is not known; ``reason`` why it was refused.
+    - ``right``: the permission that the action needed, such as ``alarms:act``.
+    - ``via``: the login method.
+    - ``status``: the HTTP status of the response, or null while it is unknown.
+    - ``reason``: why the request was rejected.
     """
 
     id: str = msgspec.field(name="_id")
@@ -53,7 +56,7 @@ class Entry(msgspec.Struct, kw_only=True):
 
 
 class AuditQuery(Query, frozen=True):
-    """Which entries. ``since`` and ``until`` are in seconds since the epoch."""
+    """Filters for the audit trail. ``since`` and ``until`` are Unix times."""
 
     LIST = _LIST
 
@@ -67,40 +70,38 @@ class AuditQuery(Query, frozen=True):
 
 
 def add(db: Store, entry: Entry) -> None:
-    """Write an entry. Raises StoreError."""
     document = msgspec.to_builtins(entry, builtin_types=(datetime,), enc_hook=str)
     with store_errors("writing the audit trail"):
-        db[COLLECTION].insert_one(document | _kept(document))
+        db[COLLECTION].insert_one(document | _encode_values(document))
 
 
 def conclude(db: Store, entry_id: str, status: int, reason: str, facts: Mapping[str, Any]) -> None:
-    """Say what came of an entry; ``facts`` are ``before`` and ``after``, where there are some. Raises StoreError."""
+    """Add the outcome to an audit entry. ``facts`` may hold its ``before`` and ``after`` values. Raises StoreError."""
     with store_errors("writing the audit trail"):
-        outcome: Document = {"status": status, "reason": reason} | _kept(facts)
+        outcome: Document = {"status": status, "reason": reason} | _encode_values(facts)
         db[COLLECTION].update_one({"_id": entry_id, "status": None}, {"$set": outcome})
 
 
 def listing(db: Store, query: AuditQuery) -> Page:
-    """Return a page of entries, the latest first. Raises InputError, StoreError."""
+    """Return a page of audit entries, newest first. Raises InputError, StoreError."""
     facts: Document = {"user": query.user, "right": query.right, "path": query.path}
     page = fetch(db, _LIST, given(**facts, at=window(date_of(query.since), date_of(query.until))), query.paging)
-    return replace(page, data=[_shown(each) for each in page.data])
+    return replace(page, data=[_to_api(each) for each in page.data])
 
 
 def get(db: Store, entry_id: str) -> Document | None:
-    """Return an entry by its id. Raises StoreError."""
     with store_errors("reading the audit trail"):
         found = db[COLLECTION].find_one({"_id": entry_id})
-    return None if found is None else _shown(found)
+    return None if found is None else _to_api(found)
 
 
-def _kept(facts: Mapping[str, Any]) -> Document:
-    encoded = {name: _ENCODER.encode(facts[name]) for name in _KEPT if facts.get(name) is not None}
+def _encode_values(facts: Mapping[str, Any]) -> Document:
+    encoded = {name: _ENCODER.encode(facts[name]) for name in _JSON_FIELDS if facts.get(name) is not None}
     return {
         name: found if len(found) <= MOST_BYTES else _ENCODER.encode(f"left out: {len(found)} bytes")
         for name, found in encoded.items()
     }
 
 
-def _shown(entry: Document) -> Document:
-    return entry | {name: msgspec.json.decode(entry[name]) for name in _KEPT if entry.get(name) is not None}
+def _to_api(entry: Document) -> Document:
+    return entry | {name: msgspec.json.decode(entry[name]) for name in _JSON_FIELDS if entry.get(name) is not None}

@@ -1,4 +1,4 @@
-"""Counts failed logins for the whole site, by the clock of the database."""
+"""Throttles failed logins across all web servers, using the database's clock."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ COLLECTION = "login_attempts"
 INDEXES = (IndexModel([("expires", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 
 FORGOTTEN_AFTER = 900.0
-"""Seconds after the last wrong password in which all of them are forgotten."""
+"""The failure count resets this many seconds after the last wrong password."""
 
 KNOWN_FOR = 30 * 86400.0
-"""Seconds for which somebody who gave the right password is remembered."""
+"""Seconds for which a client that logged in successfully is remembered."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """After ``free`` wrong ones each has to wait: 1 s, then twice as long each time, ``longest`` seconds at most."""
+    """Login backoff: after ``free`` failures, the delay starts at 1 s and doubles up to ``longest`` seconds."""
 
     free: int
     longest: float
@@ -31,14 +31,14 @@ class Rule:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """What is known of a key: how many wrong passwords, and for how many seconds the next has to wait."""
+    """The number of failed logins for a throttling key, and the seconds until the next attempt is allowed."""
 
     count: int = 0
     wait: float = 0.0
 
 
 def find(db: Store, keys: Sequence[str]) -> dict[str, Found]:
-    """Return what is known, by key. Raises StoreError."""
+    """Return the failed-login state of each throttling key that has one. Raises StoreError."""
     shown: Document = {"count": 1, "left": {"$subtract": ["$until", "$$NOW"]}}
     alive: Document = {"_id": {"$in": list(keys)}, "$expr": {"$gt": ["$expires", "$$NOW"]}}
     with store_errors("reading login attempts"):
@@ -46,9 +46,9 @@ def find(db: Store, keys: Sequence[str]) -> dict[str, Found]:
 
 
 def failed(db: Store, key: str, rule: Rule) -> bool:
-    """Count a wrong password; False, and nothing counted, when ``key`` had to wait. Raises StoreError.
+    """Count a failed login. If ``key`` is still throttled, count nothing and return False. Raises StoreError.
 
-    Of many that come at once, each is told by itself: no more than ``rule.free`` pass without a wait.
+    The update is atomic, so concurrent attempts cannot exceed ``rule.free`` without a delay.
     """
     alive = {"$gt": ["$expires", "$$NOW"]}
     old = {"$cond": [alive, {"$ifNull": ["$count", 0]}, 0]}
@@ -69,13 +69,13 @@ def failed(db: Store, key: str, rule: Rule) -> bool:
 
 
 def forget(db: Store, key: str) -> None:
-    """Forget the wrong passwords of ``key``. Raises StoreError."""
+    """Reset the count of failed logins for ``key``. Raises StoreError."""
     with store_errors("counting login attempts"):
         db[COLLECTION].delete_one({"_id": key})
 
 
 def remember(db: Store, key: str) -> None:
-    """Remember that the right password was given. Raises StoreError."""
+    """Record a successful login for ``key``, and reset its failure count. Raises StoreError."""
     facts: Document = {"count": 0, "until": "$$NOW", "expires": {"$add": ["$$NOW", int(KNOWN_FOR * 1000)]}}
     with store_errors("counting login attempts"):
         db[COLLECTION].update_one({"_id": key}, [{"$set": facts}], upsert=True)

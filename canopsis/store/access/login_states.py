@@ -1,4 +1,4 @@
-"""Pending logins at an external login server. The store sees only the SHA-256 of a state."""
+"""Stores logins in progress at an external identity provider, keyed by the SHA-256 of the state parameter."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ COLLECTION = "departures"
 INDEXES = (IndexModel([("expires", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 
 LASTS = 600.0
-"""Seconds that somebody has to log in there."""
+"""Seconds that a user has to complete the login at the identity provider."""
 
 
 def add(db: Store, state_sha256: str, provider: str, facts: Document) -> None:
-    """Remember that a browser leaves for a ``provider``, with ``facts``. Raises StoreError."""
+    """Store the data of a login when the browser is redirected to the identity provider. Raises StoreError."""
     expires = {"$dateAdd": {"startDate": "$$NOW", "unit": "second", "amount": int(LASTS)}}
     fields = {"provider": provider, "facts": {"$literal": facts}, "expires": expires}
-    with store_errors("writing departures"):
+    with store_errors("saving a pending login"):
         db[COLLECTION].update_one({"_id": state_sha256}, [{"$set": fields}], upsert=True)
 
 
 def take(db: Store, state_sha256: str, provider: str) -> Document | None:
-    """Return the facts of a browser that comes back, and forget them; None when it is too late. Raises StoreError."""
+    """Return and delete the data of a pending login, or return None if it is unknown or expired. Raises StoreError."""
     alive = {"_id": state_sha256, "provider": provider, "$expr": {"$gt": ["$expires", "$$NOW"]}}
-    with store_errors("reading departures"):
+    with store_errors("reading a pending login"):
         found = db[COLLECTION].find_one_and_delete(alive)
     return found["facts"] if found else None

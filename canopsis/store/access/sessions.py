@@ -1,4 +1,4 @@
-"""Login sessions. The store sees only the SHA-256 of a token."""
+"""Stores login sessions, keyed by the SHA-256 of the session token. The token itself is never stored."""
 
 from __future__ import annotations
 
@@ -25,64 +25,58 @@ _ALIVE: Document = {"$expr": {"$gt": ["$expires", "$$NOW"]}}
 
 
 class OwnSessionQuery(Query, frozen=True):
-    """The sessions of who asks."""
+    """A query for the current user's own sessions."""
 
     LIST = Listing(COLLECTION, {"created": "created"}, "-created")
 
 
 class SessionQuery(OwnSessionQuery, frozen=True):
-    """Whose sessions."""
+    """A query for the sessions of all users, or of one user."""
 
     user: Annotated[str | None, text("Only sessions of this user.", 64)] = None
 
 
 def create(db: Store, /, token_sha256: str, user: str, lifetime: float, **facts: object) -> None:
-    """Begin a session of ``lifetime`` seconds by the server's clock; ``facts`` are kept with it. Raises StoreError."""
+    """Create a session that expires after ``lifetime`` seconds, with ``facts`` as extra fields. Raises StoreError."""
     fields = {"user": user, "created": "$$NOW", "expires": _after(lifetime), **_literal(facts)}
     with store_errors("writing sessions"):
         db[COLLECTION].update_one({"_id": token_sha256}, [{"$set": fields}], upsert=True)
 
 
 def find(db: Store, token_sha256: str) -> Document | None:
-    """Return a session that is not over: ``user``, ``created``, ``expires`` and its facts. Raises StoreError."""
+    """Return the session with this token hash, or None if it is unknown or expired. Raises StoreError."""
     with store_errors("reading sessions"):
         return db[COLLECTION].find_one({"_id": token_sha256} | _ALIVE)
 
 
 def listing(db: Store, query: SessionQuery) -> Page:
-    """Return a page of the sessions that are not over, the latest first: ``address`` and ``browser`` where known.
-
-    Raises InputError, StoreError.
-    """
+    """Return a page of the active sessions, newest first. Raises InputError, StoreError."""
     page = fetch(db, query.LIST, given(user=query.user) | _ALIVE, query.paging)
-    return replace(page, data=list(map(_shown, page.data)))
+    return replace(page, data=list(map(_to_api, page.data)))
 
 
-def _shown(session: Document) -> Document:
+def _to_api(session: Document) -> Document:
     known = {name: session.get(name, "") for name in ("user", "address", "browser")}
     return {"id": session["_id"], "created": session["created"], "expires": session["expires"]} | known
 
 
 def delete(db: Store, token_sha256: str) -> bool:
-    """End a session; False when there is none. Raises StoreError."""
+    """Delete a session. Return False if it does not exist. Raises StoreError."""
     with store_errors("writing sessions"):
         return db[COLLECTION].delete_one({"_id": token_sha256}).deleted_count == 1
 
 
 def end_login(db: Store, login_sha256: str) -> str | None:
-    """End the session that began with a login at another server; return whose it was, None when there is none.
-
-    Raises StoreError.
-    """
+    """End the session created by a single sign-on login, and return its user name, if any. Raises StoreError."""
     with store_errors("writing sessions"):
         found = db[COLLECTION].find_one_and_delete({"login": login_sha256})
     return str(found["user"]) if found else None
 
 
 def end(db: Store, user: str | None, but: str = "", bound_to: str | None = None) -> int:
-    """End the sessions of ``user``, None for everybody; return how many.
+    """End the sessions of ``user`` (None: all users), and return their number. Raises StoreError.
 
-    The one with the id ``but`` stays, and those that are ``bound_to`` a password. Raises StoreError.
+    The session with the id ``but`` is kept, as are those whose credential fingerprint equals ``bound_to``.
     """
     condition = {"_id": {"$ne": but}} | given(user=user)
     if bound_to is not None:

@@ -1,7 +1,7 @@
-"""Users with their passwords, keys and roles.
+"""Stores users with their password hashes, API keys and roles.
 
-A document also has ``rev``, raised with each change, and what is noted of the use of an account: ``last_login``, and in
-``key_uses`` by the SHA-256 of a key when it was used last.
+Besides the fields of ``User``, a document has ``rev`` (incremented on each change), ``last_login``, and ``key_uses``
+(the time of each key's last use, by its SHA-256).
 """
 
 from __future__ import annotations
@@ -48,17 +48,18 @@ ADMINISTRATOR: Shipped = "admin"
 
 MOST_NAME = 64
 NAME = rf"^[^ {UNSEEN}]([^{UNSEEN}]*[^ {UNSEEN}])?$(?!\n)"
-"""What the name of a user is."""
+"""The regular expression for a valid user name."""
 
 NAMES = f"1 to {MOST_NAME} visible characters, with no space at either end"
 
 
 class AuthKey(msgspec.Struct, frozen=True):
-    """A key of a user: its name and the hex SHA-256 of the secret.
+    """A user's API key: its name and the hex SHA-256 of the secret.
 
-    ``role`` is the most that it gives, where that is less than its user may; ``until`` is when it ends, in seconds
-    since the epoch, None for never, and ``created`` when it was made, where that is known.
-    ``state_scale`` is that of events sent with it which name none.
+    Attributes:
+        role: If set, limits the key to this role's permissions.
+        until: The Unix time when it expires, or None for never.
+        state_scale: The default state scale for events sent with this key.
     """
 
     id: str
@@ -70,9 +71,12 @@ class AuthKey(msgspec.Struct, frozen=True):
 
 
 class User(msgspec.Struct, kw_only=True, frozen=True):
-    """A user. ``roles`` are names of roles; ``password`` is an argon2 hash, empty for no login by password.
+    """A user account.
 
-    ``source`` is the provider that vouches for who this is, ``subject`` the id there: a name may change hands.
+    Attributes:
+        password: An argon2 hash, or empty if the user cannot log in with a password.
+        source: The login provider that authenticates the user.
+        subject: The user's stable id at that provider, where a name can be reassigned.
     """
 
     name: str = msgspec.field(name="_id")
@@ -87,21 +91,20 @@ class User(msgspec.Struct, kw_only=True, frozen=True):
 
     @property
     def administers(self) -> bool:
-        """Whether they may do everything now."""
+        """Whether the user is enabled and has the admin role."""
         return self.enabled and ADMINISTRATOR in self.roles
 
     @property
     def binding(self) -> str:
-        """What a session is bound to: another password, also of a new user of the same name, has another one."""
-        whose = f"\0{self.source}\0{self.subject}" if self.subject else ""
-        return hashlib.sha256(f"{self.name}\0{self.password}{whose}".encode()).hexdigest()
+        """A hash of the user's credentials. Sessions store it, so that they end when the password changes."""
+        external_id = f"\0{self.source}\0{self.subject}" if self.subject else ""
+        return hashlib.sha256(f"{self.name}\0{self.password}{external_id}".encode()).hexdigest()
 
     def with_key(self, key: AuthKey) -> User:
-        """Return this user with a key, in place of the one of its name."""
+        """Return a copy of this user with an API key added, replacing any key of the same name."""
         return msgspec.structs.replace(self, authkeys=[*self.without_key(key.id).authkeys, key])
 
     def without_key(self, key_id: str) -> User:
-        """Return this user without the key of that name."""
         return msgspec.structs.replace(self, authkeys=[each for each in self.authkeys if each.id != key_id])
 
 
@@ -110,24 +113,22 @@ prepare(User)
 
 @dataclass(frozen=True, slots=True)
 class UserUpdate:
-    """What a user was, and is now; None where there is none."""
+    """A user before and after a change. None means that the user does not exist."""
 
     before: User | None
     after: User | None
 
 
 def get(db: Store, name: str) -> User | None:
-    """Return a user by name. Raises StoreError."""
     return _one(db, {"_id": name})
 
 
 def by_key(db: Store, sha256: str) -> User | None:
-    """Return the user who has the key with this hash. Raises StoreError."""
+    """Return the user who owns the API key with this hash. Raises StoreError."""
     return _one(db, {"authkeys.sha256": sha256})
 
 
 def listing(db: Store) -> list[User]:
-    """Return all users by name. Raises StoreError."""
     with store_errors("reading users"):
         return [read(found) for found in db[COLLECTION].find().sort("_id", ASCENDING)]
 
@@ -135,12 +136,12 @@ def listing(db: Store) -> list[User]:
 def change(
     db: Store, name: str, wanted: Callable[[User | None], User | None], rev: int | None = None
 ) -> UserUpdate | None:
-    """Make of a user what ``wanted`` returns of them, None for nobody; ``rev`` is the revision that is changed.
+    """Create, update or delete a user in a transaction. Return None if ``rev`` is given and is not current.
 
-    Returns None when they have another revision; 0 is that of nobody. Sessions that began with another password end;
-    all do when the user is disabled or gone. ``wanted`` may be asked several times, and raise.
+    ``wanted`` maps the old user to the new one, with None (revision 0) for no user. It may be called several times, and
+    may raise. Sessions from an earlier password end, and all sessions end if the user is disabled or deleted.
 
-    Raises InputError when another user has one of the keys, and for the last enabled administrator; StoreError.
+    Raises InputError if another user has one of the keys, or if no enabled administrator would remain; StoreError.
     """
 
     def write(session: ClientSession) -> UserUpdate | None:
@@ -149,8 +150,9 @@ def change(
             return None
         old = read(found) if found else None
         new = wanted(old)
-        if old is not None and old.administers and not (new and new.administers):
-            _demand_another(db, name, session)
+        loses_admin = old is not None and old.administers and not (new and new.administers)
+        if loses_admin:
+            _require_other_admin(db, name, session)
         if new is None:
             db[COLLECTION].delete_one({"_id": name}, session=session)
         else:
@@ -170,28 +172,28 @@ def change(
 
 
 def read(document: Document) -> User:
-    """Return the user that is stored so, also before ``adopt_roles`` has run."""
+    """Convert a document to a ``User``. It also accepts the legacy format with a single ``role``."""
     if "role" in document:
         document = {"roles": [document["role"]]} | document
     return msgspec.convert(document, User)
 
 
 def revision(document: Document | None) -> int:
-    """Return the revision of a user as stored; those of earlier releases have none."""
+    """Return a user document's revision: 0 if there is no document, and 1 if an earlier release stored it."""
     return int(document.get("rev", 1)) if document else 0
 
 
-def _demand_another(db: Store, name: str, session: ClientSession) -> None:
-    """Raise InputError unless another enabled user may do everything."""
+def _require_other_admin(db: Store, name: str, session: ClientSession) -> None:
+    """Raise InputError unless another enabled administrator exists."""
     others: Document = {"_id": {"$ne": name}, "enabled": True, "roles": ADMINISTRATOR}
-    # It is written to: of two who take each other away at once, one is refused.
+    # Write instead of read, so that two administrators who remove each other concurrently conflict.
     if db[COLLECTION].find_one_and_update(others, {"$inc": {"rev": 1}}, session=session) is None:
         detail = f"{name} is the last enabled user with the role {ADMINISTRATOR}: give it to another one first"
         raise InputError("roles", name, f"another enabled user with the role {ADMINISTRATOR}", detail)
 
 
 def _replace(db: Store, found: Document | None, new: User, session: ClientSession) -> None:
-    """Store a user in place of the document ``found``; what is noted of the account and of its keys stays."""
+    """Replace a user's document, and keep the times of the last login and of each key's last use."""
     old = found or {}
     keys = {key.sha256 for key in new.authkeys}
     noted = {"key_uses": {key: at for key, at in old.get("key_uses", {}).items() if key in keys}}
@@ -201,35 +203,34 @@ def _replace(db: Store, found: Document | None, new: User, session: ClientSessio
 
 
 def save(db: Store, user: User) -> bool:
-    """Make or replace a user; False when it was the same already. Raises what ``change`` raises."""
+    """Create or replace a user. Return False if nothing changed. Raises InputError, StoreError."""
     done = change(db, user.name, lambda _old: user)
     return done is not None and done.before != done.after
 
 
 def note_login(db: Store, name: str) -> None:
-    """Keep when a user logged in last: now. Raises StoreError."""
     with store_errors("writing users"):
         db[COLLECTION].update_one({"_id": name}, {"$currentDate": {"last_login": True}})
 
 
 def note_key(db: Store, sha256: str, at: float) -> None:
-    """Keep when a key was used last, in seconds since the epoch. Raises StoreError."""
+    """Record the Unix time of an API key's last use. Raises StoreError."""
     with store_errors("writing users"):
         used = {f"key_uses.{sha256}": datetime.fromtimestamp(at, UTC)}
         db[COLLECTION].update_one({"authkeys.sha256": sha256}, {"$max": used})
 
 
 def admit(db: Store, user: User) -> User | None:
-    """Make a user from outside, or bring the one of the same subject up to date; None when the name is another's.
+    """Create or update a user who logged in through an external provider. Return None if the name is taken.
 
-    The name, the keys and whether they are enabled stay as they are. Raises StoreError.
+    An existing user keeps their name, API keys and enabled flag. Raises StoreError.
     """
     facts = {"roles": user.roles, "full_name": user.full_name, "mail": user.mail}
     kept = {name: value for name, value in msgspec.to_builtins(user).items() if name not in facts}
     theirs = {"source": kept.pop("source"), "subject": kept.pop("subject")}
     with store_errors("writing users"):
         found = db[COLLECTION].find_one(theirs | facts)
-        # Of two first logins at once one finds the name taken, by itself: it looks once more.
+        # With two concurrent first logins of the same user, one gets a duplicate key error, so try twice.
         for _ in range(0 if found else 2):
             with suppress(DuplicateKeyError):
                 change = {"$set": facts, "$inc": {"rev": 1}, "$setOnInsert": kept}
@@ -241,9 +242,9 @@ def admit(db: Store, user: User) -> User | None:
 
 
 def adopt_roles(db: Store) -> None:
-    """Give each user of an earlier release, who had one role, a list of it. Raises StoreError.
+    """Migration: give each user with a single ``role`` a ``roles`` list. Raises StoreError.
 
-    The role stays until the user is changed: web servers of that release go by it while a site is updated.
+    ``role`` stays until the user is next changed, because old web servers still read it during a rolling upgrade.
     """
     with store_errors("writing users"):
         had: Document = {"role": {"$exists": True}, "roles": {"$exists": False}}

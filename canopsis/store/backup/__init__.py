@@ -1,1 +1,1 @@
-"""Copies the database while it is written to, and puts a copy back."""
+"""Backs up the database while it is in use, and restores a backup."""

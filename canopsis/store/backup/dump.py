@@ -1,8 +1,8 @@
-"""Copies the database as it is at one moment, while others write to it.
+"""Takes a consistent backup of the database while other processes write to it.
 
-No snapshot lasts as long as a large copy does. So the copy goes page by page, and a change stream tells which documents
-changed meanwhile. Those are copied again, the last few from one short snapshot, whose time is that of the whole copy.
-Neither memory nor the oplog must hold more than the changes during one page.
+A MongoDB snapshot expires before a large backup ends. So documents are copied page by page, while a change stream
+tracks which ones change. Those are copied again, the last few from one short snapshot, which sets the backup's point in
+time. Memory and the oplog only need to hold the changes made during one page.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ T = TypeVar("T")
 
 PAGE = 2000
 MOST_CHANGED = 50_000
-"""Ids that are remembered before their documents are copied again."""
+"""Changed documents are copied again as soon as more than this many ids are tracked."""
 
-_FEW = 5000
-"""So many documents a snapshot reads long before MongoDB ends it, which is after a minute."""
+_MAX_SNAPSHOT_DOCUMENTS = 5000
+"""The number of documents that the final snapshot can read well within MongoDB's one-minute limit."""
 
 _ROUNDS = 8
 _ATTEMPTS = 5
@@ -43,7 +43,7 @@ _CHANGES = [{"$project": {"operationType": 1, "ns": 1, "documentKey": 1, "cluste
 
 
 def site_id(db: Store) -> str:
-    """Return what tells this site from others; its first backup makes it. Raises StoreError."""
+    """Return the unique id of this installation, and create it on the first backup. Raises StoreError."""
     with store_errors("naming the site"):
         first = {"$setOnInsert": {"id": uuid.uuid4().hex}}
         found = db[META].find_one_and_update({"_id": "site"}, first, upsert=True, return_document=ReturnDocument.AFTER)
@@ -51,19 +51,19 @@ def site_id(db: Store) -> str:
 
 
 def dump(db: Store, put: Callable[[Part], None]) -> tuple[datetime, Position]:
-    """Hand the database to ``put`` in parts; return the moment that they show, and where that is in the oplog.
+    """Pass a backup of the database to ``put`` in parts. Return its point in time and its oplog position.
 
-    Leases are left out: they name processes that will not run when the copy is restored. Raises StoreError, SiteError.
+    Leases are omitted, because their processes will not be running after a restore. Raises StoreError, SiteError.
     """
     try:
         with db.client.start_session(causal_consistency=True) as session:
-            return _Copy(db, session, put).run()
+            return _BackupRun(db, session, put).run()
     except OperationFailure as error:
-        raise SiteError(f"the database refuses the backup: {refusal_of(error)}") from error
+        raise SiteError(f"the database rejected the backup: {refusal_of(error)}") from error
 
 
-def _patiently(step: Callable[[], T]) -> T:
-    """Do a step that may be repeated, also across an election."""
+def _with_retries(step: Callable[[], T]) -> T:
+    """Run an idempotent step, and retry it on StoreError, for example during a replica set election."""
     attempt = store_errors("copying the database")(step)
     for _ in range(_ATTEMPTS - 1):
         try:
@@ -73,8 +73,8 @@ def _patiently(step: Callable[[], T]) -> T:
     return attempt()
 
 
-class _Copy:
-    """Every read is in ``session``, so it sees all changes up to ``since``; ``changed`` has those not copied yet."""
+class _BackupRun:
+    """One backup run. All reads share a causally consistent session, so they see every change up to ``_since``."""
 
     def __init__(self, db: Store, session: ClientSession, put: Callable[[Part], None]) -> None:
         self._db = db
@@ -82,22 +82,22 @@ class _Copy:
         self._session = session
         self._put = put
         self._changed: set[tuple[str, bytes]] = set()
-        self._since = _patiently(self._mark)
+        self._since = _with_retries(self._mark)
 
     def run(self) -> tuple[datetime, Position]:
-        for name in _patiently(self._shapes):
+        for name in _with_retries(self._copy_schemas):
             self._collection(name)
         for _ in range(_ROUNDS):
-            _patiently(self._catch_up)
-            if len(self._changed) <= _FEW:
+            _with_retries(self._catch_up)
+            if len(self._changed) <= _MAX_SNAPSHOT_DOCUMENTS:
                 break
             self._flush()
-        moment = _patiently(self._finish)
-        _patiently(self._shapes)
+        moment = _with_retries(self._finish)
+        _with_retries(self._copy_schemas)
         return moment
 
-    def _shapes(self) -> list[str]:
-        """Copy options and indexes; return the collections that hold documents."""
+    def _copy_schemas(self) -> list[str]:
+        """Back up the options and indexes of each collection, and return the collection names."""
         names = []
         for found in sorted(self._db.list_collections(), key=lambda each: str(each["name"])):
             name, kind = found["name"], found["type"]
@@ -114,18 +114,18 @@ class _Copy:
     def _collection(self, name: str) -> None:
         last = None
         while True:
-            last = _patiently(partial(self._page, name, last))
+            last = _with_retries(partial(self._page, name, last))
             if last is None:
                 return
-            _patiently(self._catch_up)
+            _with_retries(self._catch_up)
             if len(self._changed) > MOST_CHANGED:
                 self._flush()
 
     def _page(self, name: str, after: RawBSONDocument | None) -> RawBSONDocument | None:
-        """Copy the documents that follow ``after``; return the last one, None at the collection's end."""
+        """Back up the page of documents after ``after``. Return its last document, or None at the collection's end."""
         cursor = self._raw[name].find(hint=_BY_ID, limit=PAGE, session=self._session)
         if after is not None:
-            cursor.min([("_id", after["_id"])])  # $gt would see ids of one type only
+            cursor.min([("_id", after["_id"])])  # $gt would only match ids of the same BSON type
         last, count = None, 0
 
         def documents() -> Iterator[bytes]:
@@ -140,22 +140,22 @@ class _Copy:
         return last if count == PAGE else None
 
     def _mark(self, session: ClientSession | None = None) -> Timestamp:
-        """Write something that the change stream shows; return its time."""
+        """Write a marker document that appears in the change stream, and return its timestamp."""
         session = session or self._session
         write_mark(self._db, session)
         return session.operation_time or Timestamp(0, 0)
 
     def _catch_up(self, session: ClientSession | None = None) -> None:
-        """Note which documents have changed until now."""
+        """Read the change stream up to now, and track the ids of the changed documents."""
         now = self._mark(session)
         with self._raw.watch(_CHANGES, start_at_operation_time=self._since) as changes:
             for change in changes:
-                self._note(change)
+                self._track_change(change)
                 if change["clusterTime"] >= now:
                     break
         self._since = now
 
-    def _note(self, change: RawBSONDocument) -> None:
+    def _track_change(self, change: RawBSONDocument) -> None:
         if change["operationType"] not in WRITES:
             raise SiteError("a collection was dropped or renamed during the backup: run the backup again")
         if (name := change["ns"]["coll"]) != leases.COLLECTION:
@@ -163,7 +163,7 @@ class _Copy:
 
     def _flush(self) -> None:
         for name, keys in self._batches():
-            _patiently(partial(self._again, name, keys))
+            _with_retries(partial(self._recopy, name, keys))
         self._changed.clear()
 
     def _batches(self) -> Iterator[tuple[str, list[bytes]]]:
@@ -171,8 +171,8 @@ class _Copy:
             keys = [key for collection, key in self._changed if collection == name]
             yield from ((name, keys[start : start + PAGE]) for start in range(0, len(keys), PAGE))
 
-    def _again(self, name: str, keys: list[bytes]) -> None:
-        """Replace the earlier copies of documents with what is there now, which may be nothing."""
+    def _recopy(self, name: str, keys: list[bytes]) -> None:
+        """Back up changed documents again: emit a delete for their ids, then an insert for those that still exist."""
         self._put(Part(name, "delete", len(keys), b"".join(keys)))
         ids: list[Any] = [RawBSONDocument(key, RAW)["_id"] for key in keys]
         with self._raw[name].find({"_id": {"$in": ids}}, session=self._session) as cursor:
@@ -180,7 +180,7 @@ class _Copy:
                 self._put(part)
 
     def _finish(self) -> tuple[datetime, Position]:
-        """Copy from one snapshot all that may have changed before it."""
+        """Back up the remaining changed documents from one snapshot. Return its time and oplog position."""
         self._catch_up()
         before = self._since
         with self._session.start_transaction(ReadConcern("snapshot")), self._db.client.start_session() as outside:
@@ -188,5 +188,5 @@ class _Copy:
             after, moment = write_mark(self._db, outside), datetime.now(UTC)
             self._catch_up(outside)
             for name, keys in self._batches():
-                self._again(name, keys)
+                self._recopy(name, keys)
         return moment, Position((before.time, before.inc), after)

@@ -1,7 +1,7 @@
-"""Replaces the database with a copy.
+"""Replaces the database with a backup.
 
-Until the copy is whole, ``meta`` has no version and says which restore is under way: engines wait, and nobody migrates.
-One rename then puts the copy's ``meta`` in its place.
+During a restore, the ``meta`` collection names the backup and has no schema version, so engines wait and migrations do
+not run. At the end, one rename puts the backup's ``meta`` in place.
 """
 
 from __future__ import annotations
@@ -31,7 +31,12 @@ _REHEARSAL_SECONDS = 30.0
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """What a restore would replace. ``site`` is empty before a first backup; ``restoring`` is a backup's id."""
+    """The database that a restore would overwrite.
+
+    Attributes:
+        site: The installation's id, or empty if it was never backed up.
+        restoring: The id of the backup whose restore has not finished, if any.
+    """
 
     site: str
     has_data: bool
@@ -39,7 +44,7 @@ class Target:
 
 
 def look(db: Store) -> Target:
-    """Return what the database holds. Raises StoreError."""
+    """Inspect the database that a restore would overwrite. Raises StoreError."""
     with store_errors("looking at the database"):
         meta = {found["_id"]: found for found in db[META].find()}
         names = set(_names(db)) - {META, leases.COLLECTION, fences.COLLECTION}
@@ -48,7 +53,7 @@ def look(db: Store) -> Target:
 
 
 def available_bytes(db: Store) -> int | None:
-    """Return the room for a restore on the primary's disk: free space, plus the data it deletes.
+    """Return the disk space available for a restore on the primary: free space, plus the data that it replaces.
 
     Returns None if MongoDB does not report it, as for a database that does not exist. Raises StoreError.
     """
@@ -60,9 +65,9 @@ def available_bytes(db: Store) -> int | None:
 
 
 def rehearse(db: Store) -> None:
-    """Raise SiteError unless the replica set can commit a write and an index build, as a restore needs it to.
+    """Raise SiteError unless the replica set can commit a write and an index build, which a restore needs.
 
-    It uses the collection of leases, which backups and ``--until`` ignore.
+    The test uses the leases collection, which backups and point-in-time restores ignore.
     """
     collection = db[leases.COLLECTION]
     try:
@@ -80,9 +85,9 @@ def rehearse(db: Store) -> None:
 
 
 def load(db: Store, backup: str, parts: Iterable[Part], retention: Retention | None = None) -> None:
-    """Make the database what ``parts`` say. It may be interrupted and run again. Raises StoreError and SiteError.
+    """Replace the database with a backup. It is safe to interrupt and run again. Raises StoreError and SiteError.
 
-    Each collection gets the longer of its archived retention and ``retention``.
+    Each collection gets the longer of its retention in the backup and ``retention``.
     """
     min_ttl_seconds = expiry.configured_seconds(retention) if retention else {}
     try:
@@ -99,7 +104,7 @@ def load(db: Store, backup: str, parts: Iterable[Part], retention: Retention | N
                     indexes.build(db, name, wanted)
             db[_NEXT_META].rename(META, dropTarget=True)
     except OperationFailure as error:
-        raise SiteError(f"the database refuses the restore: {refusal_of(error)}") from error
+        raise SiteError(f"the database rejected the restore: {refusal_of(error)}") from error
 
 
 def _extend_ttl(archived_indexes: list[Document], min_seconds: int) -> None:
@@ -141,6 +146,6 @@ def _insert(db: Store, name: str, part: Part) -> None:
     try:
         db[name].insert_many(part.documents(), ordered=False, bypass_document_validation=True)
     except BulkWriteError as error:
-        # A document that changed before its page was read comes twice.
+        # A document that changed before its page was read is in the backup twice.
         if error.details["writeConcernErrors"] or any(e["code"] != _DUPLICATE for e in error.details["writeErrors"]):
             raise

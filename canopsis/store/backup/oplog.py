@@ -1,7 +1,7 @@
-"""Reads from the oplog what happened to the database after a copy, and does that again.
+"""Reads and replays the changes made after a backup, for a point-in-time restore.
 
-A change stream reads it: that needs no further right, and gives the writes of a transaction once it is committed.
-Updates come as the oplog has them, and the server applies them as a secondary does, so documents end byte for byte.
+The oplog is read through a change stream, which needs no extra privilege and returns only committed writes. Updates
+keep their raw oplog form and are applied as on a secondary, so the restored documents are byte-identical.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _WANTED: list[Document] = [
     {"$match": {"$or": [{"ns.coll": {"$ne": leases.COLLECTION}}, {"documentKey._id": _MARK}]}},
     {"$project": dict.fromkeys(_FIELDS, 1)},
 ]
-_NOT_HERE = (
+_OPLOG_GAP = (
     "the oplog does not reach back to this backup: it was overwritten since, or these are other database servers. "
     "Use a later backup, or restore without a time"
 )
@@ -41,9 +41,9 @@ _NOT_HERE = (
 
 @dataclass(frozen=True, slots=True)
 class Position:
-    """Where a copy stands in the oplog: after the timestamp ``since``, and before the write of ``mark``.
+    """A backup's position in the oplog: after the timestamp ``since``, and before the marker write ``mark``.
 
-    The copy may have some of the changes between the two. They are made so that doing them again does no harm.
+    The backup may already include some of the changes in between. Replaying them is harmless.
     """
 
     since: tuple[int, int]
@@ -51,31 +51,31 @@ class Position:
 
 
 def write_mark(db: Store, session: ClientSession | None = None) -> str:
-    """Write something that a change stream shows, and that no other oplog has; return it."""
+    """Write a random marker that appears in the change stream and identifies this oplog. Return the marker."""
     mark = uuid.uuid4().hex
     db[leases.COLLECTION].replace_one({"_id": _MARK}, {"mark": mark}, upsert=True, session=session)
     return mark
 
 
 def read(db: Store, position: Position, until: datetime, put: Callable[[Part], None]) -> None:
-    """Hand ``put`` the changes after the copy at ``position``, up to ``until``. Raises StoreError and SiteError."""
-    held: dict[str, list[bytes]] = {}
+    """Pass ``put`` the changes from a backup's oplog ``position`` up to ``until``. Raises StoreError and SiteError."""
+    buffered: dict[str, list[bytes]] = {}
     size = 0
     try:
         with store_errors("reading the oplog"):
             for change in _changes(db, position, until):
-                held.setdefault(change["ns"]["coll"], []).append(bytes(change.raw))
+                buffered.setdefault(change["ns"]["coll"], []).append(bytes(change.raw))
                 if (size := size + len(change.raw)) >= PART_BYTES:
-                    _hand_over(held, put)
+                    _flush(buffered, put)
                     size = 0
     except OperationFailure as error:
-        why = _NOT_HERE if error.code in _HISTORY_LOST else f"the database refuses its oplog: {refusal_of(error)}"
+        why = _OPLOG_GAP if error.code in _HISTORY_LOST else f"cannot read the database's oplog: {refusal_of(error)}"
         raise SiteError(why) from error
-    _hand_over(held, put)
+    _flush(buffered, put)
 
 
 def write_of(change: RawBSONDocument) -> DeleteOne | ReplaceOne[Document] | UpdateOne:
-    """Return the write that does ``change`` again."""
+    """Return the write that replays a change stream event."""
     key = {"_id": {"$eq": change["documentKey"]["_id"]}}
     if change["operationType"] == "delete":
         return DeleteOne(key)
@@ -84,15 +84,18 @@ def write_of(change: RawBSONDocument) -> DeleteOne | ReplaceOne[Document] | Upda
     return ReplaceOne(key, change["fullDocument"], upsert=True)
 
 
-def _hand_over(held: dict[str, list[bytes]], put: Callable[[Part], None]) -> None:
-    while held:
-        name, changes = held.popitem()
+def _flush(buffered: dict[str, list[bytes]], put: Callable[[Part], None]) -> None:
+    while buffered:
+        name, changes = buffered.popitem()
         for part in packed(name, "change", changes):
             put(part)
 
 
 def _changes(db: Store, position: Position, until: datetime) -> Iterator[RawBSONDocument]:
-    """A replica set that is younger than the copy gives its whole oplog without a word: only the mark tells."""
+    """Yield the oplog changes from ``position`` up to ``until``. Raises SiteError if the backup's marker is missing.
+
+    A replica set created after the backup returns its entire oplog without an error, so only the marker reveals it.
+    """
     now, is_ours = write_mark(db), False
     stream = {"startAtOperationTime": Timestamp(*position.since), "showRawUpdateDescription": True}
     with db.with_options(codec_options=RAW).aggregate([{"$changeStream": stream}, *_WANTED]) as changes:
@@ -100,21 +103,21 @@ def _changes(db: Store, position: Position, until: datetime) -> Iterator[RawBSON
             at = change["wallTime"].replace(tzinfo=UTC)
             if is_ours and at > until:
                 return
-            if what := _break(change):
+            if what := _describe_unreplayable(change):
                 why = f"at {at.isoformat(timespec='milliseconds')}, {what}: choose an earlier time, or a later backup"
-                raise SiteError(why if is_ours else _NOT_HERE)
+                raise SiteError(why if is_ours else _OPLOG_GAP)
             if change["ns"]["coll"] != leases.COLLECTION:
                 yield change
             elif (mark := change.get("fullDocument", {}).get("mark")) == now:
                 why = f"that time has not come, the database's clock says {at:%FT%TZ}: choose an earlier one"
-                raise SiteError(why if is_ours else _NOT_HERE)
+                raise SiteError(why if is_ours else _OPLOG_GAP)
             else:
                 is_ours = is_ours or mark == position.mark
-    raise SiteError(_NOT_HERE)
+    raise SiteError(_OPLOG_GAP)
 
 
-def _break(change: RawBSONDocument) -> str:
-    """Return what happened, when it cannot be done again."""
+def _describe_unreplayable(change: RawBSONDocument) -> str:
+    """Describe a change that cannot be replayed, such as a dropped collection. Return "" for any other."""
     name = change.get("ns", {}).get("coll", "the database")
     if change["operationType"] not in WRITES:
         return f"{name} was dropped or renamed"

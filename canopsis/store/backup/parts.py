@@ -1,4 +1,4 @@
-"""The parts of a copy of the database. Applied in their order, they give the database at one moment."""
+"""The parts of a database backup. Applied in order, they reproduce the database at one point in time."""
 
 from __future__ import annotations
 
@@ -10,20 +10,21 @@ from bson import CodecOptions, DatetimeConversion, decode_all
 from bson.raw_bson import RawBSONDocument
 
 Kind = Literal["shape", "insert", "delete", "change"]
-"""``shape``: a collection's options and indexes. ``insert``: documents; one that is there stays. ``delete``: ids.
+"""What a part of a backup contains.
 
-``change``: what the oplog says happened to documents after the copy.
+``shape``: a collection's options and indexes. ``insert``: documents, which never overwrite existing ones. ``delete``:
+document ids. ``change``: oplog changes made after the backup.
 """
 
 RAW = CodecOptions(RawBSONDocument, datetime_conversion=DatetimeConversion.DATETIME_AUTO)
-"""Documents pass as bytes, so they come back as they were."""
+"""Codec options that keep documents as raw BSON, so that they are restored unchanged."""
 
 PART_BYTES = 4 << 20
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """``data`` is ``count`` BSON documents, one after the other."""
+    """A chunk of a backup for one collection. ``data`` holds ``count`` concatenated BSON documents."""
 
     collection: str
     kind: Kind
@@ -31,19 +32,18 @@ class Part:
     data: bytes
 
     def documents(self) -> list[RawBSONDocument]:
-        """Return the documents."""
         return decode_all(self.data, RAW)
 
 
 def packed(collection: str, kind: Kind, documents: Iterable[bytes]) -> Iterator[Part]:
-    """Yield ``documents`` in parts of a few megabytes."""
-    held: list[bytes] = []
+    """Group BSON documents into backup parts of a few megabytes each."""
+    buffered: list[bytes] = []
     size = 0
     for document in documents:
-        held.append(document)
+        buffered.append(document)
         size += len(document)
         if size >= PART_BYTES:
-            yield Part(collection, kind, len(held), b"".join(held))
-            held, size = [], 0
-    if held:
-        yield Part(collection, kind, len(held), b"".join(held))
+            yield Part(collection, kind, len(buffered), b"".join(buffered))
+            buffered, size = [], 0
+    if buffered:
+        yield Part(collection, kind, len(buffered), b"".join(buffered))

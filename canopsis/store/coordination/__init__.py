@@ -1,1 +1,1 @@
-"""Lets processes share work and do it only once."""
+"""Coordination between processes through the database: leases, fencing tokens and deduplication."""

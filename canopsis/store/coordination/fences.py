@@ -1,10 +1,10 @@
-"""Fences: they stop an instance from writing to a partition that it lost without noticing.
+"""Fencing tokens, which stop an instance from writing to a partition that it lost without noticing.
 
-``{_id: "process:partition", holder: token, n}``. Who takes a fence shuts all others out. ``hold`` moves it within the
-transaction of a batch: a transaction that began under a token that is none any more ends without a write.
+``{_id: "process:partition", holder: token, n}``. Taking a fence locks out all other instances. Each batch updates its
+fences inside its transaction (``hold``), so a transaction with an outdated token aborts.
 
-The token is the id of the session whose transactions hold the fence. MongoDB keeps the transaction of a killed client,
-and what it locks, for a minute; who takes a fence and finds it locked ends that session.
+The token is the id of the holder's MongoDB session. MongoDB keeps a killed client's transaction and its locks for a
+minute, so an instance that finds a fence locked kills that session.
 """
 
 from __future__ import annotations
@@ -22,44 +22,43 @@ from canopsis.store.mongo.client import GONE, Store, store_errors
 
 COLLECTION = "fences"
 
-_PATIENCE_SECONDS = 1.0
-"""How long one that lives is given to end its batch."""
+_GRACE_SECONDS = 1.0
+"""How long a live holder gets to finish its batch before its session is killed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """What a batch says when it writes: the fences that it took, under which token, and the session to write in."""
+    """An instance's fencing token, with the names of the fences that it holds and the MongoDB session to write in."""
 
     holder: str
     names: tuple[str, ...]
     session: ClientSession | None = field(default=None, compare=False, repr=False)
-    """For one thread. None: a session of its own for each write."""
+    """Not thread-safe. With None, each write starts its own session."""
 
 
 UNFENCED = Claim("", ())
-"""Of who writes for no partition."""
+"""The claim for writes that belong to no partition and need no fence."""
 
 
 def new_holder(db: Store) -> Claim:
-    """Return a claim to no fence, under a token that nobody else has. Does not ask the database."""
+    """Return a claim with a new, unique fencing token and no fences yet. This does not contact the database."""
     session = db.client.start_session()
     return Claim(session.session_id["id"].hex(), (), session)
 
 
 def names_of(process: str, partitions: Collection[int]) -> tuple[str, ...]:
-    """Return the names of fences: each process of the chain has its own; one that reads no partitions has one."""
+    """Return the fence names for a process: one per partition, or a single one if it reads no partitions."""
     return tuple(f"{process}:{number:02d}" for number in sorted(partitions)) or (f"{process}:all",)
 
 
 def take(db: Store, claim: Claim) -> None:
-    """Let nobody but the holder of ``claim`` write from now on. Raises StoreError.
+    """Take the fences of ``claim``, so that no other instance can write to those partitions. Raises StoreError.
 
-    A transaction of the former holder that lasts is undone. What is remembered of the partitions is to be read after
-    this.
+    A lingering transaction of the previous holder is aborted. Load any cached partition state only after this call.
     """
     with store_errors("taking a fence"):
         try:
-            with timeout(_PATIENCE_SECONDS):
+            with timeout(_GRACE_SECONDS):
                 _take(db, claim)
         except GONE:
             _end_sessions(db, claim)
@@ -75,7 +74,7 @@ def _take(db: Store, claim: Claim) -> None:
 
 
 def _end_sessions(db: Store, claim: Claim) -> None:
-    """Abort what the present holders of the fences of ``claim`` have begun: they may be dead, and their locks stay."""
+    """Kill the sessions of the fences' current holders, which may have crashed and left their locks behind."""
     others = {"_id": {"$in": list(claim.names)}, "holder": {"$ne": claim.holder}}
     holders = db[COLLECTION].distinct("holder", others)
     sessions = [{"id": Binary(bytes.fromhex(each), UUID_SUBTYPE)} for each in holders]
@@ -84,9 +83,9 @@ def _end_sessions(db: Store, claim: Claim) -> None:
 
 
 def hold(db: Store, claim: Claim, session: ClientSession) -> None:
-    """Within a transaction, make sure that the holder still has its fences. Raises Fenced.
+    """Verify inside a transaction that the instance still holds its fences. Raises Fenced.
 
-    It is a write, not a read: only so does it meet another instance that takes one meanwhile.
+    It must be a write, because only a write conflicts with a concurrent takeover by another instance.
     """
     mine = {"_id": {"$in": list(claim.names)}, "holder": claim.holder}
     held = db[COLLECTION].update_many(mine, {"$inc": {"n": 1}}, session=session).matched_count

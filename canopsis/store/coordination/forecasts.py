@@ -1,4 +1,4 @@
-"""What each host last said of its limits. Times come from the database server, so a host's clock does not count."""
+"""Stores each host's latest forecast of when it will hit a limit, such as a full disk. Times are the database's."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ MOST_HOSTS = 100
 
 
 def put(db: Store, host: str, limits: Sequence[Limit]) -> None:
-    """Replace what ``host`` said before. Raises StoreError."""
+    """Replace the resource limits that ``host`` last reported. Raises StoreError."""
     change = {"$set": {"limits": msgspec.to_builtins(limits)}, "$currentDate": {"at": True}}
     with store_errors("saving forecasts"):
         db[COLLECTION].update_one({"_id": host}, change, upsert=True)
 
 
 def current(db: Store) -> list[Forecast]:
-    """Return the forecasts of the hosts that have reported lately, the soonest first. Raises StoreError."""
+    """Return when the recently reporting hosts will hit their resource limits, soonest first. Raises StoreError."""
     stages: list[Document] = [
         {"$sort": {"at": DESCENDING}},
         {"$limit": MOST_HOSTS},

@@ -1,6 +1,6 @@
 """Idempotency keys: a repeated request gets the stored response and is not run again.
 
-``{_id, digest, begun, status, headers, body}``; those after ``begun`` are there once it is answered.
+``{_id, digest, begun, status, headers, body}``. The last three fields are added when the response is ready.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ from canopsis.store.mongo.operations import Document
 COLLECTION = "answers"
 
 KEPT = 86_400
-"""Seconds for which an answer is kept."""
+"""Seconds for which a response is kept."""
 
 LOST = timedelta(minutes=2)
-"""After so long without an answer its web server is taken to have died over it: the request may be done again."""
+"""If a request has no response after this long, its web server is presumed dead and the request may run again."""
 
 INDEXES = (IndexModel([("begun", ASCENDING)], name="expiry", expireAfterSeconds=KEPT),)
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """What is known of a request: the digest of what was sent, and the answer; ``status`` 0 while there is none."""
+    """The hash of an idempotent request and its stored HTTP response. ``status`` is 0 while it is in progress."""
 
     digest: str
     status: int = 0
@@ -36,12 +36,9 @@ class Answer(msgspec.Struct, frozen=True):
 
 
 def begin(db: Store, key: str, digest: str, now: datetime) -> Answer | None:
-    """Take note of a request that begins; return what is known of one with its key, None when it is to be done.
-
-    Raises StoreError.
-    """
+    """Register an idempotency key. Return the earlier request's record, or None to proceed. Raises StoreError."""
     new = {"digest": digest, "begun": now}
-    with store_errors("writing answers"):
+    with store_errors("writing idempotency keys"):
         found = db[COLLECTION].find_one_and_update({"_id": key}, {"$setOnInsert": new}, upsert=True)
         if found is None:
             return None
@@ -54,13 +51,13 @@ def begin(db: Store, key: str, digest: str, now: datetime) -> Answer | None:
 
 
 def keep(db: Store, key: str, answer: Answer) -> None:
-    """Keep the answer to a request. Raises StoreError."""
+    """Store the response to a request under its idempotency key. Raises StoreError."""
     facts: Document = {"status": answer.status, "headers": answer.headers, "body": zlib.compress(answer.body, 1)}
-    with store_errors("writing answers"):
+    with store_errors("writing idempotency keys"):
         db[COLLECTION].update_one({"_id": key, "digest": answer.digest}, {"$set": facts})
 
 
 def forget(db: Store, key: str) -> None:
-    """Forget a request that did nothing: it may be sent again, and changed. Raises StoreError."""
-    with store_errors("writing answers"):
+    """Release the idempotency key of a request that had no effect, so that it can be reused. Raises StoreError."""
+    with store_errors("writing idempotency keys"):
         db[COLLECTION].delete_one({"_id": key})

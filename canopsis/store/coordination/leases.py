@@ -1,4 +1,4 @@
-"""Leases: the running instances and the holder of each beat. All times come from the database server."""
+"""Tracks the running engine instances, and the leases on periodic jobs. All times come from the database."""
 
 from __future__ import annotations
 
@@ -13,26 +13,22 @@ COLLECTION = "leases"
 CHAIN = "chain"
 
 _TOLD_SECONDS = 5.0
-"""What an instance said of its events' wait holds for so long."""
+"""Seconds for which an instance's report of its event backlog stays valid."""
 
 STARTS_KEPT = 20
 
 INDEXES = ()
 
 ALIVE_SECONDS = 30.0
-"""An engine process that was silent for longer does not run."""
+"""An engine process counts as stopped if it has not reported for this long."""
 
 
 def instance_id(process: str, host: str, number: int) -> str:
-    """Return the id of an instance's document."""
     return f"instance:{process}:{host}:{number}"
 
 
 def begin(db: Store, process: str, host: str, number: int) -> None:
-    """Count a start of an instance: those since its last orderly end are kept, at most ``STARTS_KEPT``.
-
-    Raises StoreError.
-    """
+    """Record an instance's start, keeping the recent starts since its last clean shutdown. Raises StoreError."""
     starts = {"$slice": [{"$concatArrays": [{"$ifNull": ["$starts", []]}, ["$$NOW"]]}, -STARTS_KEPT]}
     fields: Document = {"process": {"$literal": process}, "host": {"$literal": host}, "n": number, "seen": "$$NOW"}
     fields |= {"starts": starts, "ended": False, "partitions": [], "state": "starting"}
@@ -42,9 +38,9 @@ def begin(db: Store, process: str, host: str, number: int) -> None:
 
 
 def announce(db: Store, process: str, host: str, number: int, facts: Document) -> None:
-    """Say that an instance lives; ``facts`` (pid, engines, partitions, counters …) replace the earlier ones.
+    """Record an instance's heartbeat, with its current ``facts`` (pid, engines, partitions, counters and so on).
 
-    What ``begin`` and ``fail`` noted stays. Raises StoreError.
+    These replace the previous facts, but its start times and last error are kept. Raises StoreError.
     """
     fields: Document = {name: {"$literal": value} for name, value in facts.items()}
     fields |= {"process": {"$literal": process}, "host": {"$literal": host}, "n": number, "seen": "$$NOW"}
@@ -55,41 +51,38 @@ def announce(db: Store, process: str, host: str, number: int, facts: Document) -
 
 
 def fail(db: Store, process: str, host: str, number: int, why: str) -> None:
-    """Say that an instance ends by an error: the others take over at once, and it stays to be seen.
-
-    Raises StoreError.
-    """
+    """Record that an instance is exiting with an error, so that the others take over at once. Raises StoreError."""
     fields: Document = {"ended": True, "error": {"$literal": why}, "partitions": []}
     with store_errors("reporting a failure"):
         db[COLLECTION].update_one({"_id": instance_id(process, host, number)}, [{"$set": fields}])
 
 
 def withdraw(db: Store, process: str, host: str, number: int) -> None:
-    """Say that an instance is going. Raises StoreError."""
+    """Delete the record of an instance that is shutting down cleanly. Raises StoreError."""
     with store_errors("withdrawing an instance"):
         db[COLLECTION].delete_one({"_id": instance_id(process, host, number)})
 
 
 def instances(db: Store, max_age: float, process: str | None = None) -> list[Document]:
-    """Return the instances seen within ``max_age`` seconds, by id, each with its ``age``. Raises StoreError."""
+    """Return the running instances that reported within ``max_age`` seconds, sorted by id. Raises StoreError."""
     return [found for found in all_instances(db, process) if found["age"] <= max_age and not found.get("ended")]
 
 
 def hosts_before(db: Store, schema: int, max_age: float) -> list[str]:
-    """Return the hosts whose ``instances`` are of a release before the database version ``schema``."""
+    """Return the hosts that run an instance of an older release, whose schema version is below ``schema``."""
     return sorted({found["host"] for found in instances(db, max_age) if found.get("schema", 0) < schema})
 
 
 def is_behind(db: Store) -> bool:
-    """Return whether events wait for a running instance. Raises StoreError."""
-    living = instances(db, _TOLD_SECONDS)
-    return any(each.get("state") == "running" and each.get("waited", 0) >= BEHIND for each in living)
+    """Return whether any running instance reports a backlog of events. Raises StoreError."""
+    running = instances(db, _TOLD_SECONDS)
+    return any(each.get("state") == "running" and each.get("waited", 0) >= BEHIND for each in running)
 
 
 def all_instances(db: Store, process: str | None = None) -> list[Document]:
-    """Return every instance ever seen and not withdrawn, by id. Raises StoreError.
+    """Return all recorded instances, including failed and unresponsive ones, sorted by id. Raises StoreError.
 
-    ``age`` is seconds since its last word, ``starts`` are seconds since each start.
+    In each, ``age`` is the seconds since its last heartbeat, and ``starts`` lists the seconds since each start.
     """
     condition: Document = {"_id": {"$gte": "instance:", "$lt": "instance;"}}
     if process is not None:
@@ -106,23 +99,20 @@ def _seconds_since(moment: str) -> Document:
 
 
 def forget_host(db: Store, host: str) -> int:
-    """Delete the instances of ``host``, which will not come back; return how many. Raises StoreError."""
+    """Delete the instance records of a decommissioned host, and return their number. Raises StoreError."""
     condition: Document = {"_id": {"$gte": "instance:", "$lt": "instance;"}, "host": host}
     with store_errors("forgetting a host"):
         return db[COLLECTION].delete_many(condition).deleted_count
 
 
 def note_chain(db: Store, processes: Document) -> None:
-    """Keep which processes the chain has, with their queues and partitions, for hosts without its file.
-
-    Raises StoreError.
-    """
+    """Store the engines' queues and partitions, for hosts that lack that configuration file. Raises StoreError."""
     with store_errors("saving the chain"):
         db[COLLECTION].update_one({"_id": CHAIN}, {"$set": {"processes": processes}}, upsert=True)
 
 
 def chain(db: Store) -> Document:
-    """Return the processes of the chain as ``note_chain`` kept them, nothing when none was. Raises StoreError."""
+    """Return the stored engine processes with their queues and partitions, or an empty dict. Raises StoreError."""
     with store_errors("reading the chain"):
         found = db[COLLECTION].find_one({"_id": CHAIN})
     return dict(found["processes"]) if found else {}
@@ -136,14 +126,15 @@ def forget_dead(db: Store, max_age: float) -> int:
 
 
 def take(db: Store, name: str, holder: str, seconds: float) -> bool:
-    """Take, or keep, the lease ``name`` for ``seconds``; False while another holds it. Raises StoreError."""
+    """Acquire or renew a lease for ``seconds``. Return False if another holder has it. Raises StoreError."""
     until = {"$dateAdd": {"startDate": "$$NOW", "unit": "millisecond", "amount": int(seconds * 1000)}}
     free = {"$or": [{"holder": holder}, {"$expr": {"$lte": ["$until", "$$NOW"]}}]}
     with store_errors(f"taking {name}"):
         change: list[Document] = [{"$set": {"holder": {"$literal": holder}, "until": until}}]
         if db[COLLECTION].update_one({"_id": name, **free}, change).matched_count:
             return True
-        # An upsert may not look at the clock: it makes the lease that is not there, and leaves another's alone.
+        # An upsert's filter cannot use ``$expr``, so create a missing lease separately, without changing an existing
+        # one.
         first = {"holder": {"$ifNull": ["$holder", {"$literal": holder}]}, "until": {"$ifNull": ["$until", until]}}
         try:
             made = db[COLLECTION].update_one({"_id": name}, [{"$set": first}], upsert=True)
@@ -153,16 +144,15 @@ def take(db: Store, name: str, holder: str, seconds: float) -> bool:
 
 
 def release(db: Store, name: str, holder: str) -> None:
-    """Give the lease ``name`` back, if ``holder`` has it. Raises StoreError."""
+    """Release a lease, if ``holder`` has it. Raises StoreError."""
     with store_errors(f"releasing {name}"):
         db[COLLECTION].delete_one({"_id": name, "holder": holder})
 
 
 def take_beat(db: Store, engine: str, holder: str, seconds: float) -> bool:
-    """Take, or keep, the beat of ``engine``; see ``take``."""
+    """Acquire or renew the lease on an engine's periodic job. Return False if another instance holds it."""
     return take(db, f"beat:{engine}", holder, seconds)
 
 
 def release_beat(db: Store, engine: str, holder: str) -> None:
-    """Give the beat of ``engine`` back; see ``release``."""
     release(db, f"beat:{engine}", holder)

@@ -1,4 +1,4 @@
-"""Marks: a message without events goes through queues, and their readers tell here when all before it is done."""
+"""Tracks marks: empty messages sent through the queues to find out when all earlier messages are processed."""
 
 from __future__ import annotations
 
@@ -9,22 +9,22 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Update, Writes
 
 BODY = b"[]"
-"""The body of a mark. Its message id is the mark's id."""
+"""The body of a marker message: an empty list of events. The message id identifies the marker."""
 
 
 def expect(db: Store, host: str, mark: str, queues: Iterable[str]) -> None:
-    """Note that ``host`` waits for ``mark`` in ``queues``, and no longer for an earlier one. Raises StoreError."""
+    """Record that ``host`` now waits for this marker message to pass through ``queues``. Raises StoreError."""
     with store_errors("setting a mark"):
         db[COLLECTION].replace_one({"_id": f"mark:{host}"}, {"mark": mark, "queues": list(queues)}, upsert=True)
 
 
 def waiting(db: Store, host: str) -> list[str]:
-    """Return the queues that the mark of ``host`` has not passed. Raises StoreError."""
+    """Return the queues in which the host's marker message has not been processed yet. Raises StoreError."""
     with store_errors("looking for a mark"):
         found = db[COLLECTION].find_one({"_id": f"mark:{host}"})
     return list(found["queues"]) if found else []
 
 
 def passed(marks: Iterable[tuple[str, str]]) -> Writes:
-    """Return the writes which say that each (mark, queue) has passed."""
+    """Return the writes that record marker messages as processed, given (marker id, queue) pairs."""
     return {COLLECTION: [Update({"mark": mark}, {"$pull": {"queues": queue}}) for mark, queue in marks]}

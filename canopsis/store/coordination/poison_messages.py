@@ -1,7 +1,7 @@
-"""Poison messages: a message is handled alone if an earlier consumer crashed while holding it.
+"""Detects poison messages, which crash the consumer that handles them.
 
-A mark is made before the message is handled and taken away after it, however that ends. One that
-is found there says that a process died between the two.
+A suspect message is handled alone. A record is written before handling it and deleted afterwards, whatever the outcome,
+so a leftover record means that the process died in between.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ INDEXES = (IndexModel([("at", ASCENDING)], name="time_to_live", expireAfterSecon
 
 
 def begin(db: Store, key: str) -> int:
-    """Mark the message ``key``; return how many processes died in a trial of it before. Raises StoreError."""
+    """Record an attempt at a suspect message. Return how many earlier attempts crashed. Raises StoreError."""
     change = {"$inc": {"begun": 1}, "$currentDate": {"at": True}}
     with store_errors("isolating a message"):
         before = db[COLLECTION].find_one_and_update({"_id": key}, change, upsert=True)
@@ -25,6 +25,6 @@ def begin(db: Store, key: str) -> int:
 
 
 def end(db: Store, key: str) -> None:
-    """Take the mark away. Raises StoreError."""
+    """Delete the attempt record of a suspect message that did not crash the process. Raises StoreError."""
     with store_errors("releasing an isolated message"):
         db[COLLECTION].delete_one({"_id": key})

@@ -14,13 +14,13 @@ from canopsis.store.mongo.operations import Document
 COLLECTION = "tasks"
 
 KEPT = 30 * 86_400
-"""Seconds that a task can be asked for."""
+"""Seconds that a task is kept in the database."""
 
 INDEXES = (IndexModel([("created", ASCENDING)], name="expiry", expireAfterSeconds=KEPT),)
 
 
 class Refused(msgspec.Struct, frozen=True):
-    """An alarm that the action was not sent for, and why."""
+    """An alarm that a bulk action skipped, with the reason."""
 
     alarm_id: str
     reason: str
@@ -30,27 +30,26 @@ prepare(Refused)
 
 
 def create(db: Store, task: Document) -> Document | None:
-    """Keep a task; return the one that is there under its ``_id``, None where there was none. Raises StoreError.
+    """Store a bulk action unless its ``_id`` exists. Return the existing task, or None. Raises StoreError.
 
-    The event of alarm ``n`` of ``alarm_ids`` has the id ``task_id.n``: who sends a task again sends the same events.
+    Event ids derive from the task id and the alarm's index, so resending a task produces the same events.
     """
     with store_errors("writing tasks"):
         return db[COLLECTION].find_one_and_update({"_id": task["_id"]}, {"$setOnInsert": task}, upsert=True)
 
 
 def get(db: Store, task_id: str) -> Document | None:
-    """Return a task by its id. Raises StoreError."""
     with store_errors("reading tasks"):
         return db[COLLECTION].find_one({"_id": task_id})
 
 
 def sent(db: Store, task_id: str, refused: Sequence[Refused]) -> None:
-    """Note that the events of a task are published, and for which alarms there was none. Raises StoreError."""
+    """Record that a bulk action's events were published, and which alarms were skipped. Raises StoreError."""
     facts = {"sent": True, "refused": msgspec.to_builtins(refused)}
     with store_errors("writing tasks"):
         db[COLLECTION].update_one({"_id": task_id}, {"$set": facts})
 
 
 def event_id(task_id: str, number: int) -> str:
-    """Return the id of the event of the alarm ``number`` of a task, from 0."""
+    """Return the event id for the alarm at index ``number`` of a bulk action."""
     return f"{task_id}.{number}"

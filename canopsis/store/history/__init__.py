@@ -1,1 +1,1 @@
-"""The event log: how it stores events, and how it finds them."""
+"""Stores and searches the event log."""

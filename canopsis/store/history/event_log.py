@@ -1,4 +1,4 @@
-"""The event log: stores every event in segments for a limited time."""
+"""The event log, which keeps every event for a limited time in compressed batches called segments."""
 
 from __future__ import annotations
 
@@ -22,39 +22,35 @@ from canopsis.store.mongo.operations import Document, Insert, Operation, Upsert
 COLLECTION = "event_log"
 PROGRESS = "event_log_progress"
 HOURLY, MERGED = "hourly", "merged"
-"""Works on the log: its values become hourly documents, its small segments larger ones."""
+"""The two background jobs on the log: copying metrics to hourly documents, and merging small segments."""
 
 INDEXES = (
     IndexModel([("ids", ASCENDING)], name="by_id"),
     IndexModel([("entities", ASCENDING), ("_id", DESCENDING)], name="by_entity"),
 )
-"""Their keys begin with the hour, so that what comes now is written at their end."""
+"""The keys of both indexes begin with the hour, so new entries are appended at the end of the index."""
 
-_HOURS_AT_ONCE = 500
-_ENTITIES_AT_ONCE = 100
-"""With keys of so many hours a request stays far below the 16 MB of a message."""
+_HOURS_PER_QUERY = 500
+_ENTITIES_PER_QUERY = 100
+"""The batch sizes keep a query with this many keys far below MongoDB's 16 MB message limit."""
 
-_LOOKED_AT = (3, 100)
-"""Newest segments of an entity in which its newest check is looked for: first few, then more, for it may be measures
-that came last."""
+_SEARCH_DEPTHS = (3, 100)
+"""How many of an entity's newest segments to search for its last check: first a few, then more if none had one."""
 
 _CLOCK_SKEW = 60.0
 """Seconds by which the time of a check may be ahead of the clock of the worker that stores it."""
 
 Named = tuple[str, float]
-"""Id of an event, its timestamp."""
+"""An event's id and timestamp."""
 
 
 def inserts(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], received: float) -> list[Insert]:
-    """Return the writes of events that were received together, none for none.
-
-    They are guarded: an event is in the log together with what it did to alarms, or not at all.
-    """
+    """Return the inserts that log a batch of events, in the same transaction as the batch's alarm changes."""
     return [Insert(document, guarded=True) for document in segments.pack(events, trail, received)]
 
 
 def contents(db: Store, named: Iterable[Named]) -> dict[str, Content]:
-    """Return what counts of those of these events that are stored, by id. Raises StoreError."""
+    """Return the content of each of these events that is already logged, to detect duplicates. Raises StoreError."""
     wanted: dict[str, tuple[int, ...]] = {}
     for event_id, timestamp in named:
         wanted[event_id] = segments.hours_of_id(event_id, timestamp)
@@ -68,14 +64,14 @@ def contents(db: Store, named: Iterable[Named]) -> dict[str, Content]:
 
 
 def outcomes(db: Store, event_ids: Sequence[str], timestamp: float) -> dict[str, str]:
-    """Return what came of those of these actions that are stored, by event id. Raises StoreError."""
+    """Return the logged outcome of each of these user actions, by event id. Raises StoreError."""
     wanted = {each: segments.hours_of_id(each, timestamp) for each in event_ids}
     heads = (head for segment in _with_ids(db, _keys(wanted)) for head in segments.heads(segment))
     return {head.event_id: head.outcome for head in heads if head.event_id in wanted}
 
 
 def trails(db: Store, entity_id: str, named: Iterable[Named]) -> dict[str, list[Decision]]:
-    """Return what was decided about those of these events of an entity that are stored, by id. Raises StoreError."""
+    """Return the decisions that the engines logged for these events of an entity, by event id. Raises StoreError."""
     wanted = {event_id: segments.hours_of_id(event_id, timestamp) for event_id, timestamp in named}
     needle = segments.needle("entity_id", entity_id)
     return {
@@ -93,7 +89,7 @@ def _keys(wanted: Mapping[str, tuple[int, ...]]) -> set[int]:
 
 def _with_ids(db: Store, keys: Collection[int]) -> Iterator[Document]:
     with store_errors("reading events"):
-        # By this index, and in no order: to have them in order, the planner would go through all segments.
+        # Force this index and sort here: with a sort in the query, the planner would scan all segments.
         found = db[COLLECTION].find({"ids": {"$in": list(keys)}}, {"_id": 1}, hint="by_id")
         there = sorted(row["_id"] for row in found)
         if there:
@@ -101,7 +97,7 @@ def _with_ids(db: Store, keys: Collection[int]) -> Iterator[Document]:
 
 
 def count(db: Store, since: int, until: int) -> int:
-    """Return how many events there are in the segments from one place of the log up to another. Raises StoreError."""
+    """Count the events in the segments whose id is in [since, until). Raises StoreError."""
     condition: Document = {"_id": {"$gte": since, "$lt": until}}
     with store_errors("counting events"):
         found = list(db[COLLECTION].aggregate([{"$match": condition}, {"$group": {"_id": None, "n": {"$sum": "$n"}}}]))
@@ -109,66 +105,57 @@ def count(db: Store, since: int, until: int) -> int:
 
 
 class Progress(NamedTuple):
-    """How far a work on the log is: up to this segment, and so many parts of what follows it."""
+    """A background job's position in the event log: the last finished segment, and the parts done after it."""
 
     segment: int = 0
     part: int = 0
 
 
 def note(work: str, progress: Progress) -> Operation:
-    """Return the write that keeps how far a work is; it comes after what it tells of."""
+    """Return the write that saves a background job's progress. Apply it after the job's own writes."""
     return Upsert(work, {"$set": progress._asdict()})
 
 
 def progress(db: Store, work: str) -> Progress:
-    """Return how far ``HOURLY`` or ``MERGED`` is. Raises StoreError."""
+    """Return the saved progress of the background job ``HOURLY`` or ``MERGED``. Raises StoreError."""
     with store_errors("reading the event log"):
         found = db[PROGRESS].find_one({"_id": work})
     return Progress(found["segment"], found["part"]) if found else Progress()
 
 
 def behind(db: Store, entity_id: str, since: float, until: float, done: int) -> Iterator[Document]:
-    """Yield the values (``v``) of the segments behind ``done`` that have events of an entity in [since, until].
-
-    Raises StoreError.
-    """
+    """Yield an entity's segments of metric values in a time range, after the id ``done``. Raises StoreError."""
     wanted = hours(db, since, until)
     with store_errors("reading metrics"):
-        for begin in range(0, len(wanted), _HOURS_AT_ONCE):
-            keys = entity_keys(entity_id, wanted[begin : begin + _HOURS_AT_ONCE])
+        for begin in range(0, len(wanted), _HOURS_PER_QUERY):
+            keys = entity_keys(entity_id, wanted[begin : begin + _HOURS_PER_QUERY])
             yield from db[COLLECTION].find({"entities": {"$in": keys}, "_id": {"$gt": done}}, {"v": 1})
 
 
 def whole_behind(db: Store, done: int, before: int, most: int) -> list[Document]:
-    """Return up to ``most`` segments behind ``done`` and before ``before``, in order. Raises StoreError."""
+    """Return up to ``most`` complete segments with an id between ``done`` and ``before``. Raises StoreError."""
     with store_errors("reading the event log"):
         return list(db[COLLECTION].find({"_id": {"$gt": done, "$lt": before}}).sort("_id", ASCENDING).limit(most))
 
 
 def values_behind(db: Store, done: int, before: int, most: int) -> list[Document]:
-    """Return values (``v``) of up to ``most`` segments behind ``done`` and before ``before``, in order.
-
-    Raises StoreError.
-    """
+    """Return the metric values of up to ``most`` segments between ``done`` and ``before``. Raises StoreError."""
     condition: Document = {"_id": {"$gt": done, "$lt": before}}
     with store_errors("reading metrics"):
         return list(db[COLLECTION].find(condition, {"v": 1, "n": 1}).sort("_id", ASCENDING).limit(most))
 
 
 def get(db: Store, event_id: str) -> Document | None:
-    """Return an event by its id; one whose id does not tell its time is looked for hour by hour, the newest first.
-
-    Raises StoreError.
-    """
+    """Return an event by its id. Unless the id contains a time, all hours are searched. Raises StoreError."""
     inside = segments.time_in(event_id)
     if inside is not None:
         return _get(db, event_id, [segments.hour_of(inside)])
     left = hours(db)[::-1]
     while left := without_gap(db, left):
-        found = _get(db, event_id, left[:_HOURS_AT_ONCE])
+        found = _get(db, event_id, left[:_HOURS_PER_QUERY])
         if found is not None:
             return found
-        left = left[_HOURS_AT_ONCE:]
+        left = left[_HOURS_PER_QUERY:]
     return None
 
 
@@ -183,10 +170,7 @@ def _get(db: Store, event_id: str, hours: Iterable[int]) -> Document | None:
 
 
 def hours(db: Store, since: float = 0.0, until: float = inf) -> range:
-    """Return the hours of [since, until] between the first and the last of which the log has events.
-
-    Raises StoreError.
-    """
+    """Return the hours (since the epoch) in a time range, clipped to the span of the log. Raises StoreError."""
     with store_errors("reading events"):
         ends = [
             db[COLLECTION].find_one({}, {"entities": 1}, sort=[("entities", way)]) for way in (ASCENDING, DESCENDING)
@@ -198,9 +182,9 @@ def hours(db: Store, since: float = 0.0, until: float = inf) -> range:
 
 
 def without_gap(db: Store, hours: range) -> range:
-    """Return ``hours``, up or down, from the first one on in which the log has events of any entity.
+    """Skip the leading hours of an ascending or descending range in which the log has no events.
 
-    One old event among those of today costs a few questions, not one an hour of the years between. Raises StoreError.
+    It uses a binary search, so a gap of years costs a few queries instead of one per hour. Raises StoreError.
     """
 
     def has_any(count: int) -> bool:
@@ -218,7 +202,7 @@ def without_gap(db: Store, hours: range) -> range:
 
 
 def shown(event: Event, group: RawGroup) -> Document:
-    """Return an event as it is answered: with when it was received, and what was decided about it."""
+    """Return an event as the API shows it, with its arrival time and the decisions that the engines made about it."""
     document = to_document(event)
     document["received"] = datetime.fromtimestamp(group.received, UTC)
     trail = group.trail.get(event.event_id)
@@ -228,25 +212,24 @@ def shown(event: Event, group: RawGroup) -> Document:
 
 
 class CheckResult(NamedTuple):
-    """The time and the state of a check, soft or hard."""
+    """The time and state of a check result, whether that state is soft or hard."""
 
     timestamp: float
     state: int
 
 
 def newest_checks(db: Store, since: Mapping[str, float], now: float) -> dict[str, float]:
-    """Return the time of the newest check of each entity that has one, of those not later than ``now``.
+    """Return the time of each entity's newest check result, ignoring any later than ``now``. Raises StoreError.
 
-    ``since`` has the entities, and the time of a check of each: only what is newer matters, so older hours are not
-    looked into. Raises StoreError.
+    ``since`` maps each entity to the time of a known check. Earlier hours are not searched.
     """
     return {entity: check.timestamp for entity, check in _newest_results(db, since, now, first_segment=0).items()}
 
 
 def recent_check_results(db: Store, since: Mapping[str, float], now: float) -> dict[str, CheckResult]:
-    """Return the newest check of each entity that has had one ``since`` its time. Raises StoreError.
+    """Return each entity's newest check result, searching from its time in ``since``. Raises StoreError.
 
-    The result may also have older checks. Segments from before the earliest of these times are not read, so repeated
+    The result may include older checks. Segments from before the earliest of these times are not read, so repeated
     calls stay cheap.
     """
     earliest = min(since.values(), default=now)
@@ -255,7 +238,7 @@ def recent_check_results(db: Store, since: Mapping[str, float], now: float) -> d
 
 def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_segment: int) -> dict[str, CheckResult]:
     found: dict[str, CheckResult] = {}
-    for depth in _LOOKED_AT:
+    for depth in _SEARCH_DEPTHS:
         left = {entity: moment for entity, moment in since.items() if entity not in found}
         for segment in _newest_of(db, left, now, depth=depth, first_segment=first_segment) if left else ():
             for head in segments.heads(segment):
@@ -270,16 +253,16 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
 def _newest_of(
     db: Store, since: Mapping[str, float], now: float, *, depth: int, first_segment: int
 ) -> Iterator[Document]:
-    """Yield the ``depth`` newest segments of each entity from ``first_segment`` on, each once, oldest first."""
+    """Yield each entity's ``depth`` newest segments from ``first_segment`` on, deduplicated and oldest first."""
     last = segments.hour_of(now)
     keys = [
-        {"k": entity_keys(entity, range(segments.hour_of(moment), last + 1)[-_HOURS_AT_ONCE:])}
+        {"k": entity_keys(entity, range(segments.hour_of(moment), last + 1)[-_HOURS_PER_QUERY:])}
         for entity, moment in since.items()
     ]
     ids: set[int] = set()
     with store_errors("reading events"):
-        for begin in range(0, len(keys), _ENTITIES_AT_ONCE):
-            ids |= _newest_with(db, keys[begin : begin + _ENTITIES_AT_ONCE], depth)
+        for begin in range(0, len(keys), _ENTITIES_PER_QUERY):
+            ids |= _newest_with(db, keys[begin : begin + _ENTITIES_PER_QUERY], depth)
         wanted = sorted(each for each in ids if each >= first_segment)
         yield from db[COLLECTION].find({"_id": {"$in": wanted}}, {"z": 1}, batch_size=50).sort("_id", ASCENDING)
 
@@ -297,5 +280,5 @@ def _newest_with(db: Store, keys: Sequence[Document], depth: int) -> set[int]:
 
 
 def entity_keys(entity_id: str, hours: Iterable[int]) -> list[int]:
-    """Return what the segments with events of an entity in these hours are found by, in ``entities``."""
+    """Return the index keys that find the segments with an entity's events in these hours."""
     return [key for hour in hours for key in segments.entity_keys(hour, entity_id)]

@@ -1,7 +1,7 @@
 """Searches the event log by entity, time and content.
 
-The event log has an index by entity and hour. All else is read from its end, segment by segment, for a bounded time:
-a page that ends for that says where to go on.
+Only entity and hour are indexed. Other searches scan the segments (compressed batches of events) under a time limit,
+and a page that is cut short by the limit includes a cursor to continue from.
 """
 
 from __future__ import annotations
@@ -49,11 +49,11 @@ _LIST = Listing(
 _TYPES = tuple(name for name, each in EVENT_TYPES.items() if each.kept)
 _WITH_STATE = tuple(name for name, each in EVENT_TYPES.items() if "state" in each.struct.__struct_fields__)
 _SEARCHED = (*subject.ENTITY_NAMES, "output")
-_CLOCKS_APART = 300.0
-_AT_ONCE = 8
-_HOURS_AT_ONCE = 200
+_MAX_CLOCK_SKEW = 300.0
+_SEGMENTS_PER_QUERY = 8
+_HOURS_PER_QUERY = 200
 SEARCH_SECONDS = 1.0
-"""What a page may take; it has what was found by then, and says where to go on."""
+"""The time limit for one page of a search. The page then returns the results so far, with a cursor."""
 
 
 class StoredEvent(msgspec.Struct, kw_only=True):
@@ -84,7 +84,7 @@ class StoredEvent(msgspec.Struct, kw_only=True):
 
 
 class EventQuery(SubjectQuery, frozen=True):
-    """Which events. ``since`` and ``until`` bound ``timestamp``, in seconds since the epoch."""
+    """Filters for the list of events. ``since`` and ``until`` are Unix times that limit the event's timestamp."""
 
     LIST = _LIST
 
@@ -101,29 +101,29 @@ class EventQuery(SubjectQuery, frozen=True):
 
 
 def listing(db: Store, query: EventQuery) -> Page:
-    """Return a page of events, latest received first by default. Raises InputError, StoreError.
+    """Return a page of events, most recently received first by default. Raises InputError, StoreError.
 
-    ``total`` is how many were found up to the end of the page: ``exact`` when there are no more.
+    The page's ``total`` counts only the matches seen so far. It is ``exact`` if there are no more.
     """
     paging = query.paging
     check_paging(paging)
     if paging.skip:
-        return _from_a_number(db, query)
+        return _page_at_offset(db, query)
     entity = query.entity_id
     names = query.component or "*", query.resource or "*"
     if entity is None and "*" not in "".join(names):
         entity = id_of(*names)
     order = paging.sort or ("-timestamp" if query.entity_id else "-received")
-    walk = _Walk(query, entity, order.startswith("-"), _after(paging.after))
+    scan = _Scan(query, entity, order.startswith("-"), _parse_cursor(paging.after))
     matches = _matcher(db, query)
     with store_errors("reading events"):
         if order.endswith("received") or entity is None:
-            return _page(_as_received(db, walk), walk, matches)
-        return _page(_of_entity(db, walk), walk, matches)
+            return _page(_as_received(db, scan), scan, matches)
+        return _page(_of_entity(db, scan), scan, matches)
 
 
-def _from_a_number(db: Store, query: EventQuery) -> Page:
-    """Return a page that begins at a number: whatever is before it is read, and left out."""
+def _page_at_offset(db: Store, query: EventQuery) -> Page:
+    """Return a page at a numeric offset, by reading and discarding all the events before it."""
     paging = query.paging
     left, after = paging.skip, paging.after
     while left > 0:
@@ -136,42 +136,42 @@ def _from_a_number(db: Store, query: EventQuery) -> Page:
     return listing(db, msgspec.structs.replace(query, paging=replace(paging, skip=0, after=after)))
 
 
-class _Mark(NamedTuple):
-    """A place in a list: behind the event of this time and id; without an id behind all of that time."""
+class _Cursor(NamedTuple):
+    """A pagination cursor just after the event with this time and id, or after all events of that time if no id."""
 
     time: float
     event_id: str = ""
 
     def text(self) -> str:
-        """Return what ``_after`` reads."""
+        """Serialise the cursor for the ``after`` query parameter."""
         return f"{self.time!r}/{self.event_id}"
 
 
-class _Found(NamedTuple):
-    """An event, where it stands in the list, and how it is shown."""
+class _Candidate(NamedTuple):
+    """A candidate event, with its cursor and the batch that it was received in."""
 
     event: Event
-    mark: _Mark
+    cursor: _Cursor
     group: RawGroup
 
 
 @dataclass(slots=True)
-class _Walk:
-    """What is wanted, in which order, from where on."""
+class _Scan:
+    """The parameters of one scan of the event log: the query, the direction and the cursor to start after."""
 
     query: EventQuery
     entity: str | None
     newest_first: bool
-    after: _Mark | None
+    after: _Cursor | None
 
     def needle(self) -> bytes:
-        """Return bytes that stand in the JSON of every event that is wanted."""
+        """Return bytes that the JSON of every matching event contains, to skip the others without decoding."""
         names = subject.names_of(self.query) | {"entity_id": self.entity}
         exact = (segments.needle(name, value) for name, value in names.items() if value and "*" not in value)
         return max(exact, key=len, default=b"")
 
     def condition(self) -> Document:
-        """Return what a segment must have that may hold such events."""
+        """Return the MongoDB filter for the segments that may contain matching events."""
         query, condition = self.query, Document()
         if query.since is not None:
             condition["t1"] = {"$gte": query.since}
@@ -184,25 +184,25 @@ class _Walk:
         return condition
 
     def is_before(self, moment: float) -> bool:
-        """Tell whether all of ``moment`` stood on an earlier page."""
+        """Return whether earlier pages have already covered all events with this time."""
         after = self.after
         if after is None or (moment == after.time and after.event_id):
             return False
         return moment >= after.time if self.newest_first else moment <= after.time
 
-    def rest(self, found: Iterable[_Found]) -> Iterator[_Found]:
-        """Yield what follows the place to go on from; ``found`` is in order, from the time of that place on."""
+    def rest(self, found: Iterable[_Candidate]) -> Iterator[_Candidate]:
+        """Skip the events up to and including the cursor. ``found`` is sorted, and starts at the cursor's time."""
         skipping = self.after is not None
         for each in found:
-            if skipping and self.after is not None and each.mark.time == self.after.time:
-                skipping = each.mark.event_id != self.after.event_id
+            if skipping and self.after is not None and each.cursor.time == self.after.time:
+                skipping = each.cursor.event_id != self.after.event_id
                 continue
             skipping = False
             yield each
 
 
 def _matcher(db: Store, query: EventQuery) -> Matcher:
-    """Return the test that an event must pass. Raises InputError, StoreError."""
+    """Return a predicate that applies the query's filters and scope to an event. Raises InputError, StoreError."""
     matches, scope = pattern.compile(_pattern(query)), members.narrowed(db, query).within
     excluded = [_matcher(db, each) for each in query.excluded]
     if scope is None and not excluded:
@@ -215,7 +215,7 @@ def _matcher(db: Store, query: EventQuery) -> Matcher:
 def _pattern(query: EventQuery) -> Document:
     types = query.event_type
     if query.state is not None:
-        # In other types a pattern would read a ``state`` among the extra fields.
+        # For other event types, the pattern would match a ``state`` among their extra fields.
         types = [name for name in _WITH_STATE if types is None or name in types]
     found = query.pattern(query.search, _SEARCHED) | named({"entity_id": query.entity_id}, literal=query.literal)
     found |= given(event_type=types, timestamp=window(query.since, query.until or None))
@@ -225,25 +225,29 @@ def _pattern(query: EventQuery) -> Document:
     return found
 
 
-def _after(text: str) -> _Mark | None:
+def _parse_cursor(text: str) -> _Cursor | None:
     if not text:
         return None
     moment, _, event_id = text.partition("/")
     try:
-        return _Mark(float(moment), event_id)
+        return _Cursor(float(moment), event_id)
     except ValueError:
         raise InputError("after", text, "the value of next from a page of this list") from None
 
 
-def _page(found: Iterator[_Found | _Mark], walk: _Walk, matches: Matcher) -> Page:
-    """Return what passes the tests, up to the limit; the walk tells now and then where it is. A limit of 0 counts."""
-    limit = walk.query.paging.limit
+def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) -> Page:
+    """Collect the matching events into a page, until the size or time limit. A limit of 0 only counts them.
+
+    ``found`` also yields cursors between the events, at which the page can end.
+    """
+    limit = scan.query.paging.limit
     data: list[Document] = []
-    end, size, count, last = time.monotonic() + SEARCH_SECONDS, 0, 0, walk.after
+    end, size, count, last = time.monotonic() + SEARCH_SECONDS, 0, 0, scan.after
     for each in found:
-        if isinstance(each, _Mark):
-            if time.monotonic() > end or 0 < limit <= count:
-                # Whether there are more may take long to find out.
+        if isinstance(each, _Cursor):
+            is_full = 0 < limit <= count
+            if time.monotonic() > end or is_full:
+                # Finding out whether more events match could take long.
                 return Page(count, data, exact=False, next=each.text())
             last = each
         elif matches(each.event):
@@ -255,81 +259,81 @@ def _page(found: Iterator[_Found | _Mark], walk: _Walk, matches: Matcher) -> Pag
             if count > limit or (data and size > PAGE_BYTES):
                 return Page(count, data, exact=False, next=None if last is None else last.text())
             data.append(document)
-            last = each.mark
-    return Page(count, data, exact=walk.after is None)
+            last = each.cursor
+    return Page(count, data, exact=scan.after is None)
 
 
-def _as_received(db: Store, walk: _Walk) -> Iterator[_Found | _Mark]:
-    """Yield the events as they were received, from one end of the log or from where a page ended."""
-    walk.query.paging.weigh(segments.MOST_BYTES)
-    condition = walk.condition() | _since(db, walk)
-    order = DESCENDING if walk.newest_first else ASCENDING
-    needle = walk.needle()
+def _as_received(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
+    """Yield events in order of arrival, from one end of the log or from the cursor, with a cursor after each batch."""
+    scan.query.paging.weigh(segments.MOST_BYTES)
+    condition = scan.condition() | _segment_bounds(db, scan)
+    order = DESCENDING if scan.newest_first else ASCENDING
+    needle = scan.needle()
     for segment in db[COLLECTION].find(condition, {"z": 1}, batch_size=8).sort("_id", order):
         groups = segments.raw_groups(segment)
-        for group in reversed(groups) if walk.newest_first else groups:
-            if not walk.is_before(group.received):
-                yield from walk.rest(_of_group(group, walk, needle))
-                yield _Mark(group.received)
+        for group in reversed(groups) if scan.newest_first else groups:
+            if not scan.is_before(group.received):
+                yield from scan.rest(_of_group(group, scan, needle))
+                yield _Cursor(group.received)
 
 
-def _of_group(group: RawGroup, walk: _Walk, needle: bytes) -> Iterator[_Found]:
-    is_begun = walk.after is not None and walk.after.time == group.received
+def _of_group(group: RawGroup, scan: _Scan, needle: bytes) -> Iterator[_Candidate]:
+    is_begun = scan.after is not None and scan.after.time == group.received
     events = [*segments.events(group, b"" if is_begun else needle)]
-    for event in reversed(events) if walk.newest_first else events:
-        yield _Found(event, _Mark(group.received, event.event_id), group)
+    for event in reversed(events) if scan.newest_first else events:
+        yield _Candidate(event, _Cursor(group.received, event.event_id), group)
 
 
-def _since(db: Store, walk: _Walk) -> Document:
-    """Return the condition on where in the log a walk begins and ends."""
+def _segment_bounds(db: Store, scan: _Scan) -> Document:
+    """Return the filter on segment ids that limits a scan to its cursor and time range."""
     bounds: Document = {}
-    after, since = walk.after, walk.query.since
-    if after is not None and not walk.newest_first:
+    after, since = scan.after, scan.query.since
+    if after is not None and not scan.newest_first:
         bounds["$gte"] = segments.position(after.time)
     elif after is not None:
-        # Many segments become one, which has the place of the last: the place is in the first one from there on.
+        # A merged segment takes the id of its last part, so the cursor is in the first segment from that id on.
         found = db[COLLECTION].find_one({"_id": {"$gte": segments.position(after.time)}}, ["_id"], sort=[("_id", 1)])
         bounds |= {} if found is None else {"$lte": found["_id"]}
     if since is not None:
-        # No event is received before its own time (a later time is refused).
-        bounds["$gte"] = max(bounds.get("$gte", 0), segments.position(max(0.0, since - _CLOCKS_APART)))
+        # Events with a future timestamp are rejected, so none is received before its own time.
+        bounds["$gte"] = max(bounds.get("$gte", 0), segments.position(max(0.0, since - _MAX_CLOCK_SKEW)))
     return {"_id": bounds} if bounds else {}
 
 
-def _of_entity(db: Store, walk: _Walk) -> Iterator[_Found | _Mark]:
+def _of_entity(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
     """Yield the events of an entity by their timestamp, hour by hour."""
-    walk.query.paging.weigh(_AT_ONCE * segments.MOST_BYTES)
-    for part in _parts(db, walk):
-        there = _with_any(db, walk.entity or "", part)
+    scan.query.paging.weigh(_SEGMENTS_PER_QUERY * segments.MOST_BYTES)
+    for part in _hour_ranges(db, scan):
+        there = _hours_with_events(db, scan.entity or "", part)
         for hour in (each for each in part if each in there):
-            yield from walk.rest(each for each in _of_hour(db, walk, hour) if not walk.is_before(each.mark.time))
-            yield _end_of(hour, walk)
-        yield _end_of(part[-1], walk)
+            yield from scan.rest(each for each in _of_hour(db, scan, hour) if not scan.is_before(each.cursor.time))
+            yield _end_of(hour, scan)
+        yield _end_of(part[-1], scan)
 
 
-def _end_of(hour: int, walk: _Walk) -> _Mark:
-    """Return the place where a walk has gone through an hour."""
+def _end_of(hour: int, scan: _Scan) -> _Cursor:
+    """Return the cursor for a scan that has finished an hour."""
     first, end = float(hour * segments.HOUR), float((hour + 1) * segments.HOUR)
-    return _Mark(first if walk.newest_first else nextafter(end, first))
+    return _Cursor(first if scan.newest_first else nextafter(end, first))
 
 
-def _parts(db: Store, walk: _Walk) -> Iterator[range]:
-    """Yield the hours in which there may be events of the entity, in order, some at once."""
-    query, after = walk.query, walk.after
+def _hour_ranges(db: Store, scan: _Scan) -> Iterator[range]:
+    """Yield, in scan order, the ranges of hours that may contain events of the entity."""
+    query, after = scan.query, scan.after
     low, high = query.since or 0.0, query.until or inf
     if after is not None:
-        # Behind a place without an id that time is done, and its hour may be.
-        towards = (-inf if walk.newest_first else inf) if not after.event_id else after.time
+        # A cursor without an event id has finished its timestamp, and possibly its hour.
+        towards = (-inf if scan.newest_first else inf) if not after.event_id else after.time
         moment = nextafter(after.time, towards)
-        low, high = (low, moment) if walk.newest_first else (moment, high)
+        low, high = (low, moment) if scan.newest_first else (moment, high)
     found = event_log.hours(db, low, high)
-    left = found[::-1] if walk.newest_first else found
+    left = found[::-1] if scan.newest_first else found
     while left := event_log.without_gap(db, left):
-        yield left[:_HOURS_AT_ONCE]
-        left = left[_HOURS_AT_ONCE:]
+        yield left[:_HOURS_PER_QUERY]
+        left = left[_HOURS_PER_QUERY:]
 
 
-def _with_any(db: Store, entity: str, hours: Sequence[int]) -> set[int]:
+def _hours_with_events(db: Store, entity: str, hours: Sequence[int]) -> set[int]:
     keys = [{"h": hour, "k": segments.entity_keys(hour, entity)} for hour in hours]
     one: list[Document] = [{"$limit": 1}, {"$project": {"_id": 1}}]
     joined = {"from": COLLECTION, "localField": "k", "foreignField": "entities", "pipeline": one, "as": "any"}
@@ -337,31 +341,31 @@ def _with_any(db: Store, entity: str, hours: Sequence[int]) -> set[int]:
     return {row["h"] for row in db.aggregate(stages)}
 
 
-def _of_hour(db: Store, walk: _Walk, hour: int) -> Iterator[_Found]:
-    """Yield the events of an hour by their timestamp; reads no more segments than it takes to know which come next."""
-    entity = walk.entity or ""
-    condition = walk.condition() | {"entities": {"$in": segments.entity_keys(hour, entity)}}
+def _of_hour(db: Store, scan: _Scan, hour: int) -> Iterator[_Candidate]:
+    """Yield an entity's events of one hour in timestamp order, reading segments only as they are needed."""
+    entity = scan.entity or ""
+    condition = scan.condition() | {"entities": {"$in": segments.entity_keys(hour, entity)}}
     spans = [*db[COLLECTION].find(condition, {"t0": 1, "t1": 1})]
-    spans.sort(key=lambda span: span["t1"] if walk.newest_first else -span["t0"], reverse=True)
-    ready: list[tuple[float, int, int, _Found]] = []
-    for begin in range(0, len(spans), _AT_ONCE):
-        ids = [span["_id"] for span in spans[begin : begin + _AT_ONCE]]
+    spans.sort(key=lambda span: span["t1"] if scan.newest_first else -span["t0"], reverse=True)
+    ready: list[tuple[float, int, int, _Candidate]] = []
+    for begin in range(0, len(spans), _SEGMENTS_PER_QUERY):
+        ids = [span["_id"] for span in spans[begin : begin + _SEGMENTS_PER_QUERY]]
         for segment in db[COLLECTION].find({"_id": {"$in": ids}}, {"z": 1}):
             ready += _of_segment(segment, entity, hour)
-        ready.sort(key=lambda each: each[:3], reverse=not walk.newest_first)
-        following = spans[begin + _AT_ONCE :]
-        while ready and (not following or _is_next(ready[-1][0], following[0], walk)):
+        ready.sort(key=lambda each: each[:3], reverse=not scan.newest_first)
+        following = spans[begin + _SEGMENTS_PER_QUERY :]
+        while ready and (not following or _is_next(ready[-1][0], following[0], scan)):
             yield ready.pop()[3]
 
 
-def _is_next(moment: float, following: Document, walk: _Walk) -> bool:
-    return bool(moment > following["t1"] if walk.newest_first else moment < following["t0"])
+def _is_next(moment: float, following: Document, scan: _Scan) -> bool:
+    return bool(moment > following["t1"] if scan.newest_first else moment < following["t0"])
 
 
-def _of_segment(segment: Document, entity: str, hour: int) -> Iterator[tuple[float, int, int, _Found]]:
+def _of_segment(segment: Document, entity: str, hour: int) -> Iterator[tuple[float, int, int, _Candidate]]:
     needle = segments.needle("entity_id", entity)
     for group in segments.raw_groups(segment):
         for place, event in enumerate(segments.events(group, needle)):
             if event.entity_id == entity and segments.hour_of(event.timestamp) == hour:
-                mark = _Mark(event.timestamp, event.event_id)
-                yield event.timestamp, segment["_id"], place, _Found(event, mark, group)
+                cursor = _Cursor(event.timestamp, event.event_id)
+                yield event.timestamp, segment["_id"], place, _Candidate(event, cursor, group)

@@ -1,4 +1,4 @@
-"""The event log of earlier releases, with one document per event; its content moves to ``event_log``."""
+"""Reads the event log of earlier releases, which has one document per event, to move it to ``event_log``."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ from canopsis.store.mongo.operations import Document, Insert
 EVENTS, METRICS = "events", "metrics"
 
 _FIRST_MS, _LAST_MS = -62_135_596_800_000, 253_402_300_800_000
-"""What a date can be: the years 1 to 9999."""
+"""The range of ``datetime`` (the years 1 to 9999), in milliseconds since the epoch."""
 
 _NOT_SENT = frozenset({"_id", "received", "trail"})
 
 
 def newest_events(db: Store, most: int) -> list[Document]:
-    """Return the events that were received last and did not move yet. Raises StoreError."""
+    """Return the newest events that are still in the legacy collection. Raises StoreError."""
     with store_errors("reading events"):
         return list(db[EVENTS].find().sort("received", DESCENDING).limit(most))
 
 
 def raw_metrics(db: Store, most: int) -> list[Document]:
-    """Return values of events that are not in hourly documents yet. Raises StoreError."""
+    """Return legacy metric documents that have not been moved to hourly documents yet. Raises StoreError."""
     with store_errors("reading metrics"):
         return list(db[METRICS].find().limit(most))
 
 
 def is_readable(document: Document) -> bool:
-    """Tell whether stored values say of which entity, when and what."""
+    """Return whether a legacy metric document has an entity id, a valid time and values."""
     key, values = document["_id"], document.get("v")
     if not isinstance(key, dict) or not isinstance(values, dict) or not isinstance(key.get("e"), str):
         return False
@@ -45,7 +45,7 @@ def is_readable(document: Document) -> bool:
 
 
 def read(documents: Sequence[Document]) -> tuple[list[tuple[float, Event]], list[tuple[Document, str]]]:
-    """Return when each was received, and the event; and those that cannot be read, with the reason."""
+    """Decode legacy events. Return (arrival time, event) pairs, and the unreadable documents with their errors."""
     found, unreadable = [], []
     for document in documents:
         fields = {name: value for name, value in document.items() if name not in _NOT_SENT}
@@ -59,8 +59,8 @@ def read(documents: Sequence[Document]) -> tuple[list[tuple[float, Event]], list
 
 
 def inserts(read: Sequence[tuple[float, Event]]) -> Iterator[Insert]:
-    """Yield the segments of events, at the places where they would be; the same for the same events."""
+    """Yield the inserts that add legacy events to the event log at their arrival times, with deterministic ids."""
     for received, group in groupby(sorted(read, key=lambda each: each[0]), key=lambda each: each[0]):
         for document in segments.pack([event for _, event in group], {}, received):
-            # Their values are in hourly documents.
+            # Their metric values are moved to hourly documents separately.
             yield Insert(document | {"v": b""})

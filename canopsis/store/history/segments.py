@@ -1,8 +1,10 @@
-"""Segments: the events of a batch as one compressed document of the event log, with its search keys.
+"""Encodes segments: documents of the event log that hold a compressed batch of events with its search keys.
 
-``{_id, n, t0, t1, at, ids, entities, types, states, z, v}``: how many events, their first and last time, when the last
-was received, keys of their ids (``id_key``) and of their entities (``entity_keys``), which types and states there are,
-all groups of events, all measured values. Many small segments become a larger one; then ``z`` has several groups.
+Fields:
+    n, t0, t1, at: The number of events, their first and last timestamp, and when the last one was received.
+    ids, entities: The index keys of the event ids (``id_key``) and of the entities (``entity_keys``).
+    types, states: The event types and states that occur.
+    z, v: The compressed events and metric values. After small segments are merged, ``z`` has several batches.
 """
 
 from __future__ import annotations
@@ -22,35 +24,35 @@ from canopsis.store.mongo.operations import Document
 
 MOST_EVENTS = 1000
 MOST_BYTES = 1 << 20
-"""Of one segment: events, and bytes of them before they are compressed. One large event may have more."""
+"""The limits of a segment, in events and uncompressed bytes. A single large event may exceed the size."""
 
 HOUR = 3600
 RANDOM_BITS = 21
-"""Of an ``_id``: its upper bits are milliseconds since the epoch, so that what came later has the larger one."""
+"""The low bits of a segment id. The high bits are milliseconds since the epoch, so ids sort by arrival time."""
 
 _HASH_BITS = 43
-"""Of a key, behind its hour."""
+"""The bits of an index key that follow its hour."""
 
 _TAIL_BITS = 21
-"""Of the key of an id that tells its time: behind the milliseconds within the hour, which have the 22 others."""
+"""The hash bits in the key of a time-based event id. The 22 bits above them are milliseconds into the hour."""
 
-_PART_BITS = 4
-_ENTITY_BITS = _HASH_BITS - _PART_BITS
-"""Of the key of an entity: behind the part of the hour, counted from 1; 0 is the whole of it."""
+_SLOT_BITS = 4
+_ENTITY_BITS = _HASH_BITS - _SLOT_BITS
+"""The hash bits in an entity key. The bits above them are the five-minute slot (from 1), or 0 for the full hour."""
 
-_PART_SECONDS = 300
-_PARTS = HOUR // _PART_SECONDS
+_SLOT_SECONDS = 300
+_SLOTS_PER_HOUR = HOUR // _SLOT_SECONDS
 
 _LAST_HOUR = (1 << 20) - 1
-_LEVEL = 1
-_BOUNDARY = 600.0
+_ZSTD_LEVEL = 1
+_RESEND_WINDOW = 600.0
 
 Value = tuple[int, float]
-"""Milliseconds since the epoch, value."""
+"""A metric point: milliseconds since the epoch, and the value."""
 
 
 class Group(msgspec.Struct, omit_defaults=True):
-    """Events that were received together, in order; ``received`` is in seconds. ``trail`` is by event id."""
+    """A batch of events received together at a Unix time. ``trail`` has the engines' decisions by event id."""
 
     received: float
     events: list[AnyEvent]
@@ -58,24 +60,24 @@ class Group(msgspec.Struct, omit_defaults=True):
 
 
 def entity_keys(hour: int, entity_id: str) -> list[int]:
-    """Return all keys that an entity may have in an hour, counted from the epoch: as a whole, and in its parts.
+    """Return an entity's index keys for an hour since the epoch: one for the hour, and one per five-minute slot.
 
-    What is stored now has keys of these five minutes: an index of them grows at its end, and what is older costs
-    nothing. What is merged has those of the hour: fewer. Two entities may have one key; who reads compares the id too.
+    New segments use the slot keys, so that inserts touch only the end of the index. Merged segments use the hour's key,
+    which needs fewer entries. Keys are hashes and can collide, so readers must also compare the entity id.
     """
     own = hour << _HASH_BITS | _hash(entity_id, _ENTITY_BITS)
-    return [own | part << _ENTITY_BITS for part in range(_PARTS + 1)]
+    return [own | part << _ENTITY_BITS for part in range(_SLOTS_PER_HOUR + 1)]
 
 
-def _fresh_key(part: int, entity_id: str) -> int:
-    """Return the key of an entity in a part of an hour; the parts are counted from the epoch."""
-    hour, number = divmod(part, _PARTS)
+def _slot_key(part: int, entity_id: str) -> int:
+    """Return an entity's index key for a five-minute slot, counted from the epoch."""
+    hour, number = divmod(part, _SLOTS_PER_HOUR)
     return hour << _HASH_BITS | (number + 1) << _ENTITY_BITS | _hash(entity_id, _ENTITY_BITS)
 
 
 def _key_of_hour(key: int) -> int:
-    """Return the key of the same entity in the whole hour."""
-    return key & ~(((1 << _PART_BITS) - 1) << _ENTITY_BITS)
+    """Convert an entity's index key for a five-minute slot into its key for the full hour."""
+    return key & ~(((1 << _SLOT_BITS) - 1) << _ENTITY_BITS)
 
 
 def _hash(text: str, bits: int) -> int:
@@ -84,10 +86,9 @@ def _hash(text: str, bits: int) -> int:
 
 
 def id_key(hour: int, event_id: str) -> int:
-    """Return the key of an id in an hour, counted from the epoch: of one that tells its time in the order of time.
+    """Return the index key of an event id in an hour since the epoch. Keys of UUIDv7 ids sort by time.
 
-    What is stored together has keys side by side then, at the end of the index: a page is written once, not again for
-    each key that falls into it.
+    The keys of one batch are then adjacent at the end of the index, so each index page is written only once.
     """
     inside = time_in(event_id)
     if inside is None:
@@ -97,27 +98,27 @@ def id_key(hour: int, event_id: str) -> int:
 
 
 def hour_of(moment: float) -> int:
-    """Return the hour of a time, counted from the epoch."""
+    """Return the number of the hour since the epoch that contains a Unix time."""
     return int(min(max(moment, 0.0), float(_LAST_HOUR * HOUR)) // HOUR)
 
 
-def _part_of(moment: float) -> int:
-    """Return the part of an hour of a time, counted from the epoch."""
-    return hour_of(moment) * _PARTS + int(moment % HOUR // _PART_SECONDS)
+def _slot_of(moment: float) -> int:
+    """Return the number of the five-minute slot since the epoch that contains a Unix time."""
+    return hour_of(moment) * _SLOTS_PER_HOUR + int(moment % HOUR // _SLOT_SECONDS)
 
 
 def first_key(hour: int) -> int:
-    """Return the lowest key that an hour may have, of an id or of an entity."""
+    """Return the lowest index key of an hour, for both event ids and entities."""
     return hour << _HASH_BITS
 
 
 def hour_in(key: int) -> int:
-    """Return the hour of a key."""
+    """Return the hour that an index key encodes."""
     return key >> _HASH_BITS
 
 
 def time_in(event_id: str) -> float | None:
-    """Return the time in an id that is a UUID of version 7 in hexadecimal; None for any other."""
+    """Return the Unix time in an event id that is a hexadecimal UUIDv7, or None for any other id."""
     if len(event_id) != 32 or event_id[12] != "7" or event_id[16] not in "89ab":
         return None
     try:
@@ -127,20 +128,20 @@ def time_in(event_id: str) -> float | None:
 
 
 def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:
-    """Return the hours in which an event is looked for by its id; the first is the one that it is stored in.
+    """Return the hours to search for an event id. A new event is indexed under the first of them.
 
-    That of the time in the id, where there is one; else that of its timestamp. A source that sends again may stamp
-    anew: early in an hour the one before counts too.
+    The hour comes from the time in the id, or else from the timestamp. A source may resend an event with a new
+    timestamp, so the previous hour is also searched early in an hour.
     """
     inside = time_in(event_id)
     if inside is not None:
         return (hour_of(inside),)
     hour = hour_of(timestamp)
-    return (hour, hour - 1) if timestamp % HOUR < _BOUNDARY and hour else (hour,)
+    return (hour, hour - 1) if timestamp % HOUR < _RESEND_WINDOW and hour else (hour,)
 
 
 def position(received: float, low: int = 0) -> int:
-    """Return the ``_id`` of what was received then; ``low`` tells apart what came in one millisecond."""
+    """Return the segment id for an arrival time. ``low`` distinguishes segments of the same millisecond."""
     return int(received * 1000) << RANDOM_BITS | low
 
 
@@ -150,13 +151,13 @@ def received_at(segment_id: int) -> float:
 
 
 def pack(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], received: float) -> list[Document]:
-    """Return the segments of what was received together, in order."""
+    """Encode a batch of events as one or more segment documents, in order."""
     if not events:
         return []
-    # Two instances that write in one millisecond write other events.
+    # Two instances that write in the same millisecond have different events, so their hashes differ.
     first = position(received, _hash(events[0].event_id, _HASH_BITS) & (1 << RANDOM_BITS) - 1)
-    parts = _parts(events)
-    # Each has a time of its own: by that a page of a list goes on behind the one where it ended.
+    parts = _split_to_fit(events)
+    # Each part gets a distinct arrival time, which pagination uses as its cursor.
     times = [received + place / 1e6 for place in range(len(parts))]
     return [
         _document(first + place, part, _payload(part, trail, moment), moment)
@@ -164,16 +165,15 @@ def pack(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], recei
     ]
 
 
-def _parts(events: Sequence[Event]) -> list[Sequence[Event]]:
-    """Return ``events`` in parts that are no larger than a segment."""
-    if len(events) > 1 and (len(events) > MOST_EVENTS or sum(map(_about, events)) > MOST_BYTES):
+def _split_to_fit(events: Sequence[Event]) -> list[Sequence[Event]]:
+    if len(events) > 1 and (len(events) > MOST_EVENTS or sum(map(_estimated_size, events)) > MOST_BYTES):
         middle = len(events) // 2
-        return _parts(events[:middle]) + _parts(events[middle:])
+        return _split_to_fit(events[:middle]) + _split_to_fit(events[middle:])
     return [events]
 
 
-def _about(event: Event) -> int:
-    """Return about how many bytes an event has that may have many."""
+def _estimated_size(event: Event) -> int:
+    """Estimate the size of an event in bytes, from the fields that can be large."""
     large = len(event.output) + len(event.long_output) + 50 * len(event.perf_data_array)
     return large + (len(_JSON.encode(event.extra)) if event.extra else 0)
 
@@ -185,7 +185,7 @@ def _payload(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], r
 
 def _document(segment_id: int, events: Sequence[Event], payload: bytes, received: float) -> Document:
     times = [event.timestamp for event in events]
-    entities = {(_part_of(event.timestamp), event.entity_id) for event in events}
+    entities = {(_slot_of(event.timestamp), event.entity_id) for event in events}
     return {
         "_id": segment_id,
         "n": len(events),
@@ -193,7 +193,7 @@ def _document(segment_id: int, events: Sequence[Event], payload: bytes, received
         "t1": max(times),
         "at": datetime.fromtimestamp(received, UTC),
         "ids": [id_key(hours_of_id(each.event_id, each.timestamp)[0], each.event_id) for each in events],
-        "entities": [_fresh_key(part, entity) for part, entity in entities],
+        "entities": [_slot_key(part, entity) for part, entity in entities],
         "types": sorted({event_type(event) for event in events}),
         "states": sorted({getattr(event, "state", None) for event in events} - {None}),
         "z": compress(payload),
@@ -213,21 +213,21 @@ def _packed_values(events: Sequence[Event]) -> bytes:
 
 
 def groups(segment: Mapping[str, Any]) -> list[Group]:
-    """Return the events of a segment, oldest first."""
+    """Decode a segment into its batches of events, oldest first."""
     return _GROUPS.decode(decompress(segment["z"]))
 
 
 def raw_groups(segment: Mapping[str, Any]) -> list[RawGroup]:
-    """Return the groups of a segment, oldest first, with events that are not decoded."""
+    """Return the batches of a segment, oldest first, with each event left as raw JSON."""
     return _RAW_GROUPS.decode(decompress(segment["z"]))
 
 
 def events(group: RawGroup, needle: bytes = b"") -> Iterator[Event]:
-    """Yield the events of a group whose JSON has ``needle`` in it, oldest first; of the others nothing is decoded."""
+    """Decode and yield only the events of a batch whose JSON contains ``needle``, oldest first."""
     if not needle:
         yield from map(_EVENT.decode, group.events)
         return
-    # What msgspec writes has no line ends: one search goes through all events.
+    # msgspec's JSON contains no newlines, so one search over the joined events is enough.
     lines = b"\n".join([*group.events, b""])
     found = lines.find(needle)
     while found >= 0:
@@ -237,18 +237,18 @@ def events(group: RawGroup, needle: bytes = b"") -> Iterator[Event]:
 
 
 def needle(name: str, value: str) -> bytes:
-    """Return what stands in the JSON of every event whose field ``name`` is ``value``."""
+    """Return the bytes that appear in the JSON of every event whose field ``name`` equals ``value``."""
     return b'"%s":%s' % (name.encode(), _JSON.encode(value))
 
 
 def heads(segment: Mapping[str, Any]) -> Iterator[Head]:
-    """Yield the heads of the events of a segment, oldest first; costs less than ``groups``."""
+    """Yield a few key fields of each event in a segment, oldest first. This is cheaper than decoding the events."""
     for group in _HEADS.decode(decompress(segment["z"])):
         yield from group.events
 
 
 def values(segment: Mapping[str, Any], entity_id: str, metric: str) -> list[Value]:
-    """Return the values of one series in a segment, in order of their arrival."""
+    """Return the points of one entity's metric in a segment, in order of arrival."""
     if not segment["v"]:
         return []
     found = _BY_ENTITY.decode(decompress(segment["v"])).get(entity_id)
@@ -256,13 +256,13 @@ def values(segment: Mapping[str, Any], entity_id: str, metric: str) -> list[Valu
 
 
 def packed_values(segment: Mapping[str, Any]) -> dict[str, bytes]:
-    """Return the values in a segment by entity, for ``series_of``."""
+    """Return a segment's metric values by entity id, still encoded. ``series_of`` decodes them."""
     found = _BY_ENTITY.decode(decompress(segment["v"])) if segment["v"] else {}
     return {entity: bytes(packed) for entity, packed in found.items()}
 
 
 def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
-    """Return the values of an entity by metric; ``packed`` are those of several segments, in order."""
+    """Decode and concatenate one entity's metric values from several segments, by metric name."""
     found: dict[str, list[Value]] = {}
     for part in packed:
         for metric, points in _BY_METRIC.decode(part).items():
@@ -271,7 +271,7 @@ def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
 
 
 def merged(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Document:
-    """Return the one segment that ``parts``, in order, become; without ``values`` where they are kept elsewhere."""
+    """Merge consecutive segments into one. Pass ``values=False`` to drop metric values that are stored elsewhere."""
     payload = b"[" + b",".join(decompress(part["z"])[1:-1] for part in parts) + b"]"
     packed: dict[str, list[bytes]] = {}
     for part in parts:
@@ -298,17 +298,15 @@ def _union(lists: Iterable[Iterable[Any]]) -> list[Any]:
 
 
 def compress(data: bytes) -> bytes:
-    """Return ``data`` compressed."""
-    return zstandard.ZstdCompressor(level=_LEVEL).compress(data)
+    return zstandard.ZstdCompressor(level=_ZSTD_LEVEL).compress(data)
 
 
 def decompress(data: bytes) -> bytes:
-    """Return what ``compress`` was given."""
     return zstandard.ZstdDecompressor().decompress(data)
 
 
 class RawGroup(msgspec.Struct):
-    """A group whose events are not decoded."""
+    """A batch of events that were received together, with each event left as raw JSON."""
 
     received: float
     events: list[msgspec.Raw]
@@ -316,7 +314,7 @@ class RawGroup(msgspec.Struct):
 
 
 class Head(msgspec.Struct):
-    """Of which entity an event is, when it was, the state of a check, and what came of an action."""
+    """The key fields of a logged event: its type, ids and time, and a check's state or an action's outcome."""
 
     event_type: str
     entity_id: str

@@ -1,1 +1,1 @@
-"""What people and imports write about entities: facts, comments, and imports under way."""
+"""Stores what users and imports write about entities: inventory data, comments, and imports in progress."""

@@ -1,4 +1,4 @@
-"""Comments on entities. They have their own collection, because the engines read whole entities."""
+"""Stores comments on entities. They have their own collection, to keep the entities that engines read small."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class EntityComment(msgspec.Struct, kw_only=True):
 
 
 class CommentQuery(Query, frozen=True):
-    """Which page of comments."""
+    """The paging parameters for an entity's comments."""
 
     LIST = _LIST
 
@@ -40,25 +40,21 @@ def listing(db: Store, entity_id: str, query: CommentQuery) -> Page:
 
 
 def get(db: Store, entity_id: str, comment_id: str) -> Document | None:
-    """Return a comment on an entity. Raises StoreError."""
     with store_errors("reading comments"):
         return db[COLLECTION].find_one({"_id": comment_id, "entity_id": entity_id})
 
 
 def add(db: Store, comment: EntityComment) -> None:
-    """Store a comment. Raises StoreError."""
     with store_errors("writing comments"):
         db[COLLECTION].insert_one(msgspec.to_builtins(comment))
 
 
 def delete(db: Store, comment_id: str) -> None:
-    """Delete a comment. Raises StoreError."""
     with store_errors("writing comments"):
         db[COLLECTION].delete_one({"_id": comment_id})
 
 
 def delete_of(db: Store, entity_ids: Sequence[str]) -> None:
-    """Delete the comments on these entities. Raises StoreError."""
     if entity_ids:
         with store_errors("writing comments"):
             db[COLLECTION].delete_many({"entity_id": {"$in": list(entity_ids)}})

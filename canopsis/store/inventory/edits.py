@@ -1,6 +1,6 @@
-"""Applies edits to stored entities.
+"""Applies edits from users and imports to stored entities.
 
-``origins`` of an entity names the imports that list it, and ``imported`` has the facts that each of them gave.
+An entity's ``origins`` names the imports that list it, and ``imported`` records which facts each import set.
 """
 
 from __future__ import annotations
@@ -28,20 +28,20 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Weigh, free
 
 _ATTEMPTS = 5
-_AT_ONCE = 250
-"""Writes that even a busy database does within the web server's time limit."""
+_BATCH_SIZE = 250
+"""The size of a bulk write that even a busy database finishes within the web server's timeout."""
 
 _DUPLICATE = 11000
-_OURS = (*GIVEN, "pinned", "origins", "imported", "deleted")
+_EDITABLE_FIELDS = (*GIVEN, "pinned", "origins", "imported", "deleted")
 _escaped = lru_cache(4096)(escape)
-"""The rows of an import have the same few names."""
+"""Cached, because the rows of an import repeat the same few info names."""
 
 Write = InsertOne[Document] | UpdateOne
 
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """How edits are applied. With ``rev``, only to an entity of that revision."""
+    """Options for applying entity edits. If ``rev`` is set, only an entity at that revision is edited."""
 
     now: float
     origin: Origin = Origin()  # noqa: RUF009 - frozen
@@ -50,7 +50,7 @@ class Terms:
 
 
 class EntityOutcome(msgspec.Struct, omit_defaults=True):
-    """What happens to one entity; ``reason`` says why it is refused."""
+    """The result of an edit or import for one entity. ``reason`` explains a rejection."""
 
     id: str
     outcome: Literal["made", "changed", "unchanged", "deleted", "refused"]
@@ -59,10 +59,10 @@ class EntityOutcome(msgspec.Struct, omit_defaults=True):
 
 
 def apply(db: Store, edits: Sequence[Edit], terms: Terms, weigh: Weigh = free) -> list[EntityOutcome]:
-    """Apply ``edits``, and return the outcome for each entity; none for one that has another revision.
+    """Apply ``edits`` and return the outcome for each entity, skipping any that is not at ``terms.rev``.
 
-    Each write is guarded by the revision that was read. After a conflict all are worked out again: those that were
-    written change nothing the second time. Raises StoreError.
+    Each write requires the revision that was read. After a conflict all edits are recomputed, and those that were
+    already written have no further effect. Raises StoreError.
     """
     wanted: dict[str, list[Edit]] = {}
     for edit in edits:
@@ -75,10 +75,10 @@ def apply(db: Store, edits: Sequence[Edit], terms: Terms, weigh: Weigh = free) -
         outcomes = {each.id: earlier.get(each.id, each) if write is None else each for each, write in steps}
         if terms.dry_run or _written(db, [write for _, write in steps if write is not None]):
             if not terms.dry_run:
-                # Also of those that were gone already: the attempt before may have ended here.
+                # Include entities that were already deleted, because an earlier attempt may have stopped at this point.
                 comments.delete_of(db, [each.id for each in edits if each.action == "delete" and each.id in outcomes])
             return list(outcomes.values())
-    raise StoreError("writing entities: others keep changing them at the same time")
+    raise StoreError("writing entities: too many concurrent changes; try again")
 
 
 def _size(db: Store, entity_ids: list[str]) -> int:
@@ -130,7 +130,7 @@ def _outcome(entity_id: str, before: Record | None, after: Record | None) -> Ent
 
 
 def _fields(entity_id: str, record: Record | None) -> Document:
-    """Return the stored form of an entity. A deleted one keeps no facts, in case an event brings it back."""
+    """Return the fields to store for an entity. A deleted entity keeps no facts, in case an event restores it."""
     own = record or Record()
     found = nested(own.facts)
     parents = [*filter(None, [host_of(entity_id)]), *map(id_of, found.get("parents", ()))]
@@ -152,19 +152,19 @@ def _insert(entity_id: str, fields: Document, now: float) -> Write:
 
 
 def _update(document: Document, fields: Document) -> Write:
-    gone = {name: True for name in _OURS if name in document and name not in fields}
+    gone = {name: True for name in _EDITABLE_FIELDS if name in document and name not in fields}
     change = {"$set": fields, "$inc": {"rev": 1}} | ({"$unset": gone} if gone else {})
     return UpdateOne({"_id": document["_id"], "rev": document.get("rev")}, change)
 
 
 def _written(db: Store, writes: list[Write]) -> bool:
-    """Write, and tell whether nobody else was first."""
-    # A list, so that a conflict does not hold back the later parts.
-    parts = [_written_at_once(db, writes[start : start + _AT_ONCE]) for start in range(0, len(writes), _AT_ONCE)]
+    """Run the writes in batches. Return False if any of them conflicted with a concurrent change."""
+    # Use a list, not a generator, so that a conflict does not skip the later batches.
+    parts = [_write_batch(db, writes[start : start + _BATCH_SIZE]) for start in range(0, len(writes), _BATCH_SIZE)]
     return all(parts)
 
 
-def _written_at_once(db: Store, writes: list[Write]) -> bool:
+def _write_batch(db: Store, writes: list[Write]) -> bool:
     with store_errors("writing entities"):
         try:
             done = db[COLLECTION].bulk_write(writes, ordered=False)

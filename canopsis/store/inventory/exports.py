@@ -1,4 +1,4 @@
-"""Reads entities for an export: their own facts, in the form that an import takes."""
+"""Reads entities for an export, in the format that an import accepts and without inherited facts."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _PAGE = 500
 
 
 def info_names(db: Store, condition: Condition) -> list[str]:
-    """Return the names of the infos of the entities that meet ``condition``. Raises StoreError."""
+    """Return the names of the infos (custom attributes) on the entities matching ``condition``. Raises StoreError."""
     found: set[str] = set()
     for page in entities.pages(db, condition, (INFOS,), _PAGE):
         found.update(*(each.get(INFOS) or () for each in page))
@@ -27,7 +27,7 @@ def info_names(db: Store, condition: Condition) -> list[str]:
 
 
 def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
-    """Yield the entities that meet ``condition``, by id; connectors only if they have facts. Raises StoreError."""
+    """Yield pages of export rows, sorted by entity id. Connectors without facts are omitted. Raises StoreError."""
     for page in entities.pages(db, condition, GIVEN, _PAGE):
         yield [found for each in page if (found := _exported(each))]
 

@@ -1,4 +1,4 @@
-"""Checks edits against each other and against what is stored, and finds the edits that follow from them."""
+"""Validates entity edits against each other and the stored inventory, and derives the edits that they imply."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
 MOST_TOLD = 100
-"""Errors and warnings that are kept, of each."""
+"""The maximum number of errors, and of warnings, that a plan keeps."""
 
 IN_SCOPE = "entities in the scope of your roles"
 
-_AT_ONCE = 2000
+_BATCH_SIZE = 2000
 _HOSTS: Document = {"_id": {"$regex": "^component:"}}
 
 
 @dataclass
 class Plan:
-    """What must be known of all edits before the first is applied. Everything is by entity id."""
+    """A summary of all edits of an import, used to validate them before any is applied. Keys are entity ids."""
 
     scope: Scope | None
     origin: Origin = Origin()  # noqa: RUF009 - frozen
@@ -37,19 +37,19 @@ class Plan:
     places: dict[str, str] = field(default_factory=dict)
     parents: dict[str, list[str]] = field(default_factory=dict)
     exists: dict[str, bool] = field(default_factory=dict)
-    """Whether an entity must exist, or must not."""
+    """True for an entity that must already exist, False for one that must not."""
     deleted: set[str] = field(default_factory=set)
     is_inventory: bool = True
-    """False for a file of parents: what it no longer lists has lost its parents, but is still there."""
+    """False for a file that lists only parent links. An entity dropped from it loses its parents but is not deleted."""
     is_complete: bool = True
     """False if unreadable rows were skipped: an entity that seems to be missing may be in one of them."""
 
     def reaches(self, entity_id: str) -> bool:
-        """Tell whether an entity is in the scope of who asks."""
+        """Return whether the user's access scope includes an entity."""
         return self.scope is None or self.scope.holds(entity_id)
 
     def add(self, edit: Edit) -> None:
-        """Take an edit into account."""
+        """Add an edit to the plan, or record an error if it is a duplicate or outside the user's scope."""
         if error := self.duplicate_error(edit):
             self.refuse(error)
             return
@@ -62,7 +62,7 @@ class Plan:
             self._expect(edit)
 
     def duplicate_error(self, edit: Edit) -> InputError | None:
-        """Return the error for an edit of an entity that the plan already has."""
+        """Return an error if the plan already has an edit of the same entity."""
         if edit.id not in self.places:
             return None
         allowed = f"each entity once; this one is also at {self.places[edit.id]}"
@@ -77,21 +77,20 @@ class Plan:
             self.parents[edit.id] = [id_of(each) for each in edit.facts["parents"] or ()]
 
     def refuse(self, error: InputError) -> None:
-        """Note a reason to apply nothing."""
+        """Record an error. Any error prevents the entire import."""
         self.error_count += 1
         self.errors += [error][: MOST_TOLD - len(self.errors)]
 
     def refuse_at(self, entity_id: str, name: str, value: object, allowed: str) -> None:
-        """Note a reason to apply nothing, at the place of an entity."""
+        """Record an error that points to the entity's location in the imported file."""
         self.refuse(located(self.places.get(entity_id, ""), InputError(name, value, allowed)))
 
     def warn(self, text: str) -> None:
-        """Note something that the user may not expect."""
         self.warnings += [text][: MOST_TOLD - len(self.warnings)]
 
 
 def complete(db: Store, plan: Plan) -> list[Edit]:
-    """Return the edits that follow from those of ``plan``, and add its errors and warnings. Raises StoreError."""
+    """Validate a plan and return the extra edits it implies, such as creating missing hosts. Raises StoreError."""
     stored = _parents_of(db, plan.parents.keys() | plan.exists.keys())
     for entity_id, must in plan.exists.items():
         if must != (entity_id in stored):
@@ -110,13 +109,13 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
         *_missing(db, plan, _hosts(plan) | {parent: child for child, parent in new}),
         *_unlinked(db, plan, gone),
         *(Edit(each, "release") for each in sorted(released - gone)),
-        # Services first: an interrupted import finds what is left by the host.
+        # Delete services before hosts, so that an interrupted import can still find the rest through their host.
         *(Edit(each, "delete") for each in sorted(deleted | services, reverse=True)),
     ]
 
 
 def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
-    """Warn of hosts whose names differ only in case, in the plan or between it and the store. Raises StoreError."""
+    """Warn about host names that differ only in case, within an import or from a stored host. Raises StoreError."""
     listed = (each for each in plan.places if _is_host(each) and each not in plan.deleted)
     parents = (parent for above in plan.parents.values() for parent in above)
     hosts = dict.fromkeys((*listed, *_hosts(plan), *parents))
@@ -135,7 +134,7 @@ def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
     new_hosts = {each.casefold(): each for each in sorted(hosts.keys() - _parents_of(db, hosts).keys())}
     if not new_hosts:
         return
-    for page in entities.pages(db, _HOSTS | entities.PRESENT, ("_id",), 5 * _AT_ONCE):
+    for page in entities.pages(db, _HOSTS | entities.PRESENT, ("_id",), 5 * _BATCH_SIZE):
         for stored in (each["_id"] for each in page):
             new_host = new_hosts.get(stored.casefold())
             is_other_host = stored not in hosts and stored not in plan.deleted
@@ -144,7 +143,7 @@ def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
 
 
 def _check_services(db: Store, plan: Plan, entity_ids: Iterable[str]) -> None:
-    """Refuse hosts that have a service beyond the scope: it inherits their facts, and is deleted with them."""
+    """Reject changes to a host with a service outside the user's scope, since they would affect that service too."""
     services = _services_of(db, filter(plan.reaches, entity_ids))
     for host in sorted({each["component"] for each in services if not plan.reaches(each["_id"])}):
         plan.refuse_at(id_of(host), "the services of", host, IN_SCOPE)
@@ -154,14 +153,14 @@ def _check_links(db: Store, plan: Plan, new: Collection[Link]) -> None:
     for child, parent in new:
         if not plan.reaches(parent):
             plan.refuse_at(child, "parents", _name(parent), IN_SCOPE)
-    if link := closing(_above(db, plan, {parent for _, parent in new}), new):
+    if link := closing(_ancestor_graph(db, plan, {parent for _, parent in new}), new):
         child, parent = link
         allowed = f"hosts that are neither {_name(child)} nor behind it: parents cannot form a cycle"
         plan.refuse_at(child, "parents", _name(parent), allowed)
 
 
-def _above(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[str]]:
-    """Return the parents that ``hosts`` and all hosts above them will have."""
+def _ancestor_graph(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[str]]:
+    """Return the parents that ``hosts`` and all their ancestors will have after the import."""
     graph: dict[str, list[str]] = {}
     while hosts:
         stored = _parents_of(db, [each for each in hosts if each not in plan.parents and each not in plan.deleted])
@@ -171,12 +170,12 @@ def _above(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[str]]:
 
 
 def _hosts(plan: Plan) -> dict[str, str]:
-    """Return the hosts of the services that are to stay, each with one of them."""
+    """Map the host of each service that the plan keeps to one of those services."""
     return {host: each for each in plan.places if each not in plan.deleted and (host := host_of(each))}
 
 
 def _needed(plan: Plan) -> dict[str, str]:
-    """Return the hosts that edits name as a parent or as the host of a service, each with one entity that does."""
+    """Map each host that an edit needs, as a parent or as a service's host, to one entity that needs it."""
     found = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
     for host in sorted(plan.deleted & found.keys()):
         plan.refuse_at(host, "entity", host, f"deleting a host that nothing else needs; see {plan.places[found[host]]}")
@@ -193,9 +192,9 @@ def _missing(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]
 
 
 def _dropped(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], set[str]]:
-    """Return what the origin brought and lists no more: what is deleted, and what stays for somebody else."""
+    """Return the entities that this import no longer lists: those to delete, and those to keep as still in use."""
     deleted, released = set[str](), set[str]()
-    for page in entities.pages(db, {"origins": plan.origin.name}, ("origins",), 5 * _AT_ONCE):
+    for page in entities.pages(db, {"origins": plan.origin.name}, ("origins",), 5 * _BATCH_SIZE):
         for each in page:
             if each["_id"] not in plan.places and plan.reaches(each["_id"]):
                 stays = not plan.is_inventory or len(each["origins"]) > 1 or each["_id"] in needed
@@ -224,14 +223,14 @@ def _services_of(db: Store, entity_ids: Iterable[str]) -> Iterator[Document]:
 
 
 def _parents_of(db: Store, entity_ids: Iterable[str]) -> dict[str, list[str]]:
-    """Return the parents of those that exist."""
+    """Return the stored parents by entity id. Entities that do not exist are omitted."""
     return {each["_id"]: each.get("parents", []) for each in _find(db, "_id", entity_ids, "parents")}
 
 
 def _find(db: Store, name: str, values: Iterable[str], shown: str) -> Iterator[Document]:
     wanted = sorted(values)
-    for start in range(0, len(wanted), _AT_ONCE):
-        condition = {name: {"$in": wanted[start : start + _AT_ONCE]}} | entities.PRESENT
+    for start in range(0, len(wanted), _BATCH_SIZE):
+        condition = {name: {"$in": wanted[start : start + _BATCH_SIZE]}} | entities.PRESENT
         with store_errors("reading entities"):
             found = list(db[entities.COLLECTION].find(condition, [shown]))
         yield from found

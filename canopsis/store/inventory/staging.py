@@ -1,4 +1,4 @@
-"""Keeps the parts of a large file, and the batches of its import, between requests: any web server may get the next."""
+"""Stores the upload parts and batches of a large import between requests, which may reach different web servers."""
 
 from __future__ import annotations
 
@@ -14,30 +14,30 @@ COLLECTION = "entity_imports"
 INDEXES = (IndexModel([("expires", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 
 KEPT = 3600
-"""Seconds."""
+"""Seconds that staged data is kept."""
 
 
 class Series(NamedTuple):
-    """The parts of a file, or the batches of an import. Only their ``user`` finds them."""
+    """Identifies the parts of an uploaded file, or the batches of an import. They are private to ``user``."""
 
     kind: Literal["part", "batch"]
     name: str
     user: str
 
     def key(self, number: int) -> str:
-        """Return the id of one of them."""
+        """Return the document id of the part or batch with this number."""
         return f"{self.kind}/{self.name}/{number}/{self.user}"
 
 
 def put(db: Store, series: Series, number: int, data: bytes, now: float) -> None:
-    """Keep ``data``, in place of what has that number. Raises StoreError."""
+    """Store an upload part or import batch, replacing any with the same number. Raises StoreError."""
     document = {"data": data, "expires": datetime.fromtimestamp(now + KEPT, UTC)}
     with store_errors("writing an import"):
         db[COLLECTION].replace_one({"_id": series.key(number)}, document, upsert=True)
 
 
 def get(db: Store, series: Series, number: int) -> bytes | None:
-    """Return what was kept, None if nothing is. Raises StoreError."""
+    """Return a stored upload part or import batch, or None. Raises StoreError."""
     with store_errors("reading an import"):
         found = db[COLLECTION].find_one({"_id": series.key(number)})
     return None if found is None else bytes(found["data"])

@@ -1,1 +1,1 @@
-"""What lists do beyond filters: find who has some facts, count alarms by them, and fold alarms behind causes."""
+"""Helpers for API lists: finding entities by their facts, counting alarms by field, and hiding grouped alarms."""

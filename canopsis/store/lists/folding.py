@@ -1,4 +1,4 @@
-"""Which alarms a folded list hides: those that stand behind the line of their cause."""
+"""Filters that hide alarms grouped under a root cause, so that a list shows only the cause."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from canopsis.store.mongo.pages import Condition
 
 _OPEN: Condition = {"open": True}
 
-_SPENT: Condition = {"cause": {"$ne": None}, "$or": [{"state": 0}, {"cancel": {"$ne": None}}]}
-"""Followers that no longer burn. They outlast their cause until they are resolved themselves."""
+_INACTIVE_FOLLOWERS: Condition = {"cause": {"$ne": None}, "$or": [{"state": 0}, {"cancel": {"$ne": None}}]}
+"""Matches grouped alarms that are OK or cancelled. They can stay open after their cause is resolved."""
 
 
 def behind(causes: Collection[str]) -> Condition:
-    """Return the pattern of the open alarms that follow one of ``causes``."""
-    # Most alarms have no cause: a stream knows that sooner than that they have none of thousands.
+    """Return the pattern that matches the open alarms grouped under one of ``causes``."""
+    # Most alarms have no cause, and a live stream checks that faster than a list of thousands of ids.
     return _OPEN | {"cause": {"$ne": None}, "cause.alarm_id": {"$in": sorted(causes)}}
 
 
 def lines(wanted: Condition, causes: Collection[str]) -> Condition:
-    """Return the pattern ``wanted`` without the followers of ``causes``, which must be in the same result.
+    """Return the pattern ``wanted``, excluding alarms grouped under ``causes``, which must be in the same result.
 
-    What is left of a past storm is hidden too, unless there is a filter: that may ask for just those alarms.
+    An unfiltered list also hides grouped alarms that are OK or cancelled. A filter may be looking for exactly those.
     """
-    hidden = [*([behind(causes)] if causes else []), *([_SPENT] if wanted == _OPEN else [])]
+    hidden = [*([behind(causes)] if causes else []), *([_INACTIVE_FOLLOWERS] if wanted == _OPEN else [])]
     return {"$and": [wanted, {"$nor": hidden}]} if hidden else wanted

@@ -20,8 +20,8 @@ from canopsis.store.mongo.query import Listing, Page, as_list, check_paging, sor
 _FIELDS = {name: name for name in (*subject.NAMES, "state", "status")} | subject.ALIASES | FIELDS
 _FIELDS |= {"window": "maintenance.window", "acked_by": "ack.author", "assignee": "assignee.name"}
 
-_BY_BADNESS = [0, 1, 3, 2]
-"""The states, the worst last."""
+_BY_SEVERITY = [0, 1, 3, 2]
+"""The alarm states by increasing severity: OK, warning, unknown, critical."""
 
 _GROUP_BYTES = 300
 
@@ -51,7 +51,7 @@ _BY = replace(
 
 
 class GroupQuery(AlarmQuery, frozen=True):
-    """Which alarms, and ``by`` which of their fields they are counted."""
+    """Filters for the alarms to count, and the field to group them by."""
 
     LIST = _LIST
 
@@ -59,9 +59,10 @@ class GroupQuery(AlarmQuery, frozen=True):
 
 
 class Group(msgspec.Struct):
-    """The alarms that have a ``value``, null for those without one. ``state`` is their worst: critical before unknown.
+    """The counts of the alarms that share one value of a field. ``value`` is null for alarms without the field.
 
-    An alarm with several values, such as tags, counts in the group of each.
+    ``state`` is their worst state; critical is worse than unknown. An alarm with several values, such as tags, counts
+    once for each.
     """
 
     value: str | None
@@ -71,7 +72,7 @@ class Group(msgspec.Struct):
 
 
 def listing(db: Store, query: GroupQuery) -> Page:
-    """Return a page of groups, the largest first by default. Raises InputError, StoreError."""
+    """Return a page of alarm counts per value of a field, largest first by default. Raises InputError, StoreError."""
     paging = query.paging
     check_paging(paging)
     paging.weigh(_GROUP_BYTES * paging.limit)
@@ -87,14 +88,14 @@ def listing(db: Store, query: GroupQuery) -> Page:
 
 
 def _grouping(query: GroupQuery) -> list[Document]:
-    """Return the stages that count. Lists are taken apart after a first grouping, when there are few documents."""
+    """Return the aggregation stages that count alarms. Arrays are unwound after a first grouping, which is cheaper."""
     unmarked = [{"$lte": [f"${name}", None]} for name in HANDLED_BY]
-    needs_somebody = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
-    # A folded line is as bad as the worst alarm behind it.
+    is_unhandled = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
+    # When grouped alarms are hidden, their cause takes the worst state among them.
     states = ("$state", "$followers.state") if query.fold else ("$state",)
-    badness = {"$max": {"$max": [{"$indexOfArray": [_BY_BADNESS, each]} for each in states]}}
-    first = {"_id": value_of(query.by), "count": {"$sum": 1}, "unhandled": {"$sum": needs_somebody}, "badness": badness}
-    # As texts: a search does not tell the number 3 from the text either.
+    badness = {"$max": {"$max": [{"$indexOfArray": [_BY_SEVERITY, each]} for each in states]}}
+    first = {"_id": value_of(query.by), "count": {"$sum": 1}, "unhandled": {"$sum": is_unhandled}, "badness": badness}
+    # Compare as strings, because a search does not distinguish the number 3 from "3" either.
     texts = {"$setUnion": [{"$map": {"input": as_list("$_id"), "in": {"$toString": "$$this"}}}]}
     sums = {"count": {"$sum": "$count"}, "unhandled": {"$sum": "$unhandled"}, "badness": {"$max": "$badness"}}
     return [
@@ -106,5 +107,5 @@ def _grouping(query: GroupQuery) -> list[Document]:
 
 
 def _shown(found: Document) -> Document:
-    group = Group(found["_id"], found["count"], _BY_BADNESS[found["badness"]], found["unhandled"])
+    group = Group(found["_id"], found["count"], _BY_SEVERITY[found["badness"]], found["unhandled"])
     return msgspec.structs.asdict(group)

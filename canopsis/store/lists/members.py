@@ -1,6 +1,6 @@
-"""Finds the entities that have some facts, for scopes and for the lists whose documents do not carry facts.
+"""Finds the entities with a given team, owner, tag, parent or info, for access scopes and list filters.
 
-A service inherits from its host, so the answer names hosts, and only those services that differ from theirs.
+A service inherits from its host, so the result lists hosts, plus only the services that differ from their host.
 """
 
 from __future__ import annotations
@@ -22,28 +22,28 @@ from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Paging, as_list, condition_of
 
 ENTITIES = "entities"
-"""The collection. It is named here because ``store/entities.py`` needs this module for its list."""
+"""The collection name. It is defined here because ``store/entities.py`` imports this module."""
 
 MOST = 50_000
-"""Hosts that meet one term, and services that differ from their hosts: each query carries their names."""
+"""The maximum number of hosts or services that one filter may resolve to, since queries include their names."""
 
-_ADDED_UP = ("tags", "parents")
-"""A service has these of its host beside its own; of other facts its own value wins."""
+_CUMULATIVE_FACTS = ("tags", "parents")
+"""A service combines these facts with its host's. For all other facts, its own value overrides the host's."""
 
 _UNSET = {"$in": [None, ""]}
 
 
 def find(db: Store, selection: Selection) -> Members:
-    """Return who is in a selection now. Raises InputError when they are too many; StoreError."""
+    """Return the entities that match a selection now. Raises InputError if there are too many; StoreError."""
     terms = sorted(selection.terms, key=lambda each: (each.field, sorted(each.values)))
     with store_errors("reading entities"):
-        meeting = {term: _found(db, "component", _own(term), "name", term) for term in terms}
+        meeting = {term: _lookup(db, "component", _own_match(term), "name", term) for term in terms}
         hosts = sorted(set(meeting[terms[0]]).intersection(*meeting.values()))
-        other = [_differs(term) for term in terms if term.field not in _ADDED_UP]
+        other = [_differs(term) for term in terms if term.field not in _CUMULATIVE_FACTS]
         unlike: Condition = {"component": {"$in": hosts}, "$or": other}
-        but = _found(db, "resource", unlike, "_id", terms[0]) if other and hosts else []
-        also = _found(db, "resource", {"component": {"$nin": hosts}} | _by_themselves(meeting), "_id", terms[0])
-        sources = _found(db, "connector", {"$and": [_own(term) for term in terms]}, "_id", terms[0])
+        but = _lookup(db, "resource", unlike, "_id", terms[0]) if other and hosts else []
+        also = _lookup(db, "resource", {"component": {"$nin": hosts}} | _services_of(meeting), "_id", terms[0])
+        sources = _lookup(db, "connector", {"$and": [_own_match(term) for term in terms]}, "_id", terms[0])
     also += sources
     if any(term.field == "team" for term in terms):
         # The alarm of a silent source has the source's team, so that team must be able to see it.
@@ -52,7 +52,7 @@ def find(db: Store, selection: Selection) -> Members:
 
 
 def narrowed(db: Store, query: FactQuery) -> Paging:
-    """Return the paging of a query, limited to the entities that have its facts. Raises InputError, StoreError."""
+    """Return the query's paging, with its scope limited to the matching entities. Raises InputError, StoreError."""
     selection = query.selection()
     if not selection.terms:
         return query.paging
@@ -60,7 +60,7 @@ def narrowed(db: Store, query: FactQuery) -> Paging:
     return replace(query.paging, within=within(query.paging.within, chosen))
 
 
-def _found(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
+def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
     wanted = {"type": kind, "deleted": {"$in": [None, False]}} | condition
     found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MOST + 1)]
     if len(found) > MOST:
@@ -69,28 +69,28 @@ def _found(db: Store, kind: str, condition: Condition, field: str, term: Term) -
     return found
 
 
-def _by_themselves(meeting: Mapping[Term, list[str]]) -> Condition:
-    """Return the condition on services that meet some of the terms themselves, and the others by their hosts."""
+def _services_of(meeting: Mapping[Term, list[str]]) -> Condition:
+    """Return the filter for services that match at least one term themselves, and inherit the rest from their host."""
     own = {term: _of_service(term) for term in meeting}
     every = [{"$or": [own[term], _inherits(term, hosts)]} for term, hosts in meeting.items()] if len(own) > 1 else []
     return {"$and": [{"$or": list(own.values())}, *every]}
 
 
 def _inherits(term: Term, hosts: list[str]) -> Condition:
-    return {"component": {"$in": hosts}} | ({} if term.field in _ADDED_UP else _lacks(term))
+    return {"component": {"$in": hosts}} | ({} if term.field in _CUMULATIVE_FACTS else _lacks(term))
 
 
 def _differs(term: Term) -> Condition:
-    # ``$exists`` says nothing new, but lets the database take an index.
-    return {_stored(term): {"$exists": True}, "$nor": [_lacks(term), _own(term)]}
+    # ``$exists`` is redundant, but lets MongoDB use an index.
+    return {_stored(term): {"$exists": True}, "$nor": [_lacks(term), _own_match(term)]}
 
 
 def _lacks(term: Term) -> Condition:
     return {_stored(term): {"$exists": False} if _info(term) else _UNSET}
 
 
-def _own(term: Term) -> Condition:
-    """Return the condition on entities that meet a term without inheriting."""
+def _own_match(term: Term) -> Condition:
+    """Return the filter for entities that match a term with their own facts, ignoring inherited ones."""
     values = sorted(term.values)
     if _info(term):
         return condition_of(search.of_infos(((_info(term), each) for each in values), escape)[0])
@@ -99,14 +99,14 @@ def _own(term: Term) -> Condition:
 
 
 def _of_service(term: Term) -> Condition:
-    """Return ``_own`` for services: their stored parents include their own host, which they are not behind."""
+    """Return the filter for services that match a term themselves. Their own host does not count as a parent."""
     if term.field != "parents":
-        return _own(term)
+        return _own_match(term)
     of_host = {"$first": {"$split": ["$_id", "/"]}}
     host = {"$replaceOne": {"input": of_host, "find": "resource:", "replacement": "component:"}}
     named = "|".join(wildcards.like(id_of(each), "parent") for each in sorted(term.values))
     holds = {"$and": [{"$ne": ["$$this", host]}, {"$regexMatch": {"input": "$$this", "regex": named}}]}
-    return _own(term) | {"$expr": {"$anyElementTrue": [{"$map": {"input": as_list("$parents"), "in": holds}}]}}
+    return _own_match(term) | {"$expr": {"$anyElementTrue": [{"$map": {"input": as_list("$parents"), "in": holds}}]}}
 
 
 def _info(term: Term) -> str:

@@ -1,1 +1,1 @@
-"""Reads maintenance windows, and what they cover; ``rules.py`` writes them."""
+"""Reads maintenance windows and finds what they cover. Windows are written through ``store/rules.py``."""

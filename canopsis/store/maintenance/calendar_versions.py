@@ -1,7 +1,7 @@
-"""Remembers which version of each calendar event was imported last.
+"""Stores which version of each calendar event was last imported as a maintenance window.
 
-``calendar_versions``: ``{_id: <window id>, sequence, modified, digest, has_window}``. It is apart from the windows
-because a cancelled event has none, and its older invitation may still arrive.
+``{_id: <window id>, sequence, modified, digest, has_window}``. This is separate from the windows because a cancelled
+event has no window, and an older invitation for it may still arrive.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ COLLECTION = "calendar_versions"
 
 
 def get_all(db: Store, window_ids: Collection[str]) -> dict[str, ImportRecord]:
-    """Return the records that exist for these windows, by id. Raises StoreError."""
+    """Return the calendar import records of these maintenance windows, by window id. Raises StoreError."""
     with store_errors("reading the versions of calendar events"):
         return {
             each["_id"]: ImportRecord(Version(each["sequence"], each["modified"]), each["digest"], each["has_window"])
@@ -27,7 +27,7 @@ def get_all(db: Store, window_ids: Collection[str]) -> dict[str, ImportRecord]:
 
 
 def put_all(db: Store, records: Mapping[str, ImportRecord]) -> None:
-    """Store records by window id. Raises StoreError."""
+    """Store calendar import records, keyed by maintenance window id. Raises StoreError."""
     writes = [
         ReplaceOne(
             {"_id": window_id},

@@ -1,4 +1,4 @@
-"""Finds the open alarms and the entities that a pattern covers, as far as a time limit allows."""
+"""Finds the open alarms and entities that a maintenance window's pattern covers, within a time limit."""
 
 from __future__ import annotations
 
@@ -32,12 +32,15 @@ _NEEDED = tuple(each.encode_name for each in msgspec.structs.fields(Alarm) if ea
 _BATCH = 2000
 
 _OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type"}
-"""Where an entity stores the names that a pattern asks for."""
+"""Maps the name fields of a pattern to the fields of an entity document."""
 
 
 @dataclass(slots=True)
 class Coverage:
-    """What a pattern covers; there may be more unless it is ``exact``. ``worst`` are the first of the open alarms."""
+    """The entities that a pattern covers, their open alarms counted by state, and the most severe of those alarms.
+
+    ``exact`` is False if the search timed out, so that the result may be incomplete.
+    """
 
     entities: set[str] = field(default_factory=set)
     states: Counter[int] = field(default_factory=Counter)
@@ -45,12 +48,12 @@ class Coverage:
     exact: bool = True
 
     def hosts(self) -> set[str]:
-        """Return the names of the hosts that are covered, wholly or in part."""
+        """Return the names of the hosts that are covered themselves or have a covered service."""
         return {name for kind, name, _ in map(names_in, self.entities) if kind != "connector"}
 
 
 def covered(db: Store, pattern: Mapping[str, Any], seconds: float, scope: Scope | None = None) -> Coverage:
-    """Return what ``pattern`` covers within ``scope``, searching for at most ``seconds``. Raises StoreError."""
+    """Find the entities and alarms in ``scope`` that ``pattern`` covers, within ``seconds``. Raises StoreError."""
     found, states = Coverage(), {}
     until = monotonic() + seconds
     with store_errors("reading what a window covers"):
@@ -63,19 +66,19 @@ def covered(db: Store, pattern: Mapping[str, Any], seconds: float, scope: Scope 
         except TimeoutError:
             found.exact = False
         found.states.update(state for state, _ in states.values())
-        first = nsmallest(MOST_SHOWN, states, key=lambda each: _badness(*states[each]))
+        first = nsmallest(MOST_SHOWN, states, key=lambda each: _severity_key(*states[each]))
         shown = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
         found.worst = sorted(shown, key=lambda each: first.index(each["_id"]))
     return found
 
 
-def _badness(state: int, entity_id: str) -> tuple[int, str]:
-    """Order: critical, unknown, warning, ok."""
+def _severity_key(state: int, entity_id: str) -> tuple[int, str]:
+    """Return a sort key for the order critical, unknown, warning, OK."""
     return (3, 2, 0, 1)[state], entity_id
 
 
 def missing(db: Store, entity_ids: Sequence[str]) -> list[str]:
-    """Return those of these ids that no entity has, in order. Raises StoreError."""
+    """Return the ids in ``entity_ids`` that belong to no stored entity, in order. Raises StoreError."""
     with store_errors("reading entities"):
         found = db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}, "deleted": None}, ["_id"])
         there = {each["_id"] for each in found}
@@ -83,18 +86,18 @@ def missing(db: Store, entity_ids: Sequence[str]) -> list[str]:
 
 
 def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Alarm]:
-    """Yield the open alarms that match, with few fields. The engine too matches the struct, with its defaults."""
+    """Yield the matching open alarms. They are matched as ``Alarm`` structs with defaults, as in the engine."""
     matches = patterns.compile(pattern)
-    fields = {name.partition(".")[0] for name in _named(pattern)} & set(Alarm.__struct_fields__)
+    fields = {name.partition(".")[0] for name in _tested_fields(pattern)} & set(Alarm.__struct_fields__)
     wanted = narrowed(pattern, alarms.stored_field)
     for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *fields}, until):
         yield from filter(matches, msgspec.convert(batch, list[Alarm]))
 
 
 def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[str]:
-    """Yield the ids of the entities that match."""
+    """Yield the ids of the entities that match a pattern, taking inherited facts into account."""
     matches = patterns.compile(pattern)
-    fields = {stored for name in _named(pattern) for stored in _stored(name)}
+    fields = {stored for name in _tested_fields(pattern) for stored in _stored(name)}
     fields = {name for name in fields if INFOS not in fields or not name.startswith(f"{INFOS}.")}
     inherits = bool(fields - {"connectors"})
     wanted = {"deleted": None, "$and": [narrowed(pattern, _OF_ENTITY.get), *_by_facts(db, pattern, until)]}
@@ -109,39 +112,41 @@ def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[s
 
 
 def _by_facts(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Condition]:
-    """Yield a condition for each fact alone: the entity has it, or its host. Lists add up, so they give none."""
-    for name in dict.fromkeys(_named(pattern)):
+    """Yield a prefilter for each team, owner or info in a pattern: the entity or its host must have the value.
+
+    Tags and parents are combined with the host's, so they give no prefilter.
+    """
+    for name in dict.fromkeys(_tested_fields(pattern)):
         if (name in ("team", "owner") or _info_in(name)) and (own := narrowed(pattern, {name: _stored(name)[0]}.get)):
             found = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
             yield {"$or": [own, {"component": {"$in": [each["component"] for batch in found for each in batch]}}]}
 
 
 def _info_in(name: str) -> str:
-    """Return the info that a field names, if the database can be asked for it: a dot may be a path or part of a key."""
+    """Return the key in a field such as ``infos.site``, or "" if MongoDB cannot filter on it (a dot is ambiguous)."""
     first, _, rest = name.partition(".")
     return rest if first == INFOS and "." not in rest and not rest.startswith("$") else ""
 
 
 def _stored(name: str) -> list[str]:
-    """Return the fields of an entity that a field of a pattern is made from, but for its id."""
+    """Return the fields of an entity document, besides its id, that are needed to evaluate a pattern field."""
     if info := _info_in(name):
         return [f"{INFOS}.{escape(info)}"]
     first = name.partition(".")[0]
     return [first] if first in FACTS else ["connectors"] if first in ("connector", "connector_name") else []
 
 
-def _named(pattern: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the fields that a pattern asks for."""
+def _tested_fields(pattern: Mapping[str, Any]) -> Iterator[str]:
     for name, value in pattern.items():
         if name.startswith("$"):
             for part in value if isinstance(value, list) else [value]:
-                yield from _named(part)
+                yield from _tested_fields(part)
         else:
             yield name
 
 
 def _batches(db: Store, collection: str, wanted: Condition, fields: set[str], until: float) -> Iterator[list[Document]]:
-    """Yield the documents that meet ``wanted``, some at a time. Raises TimeoutError at ``until``."""
+    """Yield the documents that match ``wanted`` in batches. Raises TimeoutError at the monotonic time ``until``."""
     with db[collection].find(wanted, sorted(fields), batch_size=_BATCH) as cursor:
         while cursor.alive:
             if (left := until - monotonic()) <= 0:

@@ -1,4 +1,4 @@
-"""Reads an entity's alarms with the steps that its availability needs, from the newest back."""
+"""Reads the alarm history that is needed to compute an entity's availability."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ _FIELDS = ("created", "resolved", "steps", "older")
 
 
 def of_entity(db: Store, entity_id: str, since: float, until: float, seconds: float) -> tuple[list[History], float]:
-    """Return the alarms of a time range, oldest first, and the time from which they are complete.
+    """Return an entity's alarms in a time range, oldest first, and the time from which the result is complete.
 
-    That is later than ``since`` if reading takes more than ``seconds``. Raises StoreError.
+    That time is later than ``since`` if reading takes more than ``seconds``. Raises StoreError.
     """
     deadline = monotonic() + seconds
     found: list[History] = []
@@ -39,7 +39,7 @@ def of_entity(db: Store, entity_id: str, since: float, until: float, seconds: fl
 
 
 def _steps(db: Store, alarm: Document, since: float, deadline: float) -> list[Step] | None:
-    """Return an alarm's steps, back to those that tell its state and its mark at ``since``; None at the deadline."""
+    """Return enough of an alarm's history to know its state and maintenance status at ``since``; None on timeout."""
     counter, steps = parts(msgspec.convert(alarm["steps"], list[Step]))
     marks = sum(counter.counts.get(each, 0) for each in (ENTER, LEAVE)) if counter else 0
     segments, older = [steps], alarm.get("older", "")

@@ -1,4 +1,4 @@
-"""Lists maintenance windows by time and by scope. Ended ones pile up, so every read goes by the index on ``ends``."""
+"""Lists maintenance windows by time and access scope. Ended ones accumulate, so reads use the index on ``ends``."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ _LIST = Listing(
     "any number of ended ones.",
 )
 _SEARCHED = ("id", "rule.description", "rule.reason", "rule.requested_by", "rule.hosts", "rule.entities")
-_OURS: Condition = {"kind": KIND.name, "unusable": {"$exists": False}}
+_USABLE_WINDOWS: Condition = {"kind": KIND.name, "unusable": {"$exists": False}}
 
 
 class When(NamedTuple):
-    """A part of the list, as it is at ``now``."""
+    """A time filter for maintenance windows (active, upcoming, ended or current), relative to ``now``."""
 
     name: str
     now: float
@@ -42,7 +42,7 @@ def _when(description: str) -> Parameter:
 
 
 class WindowQuery(Query, frozen=True):
-    """Which maintenance windows."""
+    """Filters for the list of maintenance windows."""
 
     LIST = _LIST
 
@@ -53,7 +53,7 @@ class WindowQuery(Query, frozen=True):
 
 
 def listing(db: Store, query: WindowQuery) -> Page:
-    """Return a page of windows. Raises InputError, StoreError."""
+    """Return a page of maintenance windows. Raises InputError, StoreError."""
     types = {"$in": [query.type, None]} if query.type == USUAL_TYPE else query.type
     parts = [
         {"kind": KIND.name} | given(**{"rule.enabled": query.enabled, "rule.type": types}),
@@ -79,14 +79,14 @@ def _at(db: Store, when: When) -> Condition:
 
 
 def overlapping(db: Store, since: float, until: float, scope: Scope | None) -> list[Document]:
-    """Return the windows that may apply in a time range, without what they cover. Raises StoreError."""
+    """Return the schedule and description of each maintenance window that may overlap a range. Raises StoreError."""
     return _read(db, _during(since, until) | _in_scope(scope), (*TIMES, "type", "reason", "description"))
 
 
 def perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> list[Document]:
-    """Return the windows that may cover an entity in a time range. Raises StoreError.
+    """Return the maintenance windows that may cover an entity in a time range. Raises StoreError.
 
-    Each has its times, its ``pattern``, and ``listed``: whether its hosts or entities name the entity.
+    Each has its schedule, and either ``listed`` (it names the entity or its host) or a ``pattern`` to evaluate.
     """
     kind, host, _ = names_in(entity_id)
     names = {"rule.entities": entity_id} | ({} if kind == "connector" else {"rule.hosts": host})
@@ -97,8 +97,8 @@ def perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> l
 
 
 def current(db: Store, now: float, scope: Scope | None, weigh: Weigh = free) -> list[Document]:
-    """Return the whole windows that have not ended, each with ``rev`` and ``updated``, by id. Raises StoreError."""
-    wanted = _OURS | {"ends": {"$gt": now}} | _in_scope(scope)
+    """Return the maintenance windows that have not ended, with all fields, sorted by id. Raises StoreError."""
+    wanted = _USABLE_WINDOWS | {"ends": {"$gt": now}} | _in_scope(scope)
     sizes: list[Document] = [{"$match": wanted}, {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}}]
     with store_errors("reading maintenance windows"):
         weigh(sum(each["size"] for each in db[rules.COLLECTION].aggregate(sizes)))
@@ -107,7 +107,7 @@ def current(db: Store, now: float, scope: Scope | None, weigh: Weigh = free) -> 
 
 
 def current_ids(db: Store, now: float, expression: str) -> list[str]:
-    """Return the ids that match a regular expression, of enabled windows that have not ended. Raises StoreError."""
+    """Return the ids of the enabled, unfinished windows whose id matches a regular expression. Raises StoreError."""
     wanted = {"ends": {"$gt": now}, "rule.enabled": True, "rule.id": {"$regex": expression}}
     return [each["id"] for each in _read(db, wanted, ())]
 
@@ -118,12 +118,12 @@ def _during(since: float, until: float) -> Condition:
 
 def _read(db: Store, condition: Condition, fields: Sequence[str]) -> list[Document]:
     with store_errors("reading maintenance windows"):
-        found = db[rules.COLLECTION].find(_OURS | condition, [f"rule.{name}" for name in ("id", *fields)])
+        found = db[rules.COLLECTION].find(_USABLE_WINDOWS | condition, [f"rule.{name}" for name in ("id", *fields)])
         return [each["rule"] for each in found]
 
 
 def _in_scope(scope: Scope | None) -> Condition:
-    """Return the condition that ``reach.lies_in`` is."""
+    """Return the filter for windows whose targets are all in ``scope``. It mirrors ``reach.lies_in``."""
     if scope is None:
         return {}
     name: object = "$$this"

@@ -26,7 +26,7 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import StoreSettings
 
 Store = Database[Document]
-"""The database of a site, as every function of this package takes it."""
+"""The MongoDB database of an installation. Most functions in this package take it as their first argument."""
 
 GONE = (
     AutoReconnect,
@@ -37,40 +37,40 @@ GONE = (
     WaitQueueTimeoutError,
     WTimeoutError,
 )
-"""Errors that say: the server is not there, or not in time. Try again."""
+"""The pymongo errors for an unreachable server or a timeout. The operation can be retried."""
 
-_AWAY_CODES = frozenset(
+_TRANSIENT_CODES = frozenset(
     {
         *(6, 7, 24, 43, 46, 50, 63, 64, 89, 91, 94, 100, 109, 112, 117, 133, 134, 145, 175),
         *(189, 202, 206, 208, 215, 216, 237, 239, 246, 262, 279, 290, 308, 314, 355, 358, 363, 365, 371),
         *(384, 402, 407, 433, 449, 9001, 10107, 11600, 11601, 11602, 13388, 13435, 13436, 46841),
-        *(204, 205, 209, 210, 211),  # started a moment ago: it does not know yet with which keys its set signs the time
+        *(204, 205, 209, 210, 211),  # just started: it has no cluster time signing keys yet
         *(11, 13, 18, 31, 391),  # a password or a user is being changed
-        *(261, 264, 14031),  # no room: sessions, open files, its disk
+        *(261, 264, 14031),  # out of sessions, open files or disk space
     }
 )
-"""Codes of a server that is starting, stopping, stepping down, too busy, or not letting us in.
+"""MongoDB error codes for a server that is starting, stopping, stepping down, overloaded or denying access.
 
-Nothing of them is about the document. One that lacks here costs events: what is asked about an
-event is then taken for the event's fault, and it becomes a dead letter.
+None of them is caused by the document. If a transient code is missing here, the event that was being processed is
+blamed for the error and becomes a dead letter.
 """
 
-_AWAY_LABELS = (
+_TRANSIENT_LABELS = (
     "RetryableWriteError",
     "TransientTransactionError",
     "UnknownTransactionCommitResult",
     "RetryableError",
     "SystemOverloadedError",
 )
-"""By these a server says itself that the same may be tried again, whatever the code."""
+"""Error labels with which MongoDB marks an operation as retryable, whatever its error code."""
 
-_DISTRUST = "CERTIFICATE_VERIFY_FAILED"
+_UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"
 
 
 def connect(settings: StoreSettings) -> MongoClient[Document]:
-    """Return a client; it connects when first used. Make it after a fork, close it at the end.
+    """Return a MongoDB client that connects on first use. Create it after any fork, and close it when done.
 
-    Raises StoreError when a file for TLS cannot be read.
+    Raises StoreError if a TLS file cannot be read.
     """
     options: dict[str, Any] = {
         "replicaSet": settings.replica_set,
@@ -104,7 +104,7 @@ def connect(settings: StoreSettings) -> MongoClient[Document]:
 
 @contextmanager
 def opened(settings: StoreSettings) -> Iterator[Store]:
-    """Give the database of a client of its own, closed at the end."""
+    """Yield the database on a new client, and close the client on exit."""
     client = connect(settings)
     try:
         yield client[settings.database]
@@ -114,20 +114,20 @@ def opened(settings: StoreSettings) -> Iterator[Store]:
 
 @contextmanager
 def store_errors(what: str) -> Iterator[None]:
-    """Turn "not there, not in time" into StoreError; anything else passes, for it is a bug."""
+    """Convert MongoDB connection errors and timeouts into StoreError. Other errors are bugs, and propagate."""
     try:
         yield
     except GONE as error:
-        hint = "; see ca_file in etc/storage.conf" if _DISTRUST in str(error) else ""
+        hint = "; see ca_file in etc/storage.conf" if _UNTRUSTED_CERTIFICATE in str(error) else ""
         raise StoreError(f"{what}: the database does not answer: {bounded(str(error))}{hint}") from error
     except OperationFailure as error:
-        if is_away(error.code) or any(error.has_error_label(label) for label in _AWAY_LABELS):
+        if is_away(error.code) or any(error.has_error_label(label) for label in _TRANSIENT_LABELS):
             raise StoreError(f"{what}: the database is temporarily unavailable: {bounded(str(error))}") from error
         raise
 
 
 def refusal_of(error: Exception) -> str:
-    """Return why the server or BSON refuses a write: a text of pymongo's may hold all documents of the write."""
+    """Return a short reason for a rejected write. pymongo's own message can include every document of the write."""
     if not isinstance(error, BulkWriteError):
         return reason_of(error)
     failures = error.details.get("writeErrors") or error.details.get("writeConcernErrors") or [{}]
@@ -136,11 +136,11 @@ def refusal_of(error: Exception) -> str:
 
 
 def is_away(code: int | None) -> bool:
-    """Tell whether a server's error code means: try again later."""
-    return code in _AWAY_CODES
+    """Return whether a MongoDB error code is transient, so that the operation can be retried later."""
+    return code in _TRANSIENT_CODES
 
 
 def ping(db: Store) -> None:
-    """Raise StoreError unless a primary answers."""
+    """Raise StoreError unless the replica set's primary responds."""
     with store_errors("ping"):
         db.client.admin.command("ping")

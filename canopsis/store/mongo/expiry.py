@@ -1,4 +1,4 @@
-"""The TTL indexes that enforce ``[retention]``, and what a shorter retention would delete."""
+"""Manages the TTL indexes that enforce the ``[retention]`` settings, and previews what a shorter one deletes."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ COLLECTIONS = {
 
 @dataclass(frozen=True, slots=True)
 class RetentionCut:
-    """A configured retention that is shorter than the one in force in the database."""
+    """A configured retention that is shorter than the one that the database currently applies."""
 
     setting: str
     """The key under ``[retention]``."""
@@ -51,7 +51,6 @@ class RetentionCut:
     """How many documents the configured retention would delete at once."""
 
     def __str__(self) -> str:
-        """Describe the cut for an operator."""
         current, configured = format_seconds(self.current_seconds), format_seconds(self.configured_seconds)
         documents = "1 document" if self.documents == 1 else f"{self.documents} documents"
         return (
@@ -71,7 +70,7 @@ def format_seconds(seconds: int) -> str:
 
 
 def configured_seconds(retention: Retention) -> dict[str, int]:
-    """Return the retention of each collection."""
+    """Return the configured retention in seconds, by collection name."""
     return {name: getattr(retention, collection.setting) for name, collection in COLLECTIONS.items()}
 
 
@@ -81,7 +80,7 @@ def ttl_index(collection: str, seconds: int) -> IndexModel:
 
 
 def longer_in_database(db: Store, retention: Retention) -> dict[str, int]:
-    """Return the retention in force for each collection that keeps documents longer than ``retention``."""
+    """Return the current TTL in seconds of each collection that keeps documents longer than configured."""
     longer = {}
     for name, configured in configured_seconds(retention).items():
         current = db[name].index_information().get(INDEX, {}).get("expireAfterSeconds")
@@ -94,7 +93,7 @@ def longer_in_database(db: Store, retention: Retention) -> dict[str, int]:
 
 
 def pending_cuts(db: Store, retention: Retention) -> list[RetentionCut]:
-    """Return what applying ``retention`` would shorten and delete. Changes nothing. Raises StoreError."""
+    """Return the retentions that would be shortened, with the number of documents affected. Raises StoreError."""
     configured = configured_seconds(retention)
     with store_errors("comparing the retention"):
         return [

@@ -14,26 +14,26 @@ _TO_ESCAPE = re.compile(r"[.%]|^\$")
 _ESCAPED = re.compile(r"%(2E|25|24)")
 _SIGNS = {"2E": ".", "25": "%", "24": "$"}
 _EMPTY = "%"
-"""Stands for the key that is an empty text."""
+"""The escaped form of an empty key."""
 
 
 def escape(key: str) -> str:
-    """Return ``key`` without dots, not beginning with ``$``, and not empty."""
+    """Escape a key for MongoDB, so that it has no dot, does not start with ``$``, and is not empty."""
     return _TO_ESCAPE.sub(lambda found: _CODES[found[0]], key) if key else _EMPTY
 
 
 def unescape(key: str) -> str:
-    """Return the key that ``escape`` was given."""
+    """Restore the original form of a key that was escaped for MongoDB."""
     return _ESCAPED.sub(lambda found: _SIGNS[found[1]], key) if key != _EMPTY else ""
 
 
 def escaped(value: Any) -> Any:  # noqa: ANN401 - JSON
-    """Return ``value`` with every key in it escaped."""
+    """Return a JSON value with all its keys escaped for MongoDB, recursively."""
     return _renamed(value, escape)
 
 
 def unescaped(value: Any) -> Any:  # noqa: ANN401 - JSON
-    """Return ``value`` with every key in it as it was sent."""
+    """Return a JSON value with all its escaped keys restored, recursively."""
     return _renamed(value, unescape)
 
 

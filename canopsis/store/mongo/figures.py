@@ -1,4 +1,4 @@
-"""How large the database is, from the server's own statistics: no document is read."""
+"""Reports the size of the database from MongoDB's statistics, without reading any document."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ _OF_COLLECTION = ("count", "size", "storageSize", "totalIndexSize")
 def sizes(db: Store) -> Document:
     """Return the server's version, and counts and bytes of the database and of each collection. Raises StoreError."""
     with store_errors("measuring the database"):
-        whole = db.command("dbStats")
+        db_stats = db.command("dbStats")
         names = sorted(db.list_collection_names(filter={"type": "collection"}))
         return {
             "version": db.client.admin.command("buildInfo")["version"],
-            "database": {name: whole.get(name) for name in _OF_DATABASE},
+            "database": {name: db_stats.get(name) for name in _OF_DATABASE},
             "collections": {name: _of_collection(db, name) for name in names if not name.startswith("system.")},
         }
 

@@ -1,4 +1,4 @@
-"""Index builds that finish while a member of the replica set is down."""
+"""Builds indexes in a way that succeeds even while a member of the replica set is down."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pymongo import timeout
 from canopsis.store.mongo.client import Store
 
 _BUILD_TIMEOUT = 86400.0
-"""Seconds that a build may take: it reads the entire collection."""
+"""The timeout in seconds. It is long because an index build reads the entire collection."""
 
 
 def build(db: Store, collection: str, indexes: Sequence[Mapping[str, object]]) -> None:

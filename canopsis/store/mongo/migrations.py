@@ -39,7 +39,7 @@ from canopsis.store.outbox import applied_config, lanes, tickets
 
 META = "meta"
 RESTORE = "restore"
-"""The id of the document of ``meta`` that is there while a restore is not finished."""
+"""The id of the document in ``meta`` that exists while a restore is unfinished."""
 
 _LOCK = "migration"
 _LEASE_SECONDS = 30.0
@@ -94,7 +94,7 @@ STEPS: tuple[tuple[int, str, Migration], ...] = (
     (9, "open alarms get the infos of their entities", entity_timers.announce_infos),
     (10, "open alarms of services learn which parents they need", entity_timers.announce_needs),
 )
-"""Changes of stored documents: version, what it does, the function. A step may run twice."""
+"""The data migrations, as (schema version, description, function). Each must be safe to run twice."""
 
 VERSION = STEPS[-1][0] if STEPS else 1
 
@@ -102,14 +102,13 @@ VERSION = STEPS[-1][0] if STEPS else 1
 def ensure(
     db: Store, retention: Retention | None = None, wait: float = 300.0, *, shorten_retention: bool = False
 ) -> list[str]:
-    """Bring the database to this release's shape; return what was changed, nothing the second time.
+    """Migrate the database to this release's schema, and return a description of each change. It is idempotent.
 
-    A shorter retention deletes data, so it is applied only with ``shorten_retention``. Otherwise the
-    database keeps its longer one, and ``expiry.pending_cuts`` reports what would be deleted.
+    A shorter retention deletes data, so it is applied only with ``shorten_retention``. Otherwise the database keeps its
+    longer one, and ``expiry.pending_cuts`` reports what would be deleted.
 
-    One process at a time: others wait up to ``wait`` seconds. A process that dies in the middle
-    holds the others up for 30 s at most. Raises SiteError when the database belongs to a newer
-    release, StoreError.
+    Only one process migrates at a time, and others wait up to ``wait`` seconds. The lock of a crashed process expires
+    within 30 s. Raises SiteError if a newer release has migrated the database; StoreError.
     """
     retention = retention or Retention()
     with _lock(db, wait), store_errors("migrating"):
@@ -123,7 +122,7 @@ def ensure(
 
 
 def version(db: Store) -> int:
-    """Return the version of the database's shape; 0 when it was never made. Raises StoreError."""
+    """Return the database's schema version, or 0 if it was never initialised. Raises StoreError."""
     with store_errors("reading the version"):
         found = db[META].find_one({"_id": "schema"})
     return int(found["version"]) if found else 0
@@ -199,7 +198,7 @@ def _lock(db: Store, wait: float) -> Iterator[None]:
         if time.monotonic() > deadline:
             raise StoreError(f"another process has been migrating {db.name} for {wait:g} s")
         done.wait(0.2)
-    keeper = threading.Thread(target=_keep, args=(db, holder, done), name="migration-lock", daemon=True)
+    keeper = threading.Thread(target=_renew_lock, args=(db, holder, done), name="migration-lock", daemon=True)
     keeper.start()
     try:
         yield
@@ -209,10 +208,10 @@ def _lock(db: Store, wait: float) -> Iterator[None]:
         leases.release(db, _LOCK, holder)
 
 
-def _keep(db: Store, holder: str, done: threading.Event) -> None:
+def _renew_lock(db: Store, holder: str, done: threading.Event) -> None:
     while not done.wait(_LEASE_SECONDS / 3):
         try:
             leases.take(db, _LOCK, holder, _LEASE_SECONDS)
         except StoreError:
-            # The next turn tries again; a lease that ran out costs only that another may start.
+            # Retry on the next round. If the lease expires, the only risk is that another migration starts.
             continue

@@ -1,4 +1,4 @@
-"""Lets the database leave out most of what a pattern cannot match; the pattern itself decides the rest."""
+"""Derives a MongoDB prefilter from a rule pattern. The caller still applies the pattern to the results."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from canopsis.core.matching import wildcards
 from canopsis.store.mongo.pages import Condition
 
 Fields = Callable[[str], str | None]
-"""Returns where a field of patterns is stored; None if the database cannot be asked for it."""
+"""Maps a pattern's field to its path in the document, or to None if MongoDB cannot filter on it."""
 
 
 def narrowed(pattern: Mapping[str, Any], fields: Fields) -> Condition:
-    """Return a MongoDB condition that every match of a valid ``pattern`` meets; an empty one if there is none."""
+    """Return a MongoDB filter that selects a superset of the matches of a valid ``pattern``. It may be empty."""
     parts = [part for name, wanted in pattern.items() for part in _parts(name, wanted, fields) if part]
     return {"$and": parts} if len(parts) > 1 else next(iter(parts), {})
 
@@ -33,5 +33,5 @@ def _condition(operator: str, operand: Any) -> Condition | None:  # noqa: ANN401
     if operator == "$like":
         return {"$regex": wildcards.like(operand, operator)}
     values = [operand] if operator == "$eq" else operand if operator in ("$in", "$all") else [None]
-    # A document of an earlier release lacks fields that patterns see as empty.
+    # Documents of earlier releases may lack a field that patterns treat as empty.
     return {"$in": values} if all(each not in (None, "") for each in values) else None

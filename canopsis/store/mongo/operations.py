@@ -1,4 +1,4 @@
-"""Writes as data: engines return them, and the store turns them into bulk writes."""
+"""Write operations as plain objects. Engines return them, and the store runs them as MongoDB bulk writes."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ Document = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Insert:
-    """Insert ``document`` (it has an ``_id``). The same ``_id`` again changes nothing.
+    """Insert a document, which must have an ``_id``. Inserting the same ``_id`` again has no effect.
 
-    One that is ``guarded`` is written in the transaction of its batch, as ``Guarded`` is; a document in its way
-    means that another instance was first: that raises ``Fenced``, unless the document ``may_exist``.
+    A ``guarded`` insert runs in its batch's transaction. A duplicate key then means that another instance wrote first,
+    which raises ``Fenced`` unless ``may_exist`` is set.
     """
 
     document: Document
@@ -23,10 +23,10 @@ class Insert:
 
 @dataclass(frozen=True, slots=True)
 class Guarded:
-    """Update the document ``_id`` together with all else of its batch that is guarded: all in one transaction.
+    """Update a document by id, in one transaction with the other guarded writes of its batch.
 
-    It is under the fence of the batch's partitions; who lost one of them writes nothing and gets ``Fenced``.
-    ``change`` is a MongoDB update (``{"$set": …, "$push": …}``); the store adds 1 to ``rev``.
+    If the instance has lost one of the batch's partitions, nothing is written and ``Fenced`` is raised. ``change`` is a
+    MongoDB update (``{"$set": …, "$push": …}``). The store also increments ``rev``.
     """
 
     id: str
@@ -35,10 +35,10 @@ class Guarded:
 
 @dataclass(frozen=True, slots=True)
 class Upsert:
-    """Update or make the document ``_id``; ``change`` must give the same result when repeated.
+    """Update or create a document by id. ``change`` must be idempotent.
 
-    ``new`` is what ``change`` makes of nothing, but its ``_id``, for who saw none: that is inserted, which costs less,
-    and ``change`` is only done where another was first.
+    If the document probably does not exist, pass its fields (without ``_id``) as ``new``. The store then tries a
+    cheaper insert first, and applies ``change`` only if the document does exist.
     """
 
     id: Any
@@ -48,7 +48,7 @@ class Upsert:
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """Change all documents that meet ``where``, if any; ``change`` must give the same result when repeated."""
+    """Update all documents that match ``where``. ``change`` must be idempotent."""
 
     where: Document
     change: Document | list[Document]
@@ -56,7 +56,7 @@ class Update:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """Delete the document ``_id``, if it still meets ``where``; gone already is as good."""
+    """Delete a document by id, if it still matches ``where``. A missing document is not an error."""
 
     id: Any
     where: Document | None = None
@@ -64,9 +64,9 @@ class Delete:
 
 @dataclass(frozen=True, slots=True)
 class Merge:
-    """Put ``document`` in the place of the documents ``ids``: one may have its ``_id``.
+    """Atomically replace the documents ``ids`` with one ``document``, which may reuse one of their ids.
 
-    All or nothing; where one of them is gone nothing happens: it was done before.
+    If any of them is missing, the merge has already been done and nothing is written.
     """
 
     ids: tuple[Any, ...]
@@ -77,15 +77,17 @@ Operation = Insert | Guarded | Upsert | Update | Delete | Merge
 
 
 def is_guarded(operation: Operation) -> bool:
-    """Tell whether a write belongs to the transaction of its batch."""
+    """Return whether a write must run in the transaction of its batch."""
     return isinstance(operation, Guarded) or (isinstance(operation, Insert) and operation.guarded)
 
 
 Writes = dict[str, list[Operation]]
-"""Operations by collection name. Collections are written in this order; within one, upserts come
-first, then inserts, updates and deletes, each unordered: give one operation a document."""
+"""Write operations by collection name. Collections are written in the order of the dict.
+
+Within one, upserts run first, then inserts, updates and deletes, each unordered. Use one operation per document.
+"""
 
 
 def no_writes() -> Writes:
-    """Return an empty set of writes (a typed default factory)."""
+    """Return an empty dict of writes. It serves as a typed default factory."""
     return {}

@@ -1,7 +1,6 @@
-"""Keyset pagination: the position of the next page, as a text and as a condition.
+"""Keyset pagination: encodes the cursor for the next page, and turns it into MongoDB filters.
 
-A page that follows costs what the first one does, however many came before, and what comes or goes meanwhile neither
-repeats nor hides the others.
+Every page costs the same as the first, and concurrent inserts or deletes do not repeat or skip other rows.
 """
 
 from __future__ import annotations
@@ -18,17 +17,17 @@ from canopsis.store.mongo.operations import Document
 Condition = dict[str, Any]
 
 Order = list[tuple[str, int]]
-"""What a list is sorted by: fields and directions (1 or -1), as MongoDB has them. The last one tells all apart."""
+"""A MongoDB sort, as (field, 1 or -1) pairs. The last field must be unique."""
 
 Value = str | float | int | bool | None
 Place = list[Value]
-"""The values of the fields of an order in the last document of a page."""
+"""The values of the sort fields in the last document of a page."""
 
 _PLACES = msgspec.json.Decoder(tuple[str, Place])
 
 
 def text(sort: str, order: Order, last: Mapping[str, Any]) -> str:
-    """Return what a client gives back as ``after``: the place of ``last`` in the order ``sort``."""
+    """Encode the cursor that a client sends as ``after`` to get the page that follows the document ``last``."""
     named = msgspec.json.encode((sort, [_value(last, name) for name, _ in order]))
     return urlsafe_b64encode(named).decode().rstrip("=")
 
@@ -39,7 +38,7 @@ def _value(document: Mapping[str, Any], path: str) -> object:
 
 
 def place(after: str, sort: str, order: Order) -> Place:
-    """Return what ``text`` said. Raises InputError naming ``after``."""
+    """Decode a pagination cursor into its sort values. Raises InputError if it is invalid or for another sort."""
     try:
         of, values = _PLACES.decode(urlsafe_b64decode(after + "=" * (-len(after) % 4)))
     except ValueError:
@@ -50,9 +49,9 @@ def place(after: str, sort: str, order: Order) -> Place:
 
 
 def behind(condition: Condition, order: Order, place: Place | None) -> list[Condition]:
-    """Return conditions that find what stands behind ``place``, one after the other; each reads a part of an index.
+    """Return the filters that, queried in order, find the documents after the cursor ``place``.
 
-    Without a place that is ``condition`` itself.
+    Each filter reads one range of an index. Without a cursor, the only filter is ``condition``.
     """
     if place is None:
         return [condition]
@@ -67,7 +66,7 @@ def behind(condition: Condition, order: Order, place: Place | None) -> list[Cond
 
 
 def _beyond(value: Value, direction: int) -> Condition | None:
-    """Return what a field behind ``value`` has; None where nothing is. MongoDB puts null before all else."""
+    """Return the filter for values that sort after ``value``, or None if none can. MongoDB sorts null first."""
     if value is None:
         return {"$ne": None} if direction > 0 else None
     return {"$gt": value} if direction > 0 else {"$not": {"$gte": value}}

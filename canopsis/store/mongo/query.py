@@ -1,4 +1,4 @@
-"""The parts that all lists share: filters, allowed sort orders, pages and totals."""
+"""Filtering, sorting, pagination and counting, shared by all API lists."""
 
 from __future__ import annotations
 
@@ -27,24 +27,25 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition, Order
 
 PAGE_BYTES = 4 << 20
-"""Bytes of the documents of a page, in BSON. A page that has more ends before its limit; it has one at least."""
+"""The maximum BSON size of a page. A page ends early to stay within it, but always has at least one document."""
 
 MAX_LIMIT = 1000
 MAX_SKIP = 100_000
 COUNT_LIMIT = 10_000
 COUNT_SECONDS = 0.2
-"""Counting goes no further than this: more costs more than it tells."""
+"""The limits for counting a list's total. Beyond them, an exact total is not worth its cost."""
 
 Weigh = Callable[[int], object]
-"""Is told how many bytes of BSON will be read, before they are; may raise to forbid it."""
+"""A callback that gets the size in bytes of a read before it happens, and may raise to prevent it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """Documents of a list, and how many there are in all: at least, unless ``exact``.
+    """One page of a list. If ``exact`` is False, ``total`` is only a lower bound.
 
-    ``next`` is where to go on when there is more: at a number, in a list that is read by key what is ``after`` for the
-    page that follows. A page of large documents ends before its limit. ``counts`` are further totals, by name.
+    Attributes:
+        next: The offset or keyset cursor of the next page, if any. Large documents can end a page before its limit.
+        counts: Additional totals, by name.
     """
 
     total: int
@@ -55,15 +56,18 @@ class Page:
 
 
 def free(_size: int) -> None:
-    """Let anything be read."""
+    """Allow a read of any size. This is the default size-check callback."""
 
 
 @dataclass(frozen=True, slots=True)
 class Paging:
-    """Which part of a list, in which order. ``sort`` is a field name, ``-`` before it for descending.
+    """The page and order that a client requests from a list.
 
-    ``weigh`` is told what the page will take. ``after`` is the ``next`` of the page before. ``within`` is the scope
-    of who asks, None for everything.
+    Attributes:
+        sort: A field name, prefixed with ``-`` for descending order.
+        weigh: Called with the page's size in bytes before it is read.
+        after: The ``next`` cursor of the previous page.
+        within: The user's access scope, or None for no restriction.
     """
 
     skip: int = 0
@@ -76,17 +80,19 @@ class Paging:
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """A collection as a list: by which names it may be sorted, by what it is sorted by default.
+    """Describes how a collection is listed in the API: its sort orders, pagination and access control.
 
-    ``sortable`` maps the names a caller may sort by to document fields. Those of ``indexed`` have
-    an index of their own, which also keeps equal ones in order; others are told apart by ``_id``.
-    ``without`` are fields that no list shows. ``note`` tells of a default order that depends on what is asked.
-    One that is read ``by_key`` goes on behind the last one seen (``after``), not at a number (``pages``).
-    ``then`` has for a field another one, which orders those that are equal in it. ``always`` is a condition that all of
-    its documents meet: it tells the database which index to take. ``entity`` is the field with the id of the entity
-    that a document is about: a list without one is closed to those who have a scope. Of a ``personal`` one not
-    everybody sees the same: its function is told who asks. ``host`` is the field with the name of the entity's host,
-    where there is one: a scope of many hosts is faster by that.
+    Attributes:
+        sortable: Maps each sort name to a document field.
+        indexed: Sort names whose own index already orders ties. For the others, ``_id`` breaks ties.
+        without: Fields that the list omits.
+        note: Help text for a default order that depends on the query.
+        by_key: Whether pages use a keyset cursor (``after``) instead of an offset.
+        then: Maps a sort field to a secondary sort field.
+        always: A filter that all listed documents match, added so that MongoDB picks the right index.
+        entity: The field with the entity id. Without it, users with a restricted scope cannot read the list.
+        host: The field with the host name, if any. It speeds up scopes with many hosts.
+        personal: Whether the content depends on the user, who is then passed to the listing function.
     """
 
     collection: str
@@ -104,10 +110,10 @@ class Listing:
 
 
 class Query(msgspec.Struct, frozen=True, kw_only=True):
-    """What a list may be asked. The fields of a subclass are its filters, None for any, each with its ``Parameter``.
+    """The base class for a list's query parameters. Each field of a subclass is a filter, where None means any.
 
-    ``LIST`` is the list; the name of a parameter is that of its field, or the one that ``msgspec.field`` gives it.
-    Where it is not ``PAGED`` it takes no order and no page.
+    A field is annotated with its ``Parameter``, and named after itself unless ``msgspec.field`` renames it. ``LIST``
+    describes the list. If ``PAGED`` is False, the query accepts no sort or page parameters.
     """
 
     LIST: ClassVar[Listing]
@@ -117,9 +123,9 @@ class Query(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> Page:
-    """Return a page of a collection. Raises InputError naming ``sort``, ``skip`` or ``limit``; StoreError.
+    """Return a page of a collection. Raises InputError for an invalid sort, offset or limit; StoreError.
 
-    What a page will take is known before it is read: its documents are weighed where they are.
+    MongoDB reports the document sizes first, so that the page's size is checked before it is read.
     """
     condition = reached(listing, condition, paging.within)
     sort = paging.sort or listing.default_sort
@@ -132,7 +138,7 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
         kept = _fitting([row["size"] for row in rows], paging.limit)
         paging.weigh(sum(row["size"] for row in rows[:kept]))
         data = _read(db, listing, [row["_id"] for row in rows[:kept]])
-        page = _counted(db, listing.collection, condition, paging, len(rows))
+        page = _page_with_total(db, listing.collection, condition, paging, len(rows))
     if kept == len(rows):
         return replace(page, data=data)
     following = pages.text(sort, order, rows[kept - 1]) if listing.by_key else paging.skip + kept
@@ -140,19 +146,19 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
 
 
 def reached(listing: Listing, condition: Condition, within: Scope | None) -> Condition:
-    """Return ``condition`` for those documents alone that a scope reaches."""
+    """Restrict a MongoDB filter to the documents whose entity is in the user's access scope."""
     if within is None:
         return condition
     sides = zip(within.expressions, within.members, strict=True)
-    return {"$and": [condition, *(_on_side(listing, names, members) for names, members in sides)]}
+    return {"$and": [condition, *(_scope_filter(listing, names, members) for names, members in sides)]}
 
 
-def _on_side(listing: Listing, names: str, members: Sequence[Members]) -> Condition:
+def _scope_filter(listing: Listing, names: str, members: Sequence[Members]) -> Condition:
     choices: list[Condition] = [{listing.entity: {"$regex": names}}]
     for each in members:
         of_hosts = {"$and": [_of_hosts(listing, each), {listing.entity: {"$nin": list(each.but)}}]}
         choices += [of_hosts, {listing.entity: {"$in": list(each.also)}}]
-    # Twice negated, no index serves it: with thousands of names, trying out indexes takes longer than reading.
+    # The double negation keeps indexes out of it: with thousands of names, planning takes longer than scanning.
     return {"$nor": [{"$nor": choices}]} if members else choices[0]
 
 
@@ -163,7 +169,7 @@ def _of_hosts(listing: Listing, members: Members) -> Condition:
 
 
 def held(scope: Scope, entity_id: str) -> Document:
-    """Return what ``reached`` asks as an expression, which is slower; ``entity_id`` is the expression of an id."""
+    """Return an aggregation expression that tests whether ``entity_id`` is in ``scope``. A filter is faster."""
 
     def matches(expression: str) -> Document:
         return {"$regexMatch": {"input": entity_id, "regex": expression}}
@@ -177,7 +183,7 @@ def held(scope: Scope, entity_id: str) -> Document:
 
 
 def one(db: Store, collection: str, key: object, weigh: Weigh = free) -> Document | None:
-    """Return the document ``key`` once ``weigh`` allows its size. Raises StoreError."""
+    """Return a document by id. ``weigh`` gets its size first and may reject it. Raises StoreError."""
     with store_errors(f"reading {collection}"):
         found = db[collection].find_one({"_id": key}, {"size": {"$bsonSize": "$$ROOT"}})
         if found is None:
@@ -187,9 +193,9 @@ def one(db: Store, collection: str, key: object, weigh: Weigh = free) -> Documen
 
 
 def _rows(db: Store, listing: Listing, conditions: Sequence[Condition], paging: Paging, order: Order) -> list[Document]:
-    """Return id, ``size`` and sort fields of each document of a page, in order: what meets the first condition first.
+    """Return the id, size and sort fields of a page's documents, querying ``conditions`` in order.
 
-    One more than the page has, to know whether another one follows.
+    One extra row is fetched, to find out whether another page follows.
     """
     shown = {name: 1 for name, _ in order} | {"size": {"$bsonSize": "$$ROOT"}}
     stages: list[Document] = [{"$sort": dict(order)}]
@@ -205,7 +211,7 @@ def _rows(db: Store, listing: Listing, conditions: Sequence[Condition], paging: 
 
 
 def _fitting(sizes: Sequence[int], limit: int) -> int:
-    """Return how many of the documents of these sizes a page of ``limit`` takes: one at least."""
+    """Return how many documents fit in a page, by count and total size. The first one always fits."""
     total = 0
     for count, size in enumerate(sizes[:limit]):
         total += size
@@ -215,7 +221,7 @@ def _fitting(sizes: Sequence[int], limit: int) -> int:
 
 
 def _read(db: Store, listing: Listing, keys: Sequence[object]) -> list[Document]:
-    """Return the documents ``keys``, in order; one that went meanwhile is left out."""
+    """Return the documents with these ids, in the same order. Any that were deleted meanwhile are skipped."""
     if not keys:
         return []
     projection = dict.fromkeys(listing.without, False) or None
@@ -229,7 +235,7 @@ def _hashable(key: object) -> object:
 
 
 def sort_order(sort: str, listing: Listing) -> Order:
-    """Return a MongoDB sort in which pages do not overlap. Raises InputError."""
+    """Return the MongoDB sort for a sort name, with tie-breakers so that pages do not overlap. Raises InputError."""
     name = sort.removeprefix("-")
     if name not in listing.sortable:
         raise InputError("sort", sort, ", ".join(sorted(listing.sortable)) + ", with - before it for descending")
@@ -250,7 +256,7 @@ def check_paging(paging: Paging) -> None:
 
 
 def given(**fields: object) -> Condition:
-    """Return a condition of the fields that are not None; a list, tuple or set means any of its values."""
+    """Build a MongoDB filter from the arguments that are not None. A list, tuple or set becomes ``$in``."""
     condition: Condition = {}
     for name, value in fields.items():
         if isinstance(value, (list, tuple, set, frozenset)):
@@ -261,12 +267,12 @@ def given(**fields: object) -> Condition:
 
 
 def date_of(seconds: float | None) -> datetime | None:
-    """Return a moment as the database has it; ``seconds`` are since the epoch."""
+    """Convert a Unix time to a UTC datetime. None stays None."""
     return None if seconds is None else datetime.fromtimestamp(seconds, UTC)
 
 
 def window(since: object | None, until: object | None) -> Condition | None:
-    """Return a half-open range [since, until), or None."""
+    """Return the MongoDB filter for the range [since, until), or None if both bounds are None."""
     bounds: Condition = {}
     if since is not None:
         bounds["$gte"] = since
@@ -276,31 +282,31 @@ def window(since: object | None, until: object | None) -> Condition | None:
 
 
 def condition_of(pattern: Condition) -> Condition:
-    """Return the MongoDB condition of a search's pattern: ``$like`` and ``$word`` become ``$regex``."""
+    """Translate a search pattern into a MongoDB filter: ``$like`` and ``$word`` become ``$regex``."""
     found = {field: _translated(field, wanted) for field, wanted in pattern.items()}
     dotted = [_of_dotted(field, found.pop(field)) for field in pattern if _is_dotted_info(field)]
     return found | ({"$expr": {"$and": dotted}} if dotted else {})
 
 
 def _is_dotted_info(field: str) -> bool:
-    """Tell whether ``field`` is an info with a dot in its name: MongoDB would read that as a path."""
+    """Return whether ``field`` is an ``infos`` key that contains a dot, which MongoDB would read as a path."""
     return field.startswith(f"{INFOS}.") and field.count(".") > 1
 
 
 def value_of(field: str) -> object:
-    """Return the expression for a field of a document."""
+    """Return the aggregation expression for a field's value, including ``infos`` keys that contain a dot."""
     name = {"$literal": field.partition(".")[2]}
     return {"$getField": {"field": name, "input": f"${INFOS}"}} if _is_dotted_info(field) else f"${field}"
 
 
 def as_list(value: object) -> Document:
-    """Return the expression for the values of an expression, as a list: empty where it has none."""
+    """Return an aggregation expression that wraps a scalar in an array, and turns null into an empty array."""
     known: Document = {"$ifNull": [value, []]}
     return {"$cond": [{"$isArray": [known]}, known, [value]]}
 
 
 def _of_dotted(field: str, wanted: object) -> Document:
-    """Return the expression for what ``search.of_infos`` wants of an info that no path leads to."""
+    """Return the aggregation expression that tests an ``infos`` key with a dot, which a plain filter cannot address."""
     test: Document = wanted if isinstance(wanted, dict) else {"$in": [wanted]}
     holds: object = True
     if "$in" in test:
@@ -321,12 +327,12 @@ def _translated(field: str, wanted: object) -> object:
 
 
 def search(text: str, fields: Sequence[str], *, literal: bool = False) -> Condition:
-    """Return a condition: each word of ``text`` stands, in any case, in one of ``fields``; ``*`` is any text."""
+    """Return a filter that requires each word of ``text``, in any case, in one of ``fields``. ``*`` is a wildcard."""
     return condition_of(all_words(text, fields, literal=literal))
 
 
-def _counted(db: Store, collection: str, condition: Condition, paging: Paging, found: int) -> Page:
-    """Return a page without its documents, of which there are ``found`` up to one more than its limit."""
+def _page_with_total(db: Store, collection: str, condition: Condition, paging: Paging, found: int) -> Page:
+    """Return an empty page with the list's total. ``found`` is the number of rows fetched, at most ``limit + 1``."""
     end = paging.skip + found
     if 0 < found <= paging.limit and not paging.after:
         return Page(end, [])

@@ -11,7 +11,7 @@ _LONGEST = 3.2e8
 
 @dataclass(frozen=True, slots=True)
 class StoreSettings:
-    """The replica set of a site. Times are in seconds."""
+    """The connection to the MongoDB replica set. Times are in seconds."""
 
     hosts: Annotated[
         tuple[tuple[str, int], ...],

@@ -1,4 +1,4 @@
-"""Runs write operations as bulk writes."""
+"""Runs the write operations that engines return as MongoDB bulk writes."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ from canopsis.store.mongo.operations import (
 )
 
 MAX_DOCUMENT = 16 * 1024 * 1024 - 4096
-"""Bytes of BSON; MongoDB's own limit is 16 MiB."""
+"""The maximum BSON size of a document, slightly below MongoDB's limit of 16 MiB."""
 
 _DUPLICATE = 11000
 
 
 @dataclass(slots=True)
 class Written:
-    """What a write did that was not guarded, in documents. ``repeated`` were there already."""
+    """Document counts for the writes outside the transaction. ``repeated`` counts inserts that were duplicates."""
 
     inserted: int = 0
     repeated: int = 0
@@ -48,10 +48,10 @@ class Written:
 
 
 def apply(db: Store, writes: Writes, claim: Claim = UNFENCED) -> Written:
-    """Do all ``writes``: what is guarded first (``apply_guarded``), the rest unordered across documents.
+    """Run a batch's writes: the guarded ones in a transaction first, then the others, which are idempotent.
 
-    Doing those of the rest again changes nothing. Raises Fenced; StoreError when the database does not answer (some may
-    be written). Anything else that raises is one bad document: find it with ``check_encodable``.
+    Raises Fenced, or StoreError if the database is unavailable (some writes may have succeeded). Any other exception is
+    caused by one invalid document, which ``check_encodable`` can identify.
     """
     done = Written()
     guarded, others = split(writes)
@@ -64,7 +64,7 @@ def apply(db: Store, writes: Writes, claim: Claim = UNFENCED) -> Written:
 
 
 def split(writes: Writes) -> tuple[Writes, Writes]:
-    """Return the guarded operations of ``writes``, and the others."""
+    """Split ``writes`` into those that run in the batch's transaction (guarded) and the rest."""
     guarded, others = no_writes(), no_writes()
     for collection, operations in writes.items():
         for wanted, part in ((True, guarded), (False, others)):
@@ -75,7 +75,7 @@ def split(writes: Writes) -> tuple[Writes, Writes]:
 
 
 def halves(writes: Writes) -> list[Writes]:
-    """Return ``writes``, none of them guarded, in two parts, the first of them last; a single one stays whole."""
+    """Split non-transactional writes into two halves, the second half first. A single write is not split."""
     every = [(name, operation) for name, operations in writes.items() for operation in operations]
     if len(every) == 1:
         return [writes]
@@ -86,29 +86,29 @@ def halves(writes: Writes) -> list[Writes]:
 
 
 def apply_guarded(db: Store, writes: Writes, claim: Claim) -> None:
-    """Do ``writes``, guarded inserts and updates, in one transaction under the fences of ``claim``: all or none.
+    """Run inserts and updates in one transaction, provided that the instance still holds the fences of ``claim``.
 
-    Within a collection updates come first: one of them may close the alarm whose entity opens the next one here.
-    Raises Fenced when another instance has one of the fences, or a document is in the way or is not there: nothing is
-    written. StoreError when the database does not answer: whether all is written is not known. Anything else
-    that raises is one bad document, and nothing is written.
+    In each collection updates run first, because one may close an alarm whose entity opens a new one in this batch.
+    Raises Fenced if a fence was lost, an insert is a duplicate or an update finds no document; nothing is written.
+    Raises StoreError if the database is unavailable; the outcome is unknown. Any other exception is caused by one
+    invalid document; nothing is written.
     """
     what = f"writing {', '.join(writes)}"
-    # Not with_transaction: it tries for two minutes, and who holds the partition may be another by then.
+    # Avoid with_transaction: it retries for two minutes, by which time another instance may own the partition.
     with store_errors(what), _session_of(db, claim) as session, session.start_transaction():
-        _together(db, writes, claim, session)
+        _write_in_transaction(db, writes, claim, session)
 
 
 def _session_of(db: Store, claim: Claim) -> AbstractContextManager[ClientSession]:
     return nullcontext(claim.session) if claim.session else db.client.start_session()
 
 
-def _together(db: Store, writes: Writes, claim: Claim, session: ClientSession) -> None:
+def _write_in_transaction(db: Store, writes: Writes, claim: Claim, session: ClientSession) -> None:
     fences.hold(db, claim, session)
     for collection, operations in writes.items():
         updates = [_guarded(each) for each in operations if isinstance(each, Guarded)]
         inserts = [each.document for each in operations if isinstance(each, Insert) and not each.may_exist]
-        unsure = [_if_absent(each) for each in operations if isinstance(each, Insert) and each.may_exist]
+        if_absent = [_if_absent(each) for each in operations if isinstance(each, Insert) and each.may_exist]
         try:
             if updates:
                 found = db[collection].bulk_write(updates, session=session).matched_count
@@ -116,26 +116,26 @@ def _together(db: Store, writes: Writes, claim: Claim, session: ClientSession) -
                     raise Fenced(f"{len(updates) - found} of {len(updates)} documents of {collection} are not there")
             if inserts:
                 db[collection].insert_many(inserts, session=session)
-            if unsure:
-                db[collection].bulk_write(unsure, session=session)
+            if if_absent:
+                db[collection].bulk_write(if_absent, session=session)
         except BulkWriteError as error:
-            raise _why_not(collection, error) from error
+            raise _translate_error(collection, error) from error
 
 
 def _if_absent(operation: Insert) -> UpdateOne:
-    # An insert that finds a document in its way would end the transaction.
+    # Use an upsert, because a duplicate key error would abort the transaction.
     return UpdateOne({"_id": operation.document["_id"]}, {"$setOnInsert": operation.document}, upsert=True)
 
 
 def _guarded(operation: Guarded) -> UpdateOne:
-    # By ``_id`` alone: any other field in the condition costs the database twice as much (measured).
+    # Filter by ``_id`` only: any other field in the filter doubles the cost for the database (measured).
     return UpdateOne(
         {"_id": operation.id}, {**operation.change, "$inc": {**operation.change.get("$inc", {}), "rev": 1}}
     )
 
 
-def _why_not(collection: str, error: BulkWriteError) -> Exception:
-    """Return what a refused write within a transaction means; its first error ended it."""
+def _translate_error(collection: str, error: BulkWriteError) -> Exception:
+    """Return the exception to raise for a bulk write that failed in a transaction, based on its first error."""
     failure: Document = next(iter((error.details or {}).get("writeErrors", ())), {})
     if failure.get("code") == _DUPLICATE:
         return Fenced(f"{collection} already has a document with this key: {failure.get('keyValue')}")
@@ -145,7 +145,7 @@ def _why_not(collection: str, error: BulkWriteError) -> Exception:
 
 
 def check_encodable(document: Document) -> None:
-    """Raise InputError unless MongoDB can take ``document``."""
+    """Raise InputError unless ``document`` can be encoded as BSON within MongoDB's size limit."""
     try:
         size = len(bson.encode(document))
     except (BSONError, OverflowError, TypeError, ValueError, UnicodeError, RecursionError) as error:
@@ -192,14 +192,14 @@ def _change_existing(db: Store, collection: str, requests: list[UpdateMany | Del
 
 
 def _insert_new(db: Store, collection: str, upserts: list[Upsert], done: Written) -> list[Upsert]:
-    """Insert what is ``new`` of ``upserts``; return those that are left to do."""
+    """Try a plain insert for each upsert that has a ``new`` document, and return the upserts that must still run."""
     new = [(upsert, {"_id": upsert.id, **upsert.new}) for upsert in upserts if upsert.new is not None]
     there = _insert(db, collection, [document for _, document in new], done) if new else []
     return [upsert for upsert in upserts if upsert.new is None] + [new[place][0] for place in there]
 
 
 def _insert(db: Store, collection: str, documents: Sequence[Document], done: Written) -> list[int]:
-    """Insert ``documents``; return the places of those that were there already."""
+    """Insert ``documents``, and return the list indexes of those that already existed."""
     try:
         db[collection].insert_many(documents, ordered=False)
     except BulkWriteError as error:
@@ -210,7 +210,7 @@ def _insert(db: Store, collection: str, documents: Sequence[Document], done: Wri
 
 
 def _check_duplicates(collection: str, error: BulkWriteError) -> int:
-    """Return how many documents were there already; raise for any other reason."""
+    """Return the number of duplicate ``_id`` errors in a bulk write. Raise if it has any other error."""
     details = error.details or {}
     for failure in details.get("writeErrors", ()):
         code = failure.get("code")
@@ -231,7 +231,7 @@ def _update(db: Store, collection: str, operations: list[Upsert], done: Written)
         details = error.details or {}
         _check_concern(collection, error, details)
         if all(failure.get("code") == _DUPLICATE or is_away(failure.get("code")) for failure in details["writeErrors"]):
-            # Two upserts of one new document at once: the second finds it the next time.
+            # Two concurrent upserts tried to create the same document. A retry will find it.
             raise StoreError(f"writing {collection}: {details['writeErrors'][0].get('errmsg')}") from error
         raise
     done.updated += result.matched_count
@@ -241,4 +241,4 @@ def _update(db: Store, collection: str, operations: list[Upsert], done: Written)
 def _check_concern(collection: str, error: BulkWriteError, details: Mapping[str, Any]) -> None:
     concerns = details.get("writeConcernErrors")
     if concerns:
-        raise StoreError(f"writing {collection}: not on a majority: {concerns[0].get('errmsg')}") from error
+        raise StoreError(f"writing {collection}: no majority confirmed it: {concerns[0].get('errmsg')}") from error

@@ -1,1 +1,1 @@
-"""What the sender keeps beside the notifications: who works on a lane, what it sent lately, and digests."""
+"""The state of notification delivery: locks and rate limits per receiver, digests, results and tickets."""

@@ -1,4 +1,4 @@
-"""What the outbox has about one alarm, at a cost that does not grow with its reminders."""
+"""Reads the notification history of one alarm, at a cost that does not grow with the number of reminders."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ _FIELDS = ("rule", "receiver", "happened", "created", "subject", "digest", *_OUT
 
 
 def deliveries(db: Store, alarm_id: str, rules: Collection[str] | None = None) -> tuple[list[Delivery], bool]:
-    """Return the first and the last messages of each rule, or of ``rules``, and whether there may be more.
+    """Return an alarm's first and last notifications for each rule, and whether any may have been omitted.
 
-    A message in a digest has the outcome of that. Raises StoreError.
+    A message that was included in a digest gets the digest's delivery result. Raises StoreError.
     """
     with store_errors("reading notifications"):
         names = sorted(db[COLLECTION].distinct("rule", {"alarm_id": alarm_id}) if rules is None else rules)
-        by_rule = [_ends(db, alarm_id, name) for name in names[:MOST_RULES]]
+        by_rule = [_first_and_last(db, alarm_id, name) for name in names[:MOST_RULES]]
         rows = sorted((row for each in by_rule for row in each), key=lambda row: (row["created"], row["_id"]))
         wanted = sorted({row["digest"] for row in rows if "digest" in row})
         digests = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": wanted}}, _OUTCOME)}
@@ -34,9 +34,9 @@ def deliveries(db: Store, alarm_id: str, rules: Collection[str] | None = None) -
     return [_delivery(row, digests.get(row.get("digest"), row)) for row in rows], is_cut
 
 
-def _ends(db: Store, alarm_id: str, rule: str) -> list[Document]:
-    # An index has equal keys in the order of their insertion, so no index by time has to be written for this.
-    # The range has one rule in it; asked for an equal one, the planner would always read forwards.
+def _first_and_last(db: Store, alarm_id: str, rule: str) -> list[Document]:
+    # An index keeps equal keys in insertion order, so no extra index by time is needed. The range matches exactly one
+    # rule; with an equality filter, the planner would always scan forwards.
     condition = {"alarm_id": alarm_id, "rule": {"$gte": rule, "$lt": f"{rule} "}}
     found: dict[str, Document] = {}
     for way in (ASCENDING, DESCENDING):

@@ -1,4 +1,4 @@
-"""Which rules and directory the open notices have been checked against, so that no edit is missed across a restart."""
+"""Stores which notification configuration has been applied to open alarms, so that a restart misses no edit."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class AppliedConfig(msgspec.Struct, frozen=True):
 
 
 def get(db: Store) -> AppliedConfig | None:
-    """Return what was applied last. A new site, or one that was just upgraded, has nothing. Raises StoreError."""
+    """Return the configuration that was last applied, or None on a new or just upgraded site. Raises StoreError."""
     with store_errors("reading the progress of notifications"):
         document = db[COLLECTION].find_one({"_id": _ID})
     return None if document is None else msgspec.convert(document, AppliedConfig)

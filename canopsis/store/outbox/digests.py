@@ -1,9 +1,9 @@
-"""Digests: a notification of its own that stands for many of one receiver. Only who holds the lane calls these.
+"""Stores digests, which combine many pending notifications to one receiver. Callers must hold the lane's lock.
 
-A digest is about no one rule, alarm or entity: those fields are empty, which also hides it from users with a scope.
-It has ``lines``, the messages that it stands for, ``alarms``, their alarms, and the ``alert`` of the first. Folding is
-two writes and no transaction: the digest is stored whole, and holds its alarms back from then on; ``unsent`` marks its
-messages before anybody can claim it.
+A digest has an empty rule, alarm and entity, which also hides it from users with a restricted scope. It stores its
+messages (``lines``), their alarm ids (``alarms``) and the first message's ``alert``. Creating it takes two writes and
+no transaction: ``add`` stores it, which holds back other messages for those alarms, and ``unsent`` marks its messages
+as included before anyone can claim it.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import COLLECTION, Lane
 
 MOST_FOLDED = 1000
-"""Messages in one digest: it stays far below the largest document."""
+"""The maximum number of messages in a digest, which keeps it far below MongoDB's document size limit."""
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """A notification that may be folded."""
+    """A pending notification that can be combined into a digest."""
 
     id: str
     rule: str
@@ -36,7 +36,7 @@ class Waiting:
 
 @dataclass(frozen=True, slots=True)
 class Unsent:
-    """A digest that waits; nothing else of its ``alarms`` may go before it."""
+    """A digest that has not been sent yet. No other notification about its alarms may be sent before it."""
 
     id: str
     wake_at: float
@@ -44,19 +44,19 @@ class Unsent:
 
 
 def is_crowded(db: Store, lane: Lane, room: int) -> bool:
-    """Tell whether more than ``room`` notifications wait for a receiver. Raises StoreError."""
+    """Return whether more than ``room`` notifications are pending for a receiver. Raises StoreError."""
     with store_errors("counting notifications"):
         return db[COLLECTION].count_documents(lane.waiting, limit=room + 1, hint="by_receiver") > room
 
 
 def has_several_handovers(db: Store, lane: Lane) -> bool:
-    """Return whether more than one message about a handover waits for a receiver. Raises StoreError."""
+    """Return whether more than one on-call handover message is pending for a receiver. Raises StoreError."""
     with store_errors("counting notifications"):
         return db[COLLECTION].count_documents(lane.waiting | {"handover": True}, limit=2, hint="by_receiver") > 1
 
 
 def foldable(db: Store, lane: Lane, without: Collection[str]) -> list[Waiting]:
-    """Return the first that wait for a receiver, in order, but those of the alarms ``without``. Raises StoreError."""
+    """Return a receiver's oldest pending notifications, except for the alarms in ``without``. Raises StoreError."""
     condition = lane.waiting | {"alarm_id": {"$nin": ["", *sorted(without)]}}
     with store_errors("reading notifications"):
         found = db[COLLECTION].find(condition, ["rule", "alert"], sort=[("order", 1)], hint="in_order")
@@ -64,9 +64,9 @@ def foldable(db: Store, lane: Lane, without: Collection[str]) -> list[Waiting]:
 
 
 def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
-    """Store a digest. Raises StoreError."""
+    """Queue a digest of several notifications for delivery to a receiver. Raises StoreError."""
     write = notifications.waiting("", {**digest.alert, "people": digest.people}, digest.happened, now, lane.name)
-    # Its result is that of every page in it.
+    # The dispatcher needs its result, which is also the result of every notification in it.
     write.document["watched"] = True
     lines, alarms = msgspec.to_builtins(digest.folded), sorted({each.alarm_id for each in digest.folded})
     write.document.update(_id=digest.id, alarm_id="", entity_id="", event_id="")
@@ -75,17 +75,17 @@ def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
 
 
 def unsent(db: Store, lane: Lane) -> list[Unsent]:
-    """Return the digests that wait for a receiver, in order, once their messages point to them. Raises StoreError."""
+    """Return a receiver's pending digests in order, after marking their messages as included. Raises StoreError."""
     condition, fields = lane.waiting | {"alarm_id": ""}, ["wake_at", "alarms", "attempts"]
     with store_errors("folding notifications"):
         found = list(db[COLLECTION].find(condition, fields, sort=[("order", 1)], hint=lane.by_alarm))
         for digest in found:
             if not digest["attempts"]:
-                _mark(db, digest["_id"])
+                _mark_included(db, digest["_id"])
     return [Unsent(each["_id"], each["wake_at"], frozenset(each["alarms"])) for each in found]
 
 
-def _mark(db: Store, digest: str) -> None:
+def _mark_included(db: Store, digest: str) -> None:
     def folded(line: Document) -> UpdateOne:
         fields = {"state": "folded", "digest": digest, "subject": line["subject"]}
         change = {"$set": fields, "$unset": {"wake_at": True, "reason": True}}

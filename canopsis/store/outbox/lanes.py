@@ -1,8 +1,8 @@
-"""Lanes: which sender delivers to a receiver now, and what that got in the last minute.
+"""Locks and rate limits for lanes, the delivery queues of receivers. One sender works on a lane at a time.
 
-``{_id, holder, until, ended, trying, failures, used}``, times in seconds since the epoch. ``ended`` counts attempts by
-the second in which they were over. ``trying`` stands for one more, which is over at ``until`` if its holder dies.
-These are no ``leases``: the count must change with the holder in one write, or two senders both spend the minute.
+``{_id, holder, until, ended, trying, failures, used}``, with Unix times. ``ended`` counts the attempts by the second in
+which they ended. ``trying`` marks an attempt in progress, which counts as ending at ``until`` if the sender dies.
+``leases`` is not used: holder and count must change in one write, or two senders could each use the full rate limit.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ MINUTE = 60
 
 @dataclass(slots=True)
 class Held:
-    """A lane in the hands of ``holder``. ``failures`` is how often in a row its receiver could not take a message."""
+    """A sender's lock on a receiver's queue, with its recent attempts and its number of consecutive failures."""
 
     key: str
     holder: str
@@ -35,22 +35,22 @@ class Held:
     failures: int = 0
 
     def count(self, now: float) -> None:
-        """Count an attempt from its end: the receiver got it no later."""
+        """Count a delivery attempt at its end time, the latest moment at which the receiver can have got it."""
         self.ended[ceil(now)] += 1
 
     def spent(self, now: float) -> int:
-        """Return the attempts of the minute before ``now``, and forget those before."""
+        """Return the number of delivery attempts in the last minute, and discard older ones."""
         self.ended = Counter({at: number for at, number in self.ended.items() if at + MINUTE > now})
         return self.ended.total()
 
     @property
     def eases(self) -> float:
-        """When the oldest attempt no longer counts."""
+        """The time when the oldest attempt stops counting towards the rate limit."""
         return min(self.ended) + MINUTE
 
 
 def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Held | None:
-    """Take a lane for ``seconds``; None while another has it. Raises StoreError."""
+    """Lock a receiver's queue for ``seconds``. Return None if another sender holds it. Raises StoreError."""
     held = Held(f"{lane.field}/{lane.name}", holder)
     change: Document = {"$set": {"holder": holder, "until": now + seconds}, "$currentDate": {"used": True}}
     with store_errors("taking a lane"):
@@ -61,7 +61,7 @@ def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Held
     if before is not None:
         held.failures = before.get("failures", 0)
         for at, number in before.get("ended", ()):
-            # A clock that is set back must not close the lane for that long.
+            # If the clock was set back, attempts that seem to be in the future must not block the lane.
             held.ended[min(at, ceil(now))] += number
         if before.get("trying"):
             held.count(before["until"])
@@ -69,21 +69,21 @@ def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Held
 
 
 def keep(db: Store, held: Held, until: float) -> bool:
-    """Keep a lane ``until`` a time; False when another has it by now. Raises StoreError."""
-    return _note(db, held, {"until": until})
+    """Extend the lock on a receiver's queue. Return False if another sender has taken it. Raises StoreError."""
+    return _update_if_held(db, held, {"until": until})
 
 
 def spend(db: Store, held: Held, until: float) -> bool:
-    """Note that an attempt begins, and ``keep`` the lane."""
-    return _note(db, held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
+    """Record the start of a delivery attempt and extend the lock. Return False if another sender has taken it."""
+    return _update_if_held(db, held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
 
 
 def release(db: Store, held: Held) -> None:
-    """Give a lane back. Raises StoreError."""
+    """Unlock a receiver's queue, and save its attempt and failure counts. Raises StoreError."""
     free = {"holder": "", "until": 0, "trying": False}
-    _note(db, held, free | {"ended": sorted(held.ended.items()), "failures": held.failures})
+    _update_if_held(db, held, free | {"ended": sorted(held.ended.items()), "failures": held.failures})
 
 
-def _note(db: Store, held: Held, fields: Document) -> bool:
+def _update_if_held(db: Store, held: Held, fields: Document) -> bool:
     with store_errors("keeping a lane"):
         return db[COLLECTION].update_one({"_id": held.key, "holder": held.holder}, {"$set": fields}).matched_count == 1

@@ -1,4 +1,4 @@
-"""Gives a round of the notification pipeline read access to the database."""
+"""Gives the notification pipeline read access to the database."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from canopsis.store.outbox import results
 
 @dataclass(frozen=True, slots=True)
 class StoredRecords:
-    """Implements ``core.notifications.rounds.Records``. Every method raises StoreError."""
+    """Reads alarms, notification state and delivery results from MongoDB. Every method raises StoreError.
+
+    Implements ``core.notifications.rounds.Records``.
+    """
 
     database: Asking
 

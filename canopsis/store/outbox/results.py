@@ -1,7 +1,7 @@
-"""Reports the results of deliveries back to the state machine.
+"""Reports delivery results back to the notification dispatcher.
 
-An entry of the outbox that a notice waits for is ``watched``. Once it is sent or has failed, it appears in a partial
-index until the dispatcher has seen it. The sender thus needs no extra write, and a crash loses no result.
+A notification whose result the dispatcher needs is flagged ``watched``. Once it is sent or has failed, it appears in a
+partial index until the dispatcher has seen it. The sender thus needs no extra write, and a crash loses no result.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ _RESULTS = {"sent": DeliveryResult.DELIVERED, "failed": DeliveryResult.FAILED}
 
 
 def unreported(db: Store, limit: int) -> dict[str, list[str]]:
-    """Return the alarms of each watched entry that has a result, by its id. Raises StoreError.
+    """Return the alarm ids of each notification whose result the dispatcher has not seen, by notification id.
 
-    The alarms of digests count towards ``limit``.
+    Each alarm of a digest counts towards ``limit``. Raises StoreError.
     """
     found: dict[str, list[str]] = {}
     alarm_count = 0
@@ -36,12 +36,12 @@ def unreported(db: Store, limit: int) -> dict[str, list[str]]:
 
 
 def reported(notification_ids: Collection[str]) -> Update:
-    """Return the write that stops watching these entries, unless an operator has retried one in the meantime."""
+    """Return the write that marks these delivery results as seen, except for notifications retried in the meantime."""
     return Update(UNREPORTED | {"_id": {"$in": sorted(notification_ids)}}, {"$unset": {"watched": True}})
 
 
 def of_notifications(db: Store, notification_ids: Collection[str]) -> dict[str, DeliveryResult]:
-    """Return the result of each of these entries. One in a digest has that of the digest. Raises StoreError."""
+    """Return the delivery result of each notification, or of the digest that includes it. Raises StoreError."""
     with store_errors("reading notifications"):
         entries = list(db[COLLECTION].find({"_id": {"$in": sorted(notification_ids)}}, ["state", "digest"]))
         digest_ids = sorted({entry["digest"] for entry in entries if "digest" in entry})

@@ -1,6 +1,6 @@
-"""The ticket that a receiver has made of an alarm; ``_id`` is the mark of its messages.
+"""Stores the ticket that a ticket system created for an alarm. ``_id`` is the mark that its messages share.
 
-It outlives the notifications, since an alarm may be open for longer than those are kept.
+The record outlives the notifications, because an alarm may stay open for longer than those are kept.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from canopsis.store.mongo.operations import Document, Update
 COLLECTION = "tickets"
 
 MOST_ANNOUNCED = 1000
-"""Tickets that one beat announces."""
+"""The maximum number of new tickets that one run of the periodic job attaches to their alarms."""
 
 _UNANNOUNCED: Document = {"news.event_id": {"$gt": ""}}
 
 INDEXES = (
     IndexModel([("news.event_id", ASCENDING)], name="unannounced", partialFilterExpression=_UNANNOUNCED),
-    # As long as a notification that failed can be tried again.
+    # Keep the record for as long as a failed notification can be retried.
     IndexModel([("ended", ASCENDING)], name="expiry", expireAfterSeconds=notifications.KEPT, sparse=True),
 )
 
 
 class News(msgspec.Struct, frozen=True):
-    """What the event ``event_id`` is to tell an alarm: ``system`` has made ``ticket``. ``names`` are its entity's."""
+    """The content of the event that attaches a newly created ticket to its alarm. ``names`` identifies the entity."""
 
     event_id: str
     alarm_id: str
@@ -41,7 +41,12 @@ class News(msgspec.Struct, frozen=True):
 
 
 class Tracked(msgspec.Struct, frozen=True):
-    """``told`` is the id of the newest message that the receiver took, ``ended`` is when it took the end."""
+    """The state of an alarm's ticket in an external system.
+
+    Attributes:
+        told: The id of the last message that the ticket system accepted.
+        ended: When the ticket system accepted the message that the alarm had ended.
+    """
 
     ticket: Filed | None = None
     told: str = ""
@@ -49,19 +54,19 @@ class Tracked(msgspec.Struct, frozen=True):
 
 
 def get(db: Store, mark: str) -> Tracked:
-    """Return what is known of a ticket, which may be nothing. Raises StoreError."""
+    """Return the stored state of a ticket, or an empty state if there is none. Raises StoreError."""
     with store_errors("reading tickets"):
         return msgspec.convert(db[COLLECTION].find_one({"_id": mark}) or {}, Tracked)
 
 
 def keep(db: Store, mark: str, told: str, news: News | None) -> None:
-    """Note that the receiver took a message; ``news`` is for a ticket that was not known. Raises StoreError."""
+    """Record that the ticket system accepted a message. Pass ``news`` if the ticket is new. Raises StoreError."""
     new = {"news": news, "ticket": news.ticket} if news else {}
     _set(db, mark, msgspec.to_builtins({"told": told, **new}))
 
 
 def end(db: Store, mark: str, now: float) -> None:
-    """Note that the receiver took the end of the alarm. Raises StoreError."""
+    """Record that the ticket system accepted the message that the alarm has ended. Raises StoreError."""
     _set(db, mark, {"ended": datetime.fromtimestamp(now, UTC)})
 
 
@@ -71,12 +76,12 @@ def _set(db: Store, mark: str, fields: Document) -> None:
 
 
 def unannounced(db: Store) -> list[News]:
-    """Return news that the broker may not have yet. Raises StoreError."""
+    """Return the new tickets whose events may not have been published to the broker yet. Raises StoreError."""
     with store_errors("reading tickets"):
         found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MOST_ANNOUNCED)
         return [msgspec.convert(each["news"], News) for each in found]
 
 
 def announced(news: list[News]) -> Update:
-    """Return the write that forgets ``news``."""
+    """Return the write that records these ticket events as published."""
     return Update({"news.event_id": {"$gt": "", "$in": [each.event_id for each in news]}}, {"$unset": {"news": True}})

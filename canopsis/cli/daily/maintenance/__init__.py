@@ -1,1 +1,1 @@
-"""``canopsis maintenance``: its verbs, and how it reads and shows times and hosts."""
+"""``canopsis maintenance``: its subcommands, argument parsing and output."""

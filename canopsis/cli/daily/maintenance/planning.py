@@ -1,4 +1,4 @@
-"""The options that describe a window, and the window that they mean."""
+"""Builds a maintenance window from command-line options."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ REPEATS = {
 
 
 def add_coverage(parse: argparse.ArgumentParser) -> None:
-    """Add the arguments that say what a window covers."""
+    """Add the arguments that select the hosts and services of a maintenance window."""
     parse.add_argument(
         "names", nargs="*", metavar="HOST", help="a host with its services, or HOST/SERVICE; * is any text"
     )
     parse.add_argument(
-        "--where", metavar="SEARCH", help="also cover what this finds, such as 'infos.site:paris team:db'"
+        "--where", metavar="SEARCH", help="also cover the matches of a search, such as 'infos.site:paris team:db'"
     )
 
 
 def add_options(parse: argparse.ArgumentParser) -> None:
-    """Add the arguments that describe a window."""
+    """Add the arguments that define a maintenance window: its targets, schedule and reason."""
     add_coverage(parse)
     parse.add_argument("--from", dest="start", metavar="TIME", help="22:00, sunday 22:00, 2026-05-01 22:00 (now)")
     end = parse.add_mutually_exclusive_group()
@@ -46,19 +46,19 @@ def add_options(parse: argparse.ArgumentParser) -> None:
     parse.add_argument("--type", choices=get_args(WindowType), default=USUAL_TYPE, help="a pause needs no end")
     parse.add_argument("--reason", help="shown on every alarm that the window covers")
     parse.add_argument("--by", default=os.environ.get("SUDO_USER"), help="the person to ask (default: the sudo user)")
-    parse.add_argument("--id", help="a name for the window (default: one is made)")
+    parse.add_argument("--id", help="a name for the window (default: generated)")
 
 
 def coverage_of(args: argparse.Namespace) -> dict[str, Any]:
-    """Return the fields of a window that say what it covers. Raises InputError."""
-    # The filters import the database driver, which the other verbs need not wait for.
+    """Return a maintenance window's ``hosts``, ``entities`` and ``pattern`` from the arguments. Raises InputError."""
+    # Imported late because it loads the database driver, which would slow down the other subcommands.
     from canopsis.cli.daily.maintenance.where import covered  # noqa: PLC0415
 
     return covered(args.names, args.where)
 
 
 def window_of(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, Any]:
-    """Return the window that the arguments describe. Raises InputError."""
+    """Build the API document of a maintenance window from the arguments. Raises InputError."""
     covers = coverage_of(args)
     if not covers:
         raise InputError("HOST", None, "at least one host or service, or --where")
@@ -76,7 +76,7 @@ def _rule(text: str | None) -> str | None:
 
 
 def _period(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, str | None]:
-    """Return ``start`` and ``stop``. Local times stay local: the site knows what they mean on a clock change."""
+    """Return a window's ``start`` and ``stop``. Local times have no offset, so the server resolves DST changes."""
     wall, start = local(int(now), zone), times.start_of(args.start, "--from", zone, now)
     begins = start.timestamp() if start.tzinfo else earliest(start, zone)
     stop = None

@@ -1,4 +1,4 @@
-"""Windows and their previews as text."""
+"""Formats maintenance windows and their previews for the terminal."""
 
 from __future__ import annotations
 
@@ -16,13 +16,12 @@ from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE
 
 Found = Mapping[str, Any]
 
-_MOST_NAMES = 10
-_MOST_PERIODS = 5
+_MAX_NAMES = 10
+_MAX_PERIODS = 5
 _WIDTH = 110
 
 
 def listing(windows: Sequence[Found], zone: ZoneInfo) -> str:
-    """Return windows as a table."""
     rows = [
         (each["id"], _status(each), each.get("type", USUAL_TYPE), _when(each, zone), cut(_covers(each), 40), _why(each))
         for each in windows
@@ -45,20 +44,20 @@ def _when(window: Found, zone: ZoneInfo) -> str:
 def _covers(window: Found) -> str:
     names = [*window.get("hosts", ()), *(each.partition(":")[2] for each in window.get("entities", ()))]
     pattern = [json.dumps(window["pattern"], ensure_ascii=False)] if window.get("pattern") else []
-    return ", ".join([*([_some(names, len(names))] if names else []), *pattern])
+    return ", ".join([*([_abbreviated(names, len(names))] if names else []), *pattern])
 
 
 def _why(window: Found) -> str:
     return " ".join((window.get("reason") or window.get("description", "")).split())
 
 
-def _some(names: Sequence[str], total: int) -> str:
-    more = f" and {total - _MOST_NAMES} more" if total > _MOST_NAMES else ""
-    return ", ".join(names[:_MOST_NAMES]) + more
+def _abbreviated(names: Sequence[str], total: int) -> str:
+    more = f" and {total - _MAX_NAMES} more" if total > _MAX_NAMES else ""
+    return ", ".join(names[:_MAX_NAMES]) + more
 
 
 def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
-    """Yield the lines that describe a stored window."""
+    """Yield the output lines that describe a saved maintenance window."""
     repeats = f"{window['rrule']} in {window.get('timezone', 'UTC')}" if window.get("rrule") else ""
     lines = {
         "Window": f"{window['id']} ({window.get('type', USUAL_TYPE)}, {_status(window)})",
@@ -77,25 +76,25 @@ def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
 
 
 def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
-    """Yield the lines of a preview."""
+    """Yield the output lines of a maintenance window's preview: its next periods, hosts and open alarms."""
     periods = [shown(each["start"], each["stop"], zone) for each in found["periods"]] or ["never again"]
-    for place, text in enumerate(periods[:_MOST_PERIODS] + ["…"] * (len(periods) > _MOST_PERIODS)):
+    for place, text in enumerate(periods[:_MAX_PERIODS] + ["…"] * (len(periods) > _MAX_PERIODS)):
         yield _line("" if place else "When", text)
     least = "" if found["exact"] else "at least "
     hosts, alarms = found["hosts"], found["alarms"]
-    yield _line("Hosts", f"{least}{hosts['total']}: {_some(hosts['names'], hosts['total'])}".removesuffix(": "))
+    yield _line("Hosts", f"{least}{hosts['total']}: {_abbreviated(hosts['names'], hosts['total'])}".removesuffix(": "))
     yield _line("Entities", f"{least}{found['entities']}")
     yield _line("Alarms", f"{least}{alarms['total']} open now, {alarms['critical']} critical")
-    for each in alarms["items"][:_MOST_NAMES]:
+    for each in alarms["items"][:_MAX_NAMES]:
         what = "/".join(filter(None, (each["component"], each["resource"])))
         yield cut(_line("", f"{STATES[each['state']].upper():<9}{what}  {' '.join(each['output'].split())}"), _WIDTH)
 
 
 def warnings(found: Found) -> Iterator[str]:
-    """Yield what may be a mistake in the window of a preview."""
+    """Yield warnings about likely mistakes in a maintenance window's preview, such as unknown hosts."""
     unknown = found["unknown"]
     if unknown["total"]:
-        yield f"warning: not known to Canopsis, check the spelling: {_some(unknown['names'], unknown['total'])}"
+        yield f"warning: not known to Canopsis, check the spelling: {_abbreviated(unknown['names'], unknown['total'])}"
     elif found["exact"] and not found["entities"]:
         yield "warning: the window covers nothing at present"
 

@@ -1,4 +1,4 @@
-"""Times as an operator types and reads them: ``22:00``, ``sunday 22:00``, ``2026-05-01 22:00``."""
+"""Parses and formats times for the CLI, such as ``22:00``, ``sunday 22:00`` or ``2026-05-01 22:00``."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ _TYPED = re.compile(r"(?P<day>[a-z]+)? ?(?:(?P<hour>[01]?[0-9]|2[0-4]):(?P<minut
 _ALLOWED = "now, 22:00, sunday 22:00, tomorrow 06:00, 2026-05-01 22:00 or 2026-05-01T22:00+02:00"
 
 _JUST_NOW = timedelta(hours=1)
-"""Who types ``--from 22:00`` at 22:05 means today."""
+"""A start time this far in the past still means today, as in ``--from 22:00`` typed at 22:05."""
 
 
 def zone_named(name: str | None) -> ZoneInfo:
-    """Return the zone of ``--zone``, or else of this machine. Raises InputError."""
+    """Return the named time zone, or this machine's zone if no name is given. Raises InputError."""
     if name:
         return zone_of(name, "--zone")
     names = [os.environ.get("TZ", "").lstrip(":")]
@@ -38,13 +38,13 @@ def zone_named(name: str | None) -> ZoneInfo:
     for each in names:
         with suppress(InputError):
             return zone_of(each.rpartition("zoneinfo/")[2].replace("Etc/UTC", "UTC"))
-    raise InputError("--zone", None, "a zone such as Europe/Paris: this machine does not name its own")
+    raise InputError("--zone", None, "a zone such as Europe/Paris: this machine's zone cannot be detected")
 
 
 def read(text: str, field: str, now: datetime, after: datetime) -> datetime:
-    """Return a typed time: a local one, unless it has an offset. Raises InputError.
+    """Parse a time from the command line. The result is naive local time unless the text has an offset.
 
-    ``now`` and ``after`` are local. A time of day or a weekday means the first such one later than ``after``.
+    A time of day or a weekday means its first occurrence after the local time ``after``. Raises InputError.
     """
     typed = " ".join(text.lower().split())
     if typed == "now":
@@ -64,14 +64,14 @@ def read(text: str, field: str, now: datetime, after: datetime) -> datetime:
 
 
 def start_of(text: str | None, field: str, zone: ZoneInfo, now: float) -> datetime:
-    """Return a typed start as ``read`` does; without one, now with its offset. Raises InputError."""
+    """Parse a start time from the command line. The default is the current time in ``zone``. Raises InputError."""
     present = datetime.fromtimestamp(int(now), zone)
     wall = present.replace(tzinfo=None)
     return present if text is None or text == "now" else read(text, field, wall, wall - _JUST_NOW)
 
 
 def length_of(text: str) -> timedelta:
-    """Return the length that ``--for`` gives. Raises InputError."""
+    """Parse the duration of ``--for``, which must have a unit. Raises InputError."""
     if text.strip()[-1:].isdigit():
         raise InputError("--for", text, "a length with its unit, such as 30m, 2h, 1h30m or 1d")
     return timedelta(seconds=read_duration(text, "--for", shortest=1))
@@ -86,13 +86,13 @@ def _is_on(day: date, name: str | None) -> bool:
 
 
 def shown(start: float, stop: float | None, zone: ZoneInfo) -> str:
-    """Return a period in local time, with its real length."""
+    """Format a period in local time, followed by its elapsed duration."""
     first = datetime.fromtimestamp(start, zone)
     if stop is None:
         return f"{first:%a %Y-%m-%d %H:%M %Z}, no end"
     last = datetime.fromtimestamp(stop, zone)
     begins = f"{first:%a %Y-%m-%d %H:%M}" + ("" if first.tzname() == last.tzname() else f" {first:%Z}")
     day = "" if first.date() == last.date() else f"{last:%a} " if stop - start < 86_400 else f"{last:%a %Y-%m-%d} "
-    # As the times, in minutes: the site sets a start of "now" a moment after the command computed the end.
+    # Round to minutes: the server sets a start of "now" slightly after the command computed the end.
     length = 60 * round((stop - start) / 60) if stop - start >= 60 else stop - start
     return f"{begins} to {day}{last:%H:%M %Z} ({text_of(length)})"

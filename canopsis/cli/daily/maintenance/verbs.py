@@ -1,4 +1,4 @@
-"""``canopsis maintenance``: plan, preview, list and end maintenance windows, and exchange them with calendars."""
+"""``canopsis maintenance``: plan, preview, list and end maintenance windows, or import and export iCalendar."""
 
 from __future__ import annotations
 
@@ -49,29 +49,28 @@ Verb = Callable[[Api, argparse.Namespace], int]
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis maintenance``; return its exit code."""
     args = _parse(argv)
     verb: Verb = args.run
     return verb(Api(client(Prefix.find())), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
-    parse = parser("canopsis maintenance", "Plan work, so that its alarms notify nobody.", EXAMPLES)
+    parse = parser("canopsis maintenance", "Schedule maintenance windows, which suppress notifications.", EXAMPLES)
     verbs = parse.add_subparsers(required=True, metavar="VERB")
-    of = {name: verbs.add_parser(name, help=told, description=told) for name, (_, told) in _VERBS.items()}
-    planning.add_options(of["add"])
-    planning.add_options(of["preview"])
-    of["preview"].set_defaults(dry_run=True)
-    of["list"].add_argument("words", nargs="*", metavar="WORD", help="words to find in ids, reasons and hosts")
-    of["list"].add_argument("--when", choices=("current", "active", "upcoming", "ended"), default="current")
-    of["list"].add_argument("--limit", type=int, default=100, help="maximum number (%(default)s)")
+    parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
+    planning.add_options(parsers["add"])
+    planning.add_options(parsers["preview"])
+    parsers["preview"].set_defaults(dry_run=True)
+    parsers["list"].add_argument("words", nargs="*", metavar="WORD", help="words to find in ids, reasons and hosts")
+    parsers["list"].add_argument("--when", choices=("current", "active", "upcoming", "ended"), default="current")
+    parsers["list"].add_argument("--limit", type=int, default=100, help="maximum number (%(default)s)")
     for name, number in (("show", 1), ("comment", 1), ("end", "+"), ("delete", "+")):
-        of[name].add_argument("ids", nargs=number, metavar="ID")
-    of["comment"].add_argument("message", nargs="+", metavar="TEXT")
-    of["export"].add_argument("id", nargs="?", metavar="ID", help="only this window")
-    of["import"].add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
-    planning.add_coverage(of["import"])
-    for name, verb in of.items():
+        parsers[name].add_argument("ids", nargs=number, metavar="ID")
+    parsers["comment"].add_argument("message", nargs="+", metavar="TEXT")
+    parsers["export"].add_argument("id", nargs="?", metavar="ID", help="only this window")
+    parsers["import"].add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
+    planning.add_coverage(parsers["import"])
+    for name, verb in parsers.items():
         _add_common(name, verb)
     return parse.parse_args(argv)
 
@@ -105,7 +104,7 @@ def _add(api: Api, args: argparse.Namespace) -> int:
 
 def _list(api: Api, args: argparse.Namespace) -> int:
     query = {"when": args.when, "limit": args.limit, "search": " ".join(args.words) or None}
-    page = _good(api.call("GET", _WINDOWS, query=query)).json()
+    page = _checked(api.call("GET", _WINDOWS, query=query)).json()
     if args.json:
         show_json(page["data"])
     elif not page["data"]:
@@ -146,18 +145,18 @@ def _comment(api: Api, args: argparse.Namespace) -> int:
 def _each(ids: Sequence[str], done: str, call: Callable[[str], Answer]) -> int:
     code = DONE
     for name in ids:
-        answer = call(_path(name))
-        if answer.good:
+        response = call(_path(name))
+        if response.good:
             say(f"{name}: {done}")
         else:
-            complain(answer.problem())
+            complain(response.problem())
             code = NOT_DONE
     return code
 
 
 def _import(api: Api, args: argparse.Namespace) -> int:
     body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
-    found = _good(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
+    found = _checked(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
     if args.json:
         show_json(found)
     else:
@@ -169,7 +168,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
-    write_export(_good(api.call("GET", _CALENDAR, query={"id": args.id})).content)
+    write_export(_checked(api.call("GET", _CALENDAR, query={"id": args.id})).content)
     return DONE
 
 
@@ -181,14 +180,14 @@ def _post(api: Api, path: str, body: Mapping[str, Any]) -> Answer:
     return api.call("POST", path, json.dumps(body).encode())
 
 
-def _good(answer: Answer) -> Answer:
-    if not answer.good:
-        raise SiteError(answer.problem())
-    return answer
+def _checked(response: Answer) -> Answer:
+    if not response.good:
+        raise SiteError(response.problem())
+    return response
 
 
-def _one(answer: Answer) -> dict[str, Any]:
-    found: dict[str, Any] = _good(answer).json()["data"][0]
+def _one(response: Answer) -> dict[str, Any]:
+    found: dict[str, Any] = _checked(response).json()["data"][0]
     return found
 
 

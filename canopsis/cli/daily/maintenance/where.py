@@ -1,4 +1,4 @@
-"""What a window covers, as it is typed: hosts, services, wildcards, and a search as in the list of alarms."""
+"""Parses the targets of a maintenance window: hosts, services, wildcards and the ``--where`` search."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuer
 
 
 class Where(SubjectQuery, frozen=True):
-    """The filters of the alarm list that a window can use. Marks are not among them: a window changes those."""
+    """The alarm filters allowed in ``--where``. Flags such as ``snoozed`` are excluded, as a window changes them."""
 
     PAGED = False
 
@@ -29,15 +29,15 @@ class Where(SubjectQuery, frozen=True):
 
 
 def covered(names: Sequence[str], where: str | None) -> dict[str, Any]:
-    """Return the ``hosts``, ``entities`` and ``pattern`` of a window, as far as it has them. Raises InputError."""
+    """Return a maintenance window's ``hosts``, ``entities`` and ``pattern``, omitting empty ones. Raises InputError."""
     split = (each.partition("/") for name in names for each in ([name] if "/" in name else name.split(",")) if each)
     pairs = [(host, service or None) for host, _, service in split]
-    whole = [(host, service) for host, service in pairs if "*" not in f"{host}{service}"]
+    exact = [(host, service) for host, service in pairs if "*" not in f"{host}{service}"]
     patterns = [search.like(component=host, resource=service) for host, service in pairs if "*" in f"{host}{service}"]
     patterns += [] if where is None else [_searched(where)]
     found = {
-        "hosts": [host for host, service in whole if service is None],
-        "entities": [id_of(host, service) for host, service in whole if service is not None],
+        "hosts": [host for host, service in exact if service is None],
+        "entities": [id_of(host, service) for host, service in exact if service is not None],
         "pattern": {"$or": patterns} if len(patterns) > 1 else next(iter(patterns), None),
     }
     return {name: value for name, value in found.items() if value}
@@ -48,7 +48,7 @@ def _searched(text: str) -> dict[str, Any]:
     given = MultiDict(search.read(text, names))
     allowed = f"NAME:VALUE with the names {', '.join(name for name in names if name != search.NOT)}"
     for term in (text, *given.getlist(search.NOT)):
-        # A word that is dropped would make the window cover more than was meant.
+        # Ignoring an unknown word would make the window cover more than intended.
         found = dict(search.read(term, names))
         if search.REST in found or not found:
             raise InputError("--where", found.get(search.REST, term), allowed)

@@ -1,1 +1,1 @@
-"""``canopsis why``, and the words that the trial of notification rules shares with it."""
+"""``canopsis why``, and the output formatting that it shares with ``canopsis rules try``."""

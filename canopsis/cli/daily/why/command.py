@@ -1,4 +1,4 @@
-"""``canopsis why``: who was told of an alarm, who was not and why, and who is next."""
+"""``canopsis why``: explain who was notified of an alarm, who was not and why, and who will be next."""
 
 from __future__ import annotations
 
@@ -28,13 +28,12 @@ canopsis why web1/disk --json | jq .told
 ALARM = "the id or name of an alarm, or HOST or HOST/SERVICE for their newest alarm"
 
 _ID = re.compile("[0-9a-f]{32}")
-_MOST_SLASHES = 8
+_MAX_SLASHES = 8
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis why``; return its exit code."""
-    parse = parser("canopsis why", "Show who was told of an alarm, who was not and why, and who is next.", EXAMPLES)
+    parse = parser("canopsis why", "Show who was notified of an alarm, who was not and why, and who is next.", EXAMPLES)
     parse.add_argument("alarm", metavar="ALARM", help=ALARM)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
@@ -48,12 +47,16 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def alarm_named(api: Api, given: str) -> str:
-    """Return the id of the alarm that somebody means: see ``ALARM``. Raises SiteError."""
-    key = given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given if _ID.fullmatch(given) else ""
-    if key and (answer := api.call("GET", f"{PREFIX}/alarms/{key}")).good:
-        return str(answer.json()["data"][0]["_id"])
-    # Both names may have slashes of their own.
-    cuts = [place for place, letter in enumerate(given) if letter == "/"][:_MOST_SLASHES]
+    """Resolve an alarm id, a display name, or ``HOST[/SERVICE]`` (its newest alarm) to an id. Raises SiteError."""
+    key = ""
+    if DISPLAY_NAME.fullmatch(given.upper()):
+        key = given.upper()
+    elif _ID.fullmatch(given):
+        key = given
+    if key and (response := api.call("GET", f"{PREFIX}/alarms/{key}")).good:
+        return str(response.json()["data"][0]["_id"])
+    # Host and service names may contain slashes, so try each slash as the separator.
+    cuts = [place for place, character in enumerate(given) if character == "/"][:_MAX_SLASHES]
     for entity in (*(id_of(given[:cut], given[cut + 1 :]) for cut in cuts), id_of(given)):
         for alarm in api.data("GET", f"{PREFIX}/alarms", query={"entity_id": entity, "show": "all", "limit": 1}):
             return str(alarm["_id"])

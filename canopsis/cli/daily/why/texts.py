@@ -1,4 +1,4 @@
-"""An explanation or a trial as text: first what somebody needs at night, then the evidence."""
+"""Formats the output of ``canopsis why`` and of notification rule dry runs: the summary first, then details."""
 
 from __future__ import annotations
 
@@ -26,42 +26,42 @@ _WITHHELD = {"cause": "the messages about its cause", "events": "its events", "r
 
 @dataclass(frozen=True, slots=True)
 class Wording:
-    """Times are those of this host; on the day of ``now`` they have no date."""
+    """Formats notification explanations as text. Times are local, and omit the date if it is the day of ``now``."""
 
     now: float
 
     def why(self, found: Why) -> str:
-        """Return the text of ``canopsis why``."""
+        """Return the output of ``canopsis why`` for one alarm."""
         state = STATES[found.state].upper() if found.open else "RESOLVED"
         lines = [f"{state} {found.name} ({found.display_name}), opened {self._time(found.created, zone=True)}", ""]
         lines += _headlines(found)
-        lines += _part("Messages", map(self._delivery, found.told))
-        lines += _part("Held back", (f"{self._finding(each)}{_by(each.rule)}" for each in found.held))
-        lines += _part("Next, unless somebody acknowledges", map(self._coming, found.next))
-        lines += _part("Group", _group(found))
-        lines += _part("Windows and timing rules", map(self._timing, found.timing))
-        lines += _part("Events", (line for each in found.events for line in self._event(each)))
-        lines += _part("Decisions", (f"{self._timed(each)}{_by(each.rule)}" for each in found.log))
-        lines += _part("All messages", map(self._delivery, found.messages if found.messages != found.told else ()))
-        lines += _part("Notification rules that do not match", _unmatched(found))
-        lines += _part("Not shown", _left_out(found))
+        lines += _section("Messages", map(self._delivery, found.told))
+        lines += _section("Held back", (f"{self._finding(each)}{_by(each.rule)}" for each in found.held))
+        lines += _section("Next, unless somebody acknowledges", map(self._coming, found.next))
+        lines += _section("Group", _group(found))
+        lines += _section("Windows and timing rules", map(self._timing, found.timing))
+        lines += _section("Events", (line for each in found.events for line in self._event(each)))
+        lines += _section("Decisions", (f"{self._timed(each)}{_by(each.rule)}" for each in found.log))
+        lines += _section("All messages", map(self._delivery, found.messages if found.messages != found.told else ()))
+        lines += _section("Notification rules that do not match", _unmatched(found))
+        lines += _section("Not shown", _left_out(found))
         return _printable(lines)
 
     def trial(self, given: str, found: Sequence[Told]) -> str:
-        """Return the text of the trial of notification rules on the alarm that was ``given``."""
+        """Return the output of a dry run of notification rules. ``given`` is the alarm as the user named it."""
         lines = [] if found else [f"{given}: {NO_RULE}"]
         for each in found:
             lines += [f"{given}, rule {each.rule}", *(f"  {self._stage(result)}" for result in each.stages)]
             plan = [f"    {self._timed(step)}" for step in each.plan]
-            lines += ["  if nobody acknowledges:", *plan] if plan else ["  nobody would be told"]
-            said = {"subject": each.subject, "the template fails": each.failure}
-            lines += (f"  {name}: {text}" for name, text in said.items() if text)
+            lines += ["  if nobody acknowledges:", *plan] if plan else ["  nobody would be notified"]
+            details = {"subject": each.subject, "the template fails": each.failure}
+            lines += (f"  {name}: {text}" for name, text in details.items() if text)
         return _printable(lines)
 
     def _stage(self, result: StageResult) -> str:
-        said = "; ".join(map(self._finding, result.verdicts))
-        word = "passed" if result.passed else "HELD" if said else "-"
-        return f"{result.stage:<12}{word:<8}{said}"
+        details = "; ".join(map(self._finding, result.verdicts))
+        word = "passed" if result.passed else "HELD" if details else "-"
+        return f"{result.stage:<12}{word:<8}{details}"
 
     def _time(self, t: float, *, zone: bool = False) -> str:
         moment, today = (datetime.fromtimestamp(each).astimezone() for each in (t, self.now))
@@ -73,8 +73,8 @@ class Wording:
 
     def _finding(self, found: Finding) -> str:
         people = f" (for {', '.join(found.people)})" if found.people else ""
-        said = f"{', '.join(found.happened)} to {found.detail}{people}" if found.happened else found.text
-        return f"{_through(found.through)}{said}{self._until(found.until)}"
+        details = f"{', '.join(found.happened)} to {found.detail}{people}" if found.happened else found.text
+        return f"{_through(found.through)}{details}{self._until(found.until)}"
 
     def _timed(self, found: Finding) -> str:
         return f"{self._time(found.t)}  {self._finding(found)}"
@@ -131,7 +131,7 @@ def _receivers(messages: Iterable[Delivery]) -> str:
     return ", ".join(dict.fromkeys(each.receiver or f"the notifier of the rule {each.rule}" for each in messages))
 
 
-def _part(title: str, lines: Iterable[str]) -> list[str]:
+def _section(title: str, lines: Iterable[str]) -> list[str]:
     indented = [f"  {line}" for line in lines]
     return ["", title, *indented] if indented else []
 
@@ -171,5 +171,5 @@ def _left_out(found: Why) -> Iterator[str]:
 
 
 def _printable(lines: Iterable[str]) -> str:
-    """Join lines; what a receiver or a user wrote must not steer the terminal."""
+    """Join lines, replacing control characters, because text from receivers and users is untrusted."""
     return "\n".join("".join(each if each.isprintable() else " " for each in line).rstrip() for line in lines)
