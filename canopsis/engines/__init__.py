@@ -1,1 +1,1 @@
-"""The engines of the chain."""
+"""The built-in engines. Each one is a stage of the event processing chain."""

@@ -1,4 +1,4 @@
-"""The default chain, built from the place that each engine declares."""
+"""Builds the default engine chain from the position that each engine declares in its manifest."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from canopsis.runtime.settings import BEAT_INTERVAL, PARTITIONS, ChainSettings, 
 
 
 def default_chain(partitions: int = PARTITIONS, beat_interval: float = BEAT_INTERVAL) -> ChainSettings:
-    """Return the default chain."""
     engines = [
         EngineSettings(manifest.name, manifest.place.process, following, manifest.place.beat_interval or beat_interval)
         for manifest, following in placed(own().values())

@@ -15,10 +15,10 @@ from canopsis.transport.topology import EVENTS
 
 
 class CleanerEvents(Engine):
-    """Takes raw messages: a JSON object or an array of objects each."""
+    """Validates and normalises raw messages, each of which holds one JSON event or an array of them."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward the good elements of each message; each bad one is a dead letter of its own."""
+        """Forward the valid events of each message. Each invalid one becomes a separate dead letter."""
         effects = Effects()
         for raw in batch.raw:
             _clean(raw, ctx, effects)
@@ -36,7 +36,7 @@ def _clean(raw: Raw, ctx: Context, effects: Effects) -> None:
     effects.incoming += len(elements)
     received = raw.received
     now = ctx.now if received is None else received
-    ids = _Ids(raw, ctx)
+    ids = _IdGenerator(raw, ctx)
     for index, element in enumerate(elements):
         try:
             event = normalise(element, now)
@@ -51,25 +51,25 @@ def _clean(raw: Raw, ctx: Context, effects: Effects) -> None:
         effects.forward.append(event)
 
 
-class _Ids:
-    """Ids for the elements of one message: the same ones when the broker delivers it again."""
+class _IdGenerator:
+    """Generates ids for the events of one message. A redelivered message gets the same ids."""
 
     def __init__(self, raw: Raw, ctx: Context) -> None:
         self._ctx = ctx
         self._stable = raw.message_id or ("" if raw.stamp is None else str(raw.stamp))
         self._body = raw.body
-        self._begun: Any = None
+        self._base_digest: Any = None
 
     def derive(self, index: int, *, has_time: bool) -> str:
-        """Return the id of the element at ``index``; ``has_time`` tells whether it has a time of its own.
+        """Return an id for the event at ``index`` in the message.
 
-        One that has none, and no message id, looks the same each time that its source says it again.
+        The id is random if there is neither a timestamp nor a message id, since a new event could look like an old one.
         """
         if not self._stable and not has_time:
             return self._ctx.new_id()
-        if self._begun is None:
-            self._begun = blake2b(self._stable.encode() + b"\0" + self._body, digest_size=16)
-        digest = self._begun.copy()
+        if self._base_digest is None:
+            self._base_digest = blake2b(self._stable.encode() + b"\0" + self._body, digest_size=16)
+        digest = self._base_digest.copy()
         digest.update(b"\0%d" % index)
         return str(digest.hexdigest())
 

@@ -13,24 +13,23 @@ from canopsis.sources.rates import FIRST, Counters
 from canopsis.transport.topology import COLLECTD
 
 EXPIRY_SECONDS = 3600.0
-"""A counter that was not heard of for so long begins anew."""
+"""A collectd counter that has not been updated for this many seconds is discarded, and starts from scratch."""
 
 NO_VALUE = "no-value"
-"""What a drop names: there is a list of values, but no value to go on with."""
+"""The rule name under which a collectd value list is dropped when it has no usable value."""
 
 
 class CollectdOptions(Options, frozen=True):
-    """Which types of values are known."""
+    """Options of the collectd gateway: additional definitions of value types."""
 
     types_db: Annotated[tuple[str, ...], paths("Own types.db files of collectd; `collectd_types_db` writes them.")] = ()
 
 
 class CollectdGateway(Engine):
-    """Takes raw messages of collectd's amqp plugin.
+    """Converts raw messages from collectd's AMQP plugin into ``perf`` events.
 
-    The last value of each counter is in memory, and not forgotten with partitions: no other instance
-    changes it, and without it a rate is missing.
-    ``own_types`` are types.db files. Raises ConfigError for one that cannot be read or understood.
+    The last value of each counter is kept in memory to compute rates. It survives partition changes, because no other
+    instance updates it. ``own_types`` are additional types.db files; an unreadable or invalid one raises ConfigError.
     """
 
     def __init__(self, own_types: Iterable[str] = ()) -> None:
@@ -39,7 +38,7 @@ class CollectdGateway(Engine):
         self._expired_at = 0.0
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward an event for each list of values; a line that is wrong is a dead letter of its own."""
+        """Forward an event for each collectd value list. Each invalid line becomes a separate dead letter."""
         self._expire(ctx.now)
         effects = Effects()
         for raw in batch.raw:
@@ -47,7 +46,7 @@ class CollectdGateway(Engine):
             found = map_message(raw.body, now, self._types, self._counters)
             effects.incoming += len(found)
             for index, mapped in enumerate(found):
-                _sort(raw, index, mapped, len(found) == 1, effects)
+                _add_to_effects(raw, index, mapped, len(found) == 1, effects)
         return effects
 
     def _expire(self, now: float) -> None:
@@ -56,7 +55,7 @@ class CollectdGateway(Engine):
             self._expired_at = now
 
 
-def _sort(raw: Raw, index: int, mapped: Mapped, alone: bool, effects: Effects) -> None:
+def _add_to_effects(raw: Raw, index: int, mapped: Mapped, alone: bool, effects: Effects) -> None:
     if mapped.error is not None:
         body = raw.body if alone else mapped.source.encode()
         effects.dead.append(Dead.of(raw, str(mapped.error), mapped.error.field, body=body, index=index))

@@ -17,16 +17,15 @@ _REASONS = {
 
 
 class DeadLetters(Engine):
-    """Takes raw messages of ``canopsis.dead``; none goes on."""
+    """Consumes the broker's dead letter exchange, ``canopsis.dead``. It forwards nothing."""
 
-    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - the contract's
-        """Make a dead letter of each message."""
+    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - required by the interface
         dead = [Dead.of(raw, reason_of(raw.headers)) for raw in batch.raw]
         return Effects(dead=dead, incoming=len(dead))
 
 
 def reason_of(headers: Mapping[str, object]) -> str:
-    """Return why the broker gave a message up, as its header ``x-death`` says."""
+    """Return why the broker dead-lettered a message, based on its ``x-death`` header."""
     deaths = headers.get("x-death")
     if not isinstance(deaths, list) or not deaths or not isinstance(deaths[0], Mapping):
         return "the broker rejected it without a reason"

@@ -14,12 +14,12 @@ from canopsis.runtime.manifest import Manifest, Place
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.rules import RuleCount
 
-_LASTING = frozenset({"component", "resource", "entity_id", *FACTS}) - {"tags"}
-"""The fields that all events of an entity have in common, unless they carry facts of their own."""
+_ENTITY_FIELDS = frozenset({"component", "resource", "entity_id", *FACTS}) - {"tags"}
+"""The fields that are the same in all events of an entity, unless an event carries its own entity metadata."""
 
 
 class EventFilter(Engine):
-    """Has each event meet the rules in force; see ``core.rules.event_filter``."""
+    """Applies the active event filter rules to each event. See ``core.rules.event_filter``."""
 
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
@@ -28,7 +28,7 @@ class EventFilter(Engine):
         self._filters: Filters | None = None
         self._prefilter: Prefilter | None = None
         self._concerned: dict[str, tuple[KnownEntity, bool]] = {}
-        """Whether any rule concerns an entity, with the facts by which that was decided."""
+        """Caches whether any rule can match an entity, along with the metadata that the result was computed from."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward, move or drop each event. Raises StoreError when the rules cannot be read."""
@@ -48,11 +48,10 @@ class EventFilter(Engine):
             if verdict is None:
                 effects.forward.append(event)
             else:
-                self._carry_out(verdict, event, effects, ctx.now)
+                self._apply_verdict(verdict, event, effects, ctx.now)
         return effects
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Forget the entities of ``partitions``."""
         self._entities.forget(partitions)
         self._concerned = {}
 
@@ -61,7 +60,7 @@ class EventFilter(Engine):
         if (
             prefilter is None
             or known is UNKNOWN
-            or (event.extra and any(key.partition(".")[0] in _LASTING for key in event.extra))
+            or (event.extra and any(key.partition(".")[0] in _ENTITY_FIELDS for key in event.extra))
         ):
             return True
         found = self._concerned.get(event.entity_id)
@@ -69,17 +68,17 @@ class EventFilter(Engine):
             found = self._concerned[event.entity_id] = known, prefilter.concerns_entity(with_facts(event, known))
         return found[1] or prefilter.concerns_event(event)
 
-    def _carry_out(self, verdict: Verdict, event: Event, effects: Effects, now: float) -> None:
-        left = verdict.event
+    def _apply_verdict(self, verdict: Verdict, event: Event, effects: Effects, now: float) -> None:
+        filtered = verdict.event
         if verdict.dropped:
             effects.drop.append(Drop(event.event_id, verdict.trail[-1].rule, verdict.reason))
-        elif left.entity_id != event.entity_id and self._partition(left) != self._partition(event):
-            # Not ours to go on with: another worker may hold the alarm of its new entity.
-            effects.move.append(left)
-            _tell(verdict, effects.envelope)
+        elif filtered.entity_id != event.entity_id and self._partition(filtered) != self._partition(event):
+            # Another worker may own the partition of the new entity, so requeue the event.
+            effects.move.append(filtered)
+            _record_decisions(verdict, effects.envelope)
         else:
-            effects.forward.append(left)
-            _tell(verdict, effects.envelope)
+            effects.forward.append(filtered)
+            _record_decisions(verdict, effects.envelope)
         _count(verdict, effects, now)
 
     def _partition(self, event: Event) -> int:
@@ -87,22 +86,27 @@ class EventFilter(Engine):
 
 
 def _prefilter_of(filters: Filters) -> Prefilter | None:
-    """Return what spares an event the merging of its facts; None if no rule asks for any, or some always does."""
+    """Build a quick test that skips events which no rule can match, before their entity metadata is merged in.
+
+    Returns None if no rule uses entity metadata, or if some rule needs it for every event.
+    """
     if not filters.fields.intersection(FACTS):
         return None
-    found = Prefilter([each.rule.pattern for each in filters.rules], _LASTING)
+    found = Prefilter([each.rule.pattern for each in filters.rules], _ENTITY_FIELDS)
     return None if found.other_fields.intersection(FACTS) else found
 
 
-def _tell(verdict: Verdict, envelope: Envelope) -> None:
-    for did in verdict.trail:
-        envelope.note(verdict.event, Decision(KIND.name, did.type, did.rule, did.failure))
+def _record_decisions(verdict: Verdict, envelope: Envelope) -> None:
+    for step in verdict.trail:
+        envelope.note(verdict.event, Decision(KIND.name, step.type, step.rule, step.failure))
 
 
 def _count(verdict: Verdict, effects: Effects, now: float) -> None:
-    for did in verdict.trail:
-        count = RuleCount(1, int(did.outcome == "drop"), int(bool(did.failure)), did.failure, did.event.event_id, now)
-        effects.rules.setdefault((KIND.name, did.rule), RuleCount()).add(count)
+    for step in verdict.trail:
+        count = RuleCount(
+            1, int(step.outcome == "drop"), int(bool(step.failure)), step.failure, step.event.event_id, now
+        )
+        effects.rules.setdefault((KIND.name, step.rule), RuleCount()).add(count)
 
 
 MANIFEST = Manifest(

@@ -12,19 +12,19 @@ from canopsis.store.history.event_log import HOURLY, MERGED, PROGRESS, Progress
 from canopsis.store.mongo.operations import Delete, Document, Merge, Operation
 
 QUIET_SECONDS = 600
-"""Segments of an hour are merged when it is over for so long."""
+"""The segments of an hour are merged this many seconds after the hour ends."""
 
 SEGMENTS_AT_ONCE = 200
-MOST_PACKED = 256 << 10
-"""Compressed bytes of a segment that others are added to."""
+MAX_SEGMENT_BYTES = 256 << 10
+"""The maximum compressed size of a merged segment, in bytes."""
 
 MOVED_AT_ONCE = 1000
 
 
 def merge(now: float, ctx: Context) -> Effects:
-    """Return the writes that make larger segments of small ones, a part of the hours that are over at a time.
+    """Return the writes that merge the next chunk of small event log segments from past hours.
 
-    Values that are in hourly documents are left out. Raises StoreError.
+    Metric values that were already compacted into hourly documents are dropped. Raises StoreError.
     """
     before = segments.position((now - QUIET_SECONDS) // segments.HOUR * segments.HOUR)
     done = ctx.ask(event_log.progress, MERGED).segment
@@ -42,7 +42,7 @@ def merge(now: float, ctx: Context) -> Effects:
 
 
 def _runs(found: Sequence[Document]) -> Iterator[list[Document]]:
-    """Yield segments that become one: neighbours, of one hour, together no larger than a segment may be."""
+    """Yield groups of adjacent segments to merge. Each group is within one hour and within the size limits."""
     run: list[Document] = []
     for segment in found:
         if run and not _fits(run, segment):
@@ -56,11 +56,11 @@ def _fits(run: Sequence[Document], more: Document) -> bool:
     hours = {int(segments.received_at(part["_id"]) // segments.HOUR) for part in (run[0], more)}
     count = sum(part["n"] for part in run) + more["n"]
     size = sum(len(part["z"]) for part in run) + len(more["z"])
-    return len(hours) == 1 and count <= segments.MOST_EVENTS and size <= MOST_PACKED
+    return len(hours) == 1 and count <= segments.MOST_EVENTS and size <= MAX_SEGMENT_BYTES
 
 
 def move(ctx: Context) -> Effects:
-    """Return the writes that move a part of what an earlier release stored into the log. Raises StoreError."""
+    """Return the writes that import the next chunk of an older release's events and metrics. Raises StoreError."""
     effects = Effects()
     raw = ctx.ask(legacy_log.raw_metrics, MOVED_AT_ONCE)
     if raw:

@@ -17,19 +17,19 @@ from canopsis.store.history import event_log
 
 
 class EventStore(Engine):
-    """Adds the events of a batch to the event log, but those that are there. The database deletes what is old."""
+    """Appends events to the event log, skipping duplicates. The database expires old events by itself."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward every event and store it if its type is kept, with what was decided about it. Raises StoreError."""
+        """Forward every event, and log those of stored types with the decisions made about them. Raises StoreError."""
         effects = Effects(forward=list(batch.events))
         kept = [event for event in batch.events if type(event) in KEPT]
-        inserts = event_log.inserts(_new(kept, batch.envelope.logged, ctx), batch.envelope.trail, ctx.now)
+        inserts = event_log.inserts(_new_events(kept, batch.envelope.logged, ctx), batch.envelope.trail, ctx.now)
         if inserts:
             effects.write[event_log.COLLECTION] = [*inserts]
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Put the log into shape, a part at a time. Raises StoreError."""
+        """Run one step of log maintenance: import legacy events, or merge small segments. Raises StoreError."""
         moving = event_log_upkeep.move(ctx)
         effects = moving if moving.more else event_log_upkeep.merge(now, ctx)
         # New events need the same database, and this can wait for the next beat.
@@ -37,21 +37,21 @@ class EventStore(Engine):
         return effects
 
 
-def _new(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> list[Event]:
-    """Return those of ``events`` that are not stored yet, each once; another's id is replaced by an own one.
+def _new_events(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> list[Event]:
+    """Return the events that are not in the log yet. An event that reuses another event's id gets a derived id.
 
-    What is ``logged`` is not asked for again.
+    ``logged`` holds lookups that an earlier engine already made, which are not repeated.
     """
     stored = _stored(events, logged, ctx)
     new: dict[str, Event] = {}
-    again: list[Event] = []
+    repeated: list[Event] = []
     for event in events:
         if event.event_id in stored or event.event_id in new:
-            again.append(event)
+            repeated.append(event)
         else:
             new[event.event_id] = event
-    if again:
-        others = [_under_own_id(event) for event in again if content_of(event) != _content(event, stored, new)]
+    if repeated:
+        others = [_with_derived_id(event) for event in repeated if content_of(event) != _content(event, stored, new)]
         known = _stored(others, logged, ctx)
         for event in others:
             if event.event_id not in known:
@@ -72,7 +72,7 @@ def _content(event: Event, stored: dict[str, Content], new: dict[str, Event]) ->
     return stored[event.event_id] if event.event_id in stored else content_of(new[event.event_id])
 
 
-def _under_own_id(event: Event) -> Event:
+def _with_derived_id(event: Event) -> Event:
     own = derived_id(event.event_id, content_of(event))
     return structs.replace(event, event_id=own, warnings=[*event.warnings, REUSED])
 

@@ -1,6 +1,6 @@
-"""The notification engine: runs the first stage of the pipeline (``core/notifications/routing.py``) in the worker.
+"""The notification engine: matches alarm changes against notification rules (``core/notifications/routing.py``).
 
-It leaves each relevant change for the dispatcher (``notification_sender/dispatcher.py``), in the alarm's transaction.
+It queues each relevant change for ``notification_sender/dispatcher.py``, in the same transaction as the alarm.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ _ENGINE = "notification"
 
 
 class NotificationEngine(Engine):
-    """Runs after the alarm engine, and reads the alerts that it made of the events."""
+    """Runs after the alarm engine, and matches the alarm changes that it reported against the notification rules."""
 
     def __init__(self) -> None:
         self._rules = LiveRules(KIND)
         self._receivers = LiveDeclared([receiver.KIND])
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward every event, and write the inputs of the pipeline. Raises StoreError."""
+        """Forward every event, and queue relevant alarm changes for the notification sender. Raises StoreError."""
         effects = Effects(forward=list(batch.events))
         alerts = batch.envelope.alerts
         if not alerts:
@@ -78,7 +78,7 @@ def _queue_messages(routing: Routing, alert: Alert, effects: Effects, now: float
 
 
 def _record_decisions(routing: Routing, event: Event, alert: Alert, effects: Effects, now: float) -> None:
-    """Add what each rule did to the event's trail, and count the matches."""
+    """Record each notification rule's decision in the event's history, and count the rule matches."""
     for outcome, rules in (("told", routing.send_now), ("met", routing.triggered)):
         for rule in rules:
             effects.envelope.note(event, Decision(_ENGINE, outcome, rule.rule.id, ", ".join(rule.act.tells(alert))))

@@ -15,33 +15,33 @@ from canopsis.store.mongo.operations import Operation
 
 HOUR = 3600
 QUIET_SECONDS = 600
-"""An hour is compacted when it is over for so long: what is a little late is already there."""
+"""An hour is compacted this many seconds after it ends, so that slightly late values are included."""
 
 SEGMENTS_AT_ONCE = 2000
 BYTES_AT_ONCE = 32 << 20
-"""What is read of the log at once: what it has of one series is written together."""
+"""Limits on one read of the event log. All values of a series within one read are written together."""
 
 VALUES_AT_ONCE = 100_000
 DOCUMENTS_AT_ONCE = 5_000
-"""What one step of the beat writes: a second's work for the database, whether a series has many values or one."""
+"""Limits on one compaction step, which amount to about a second of database work."""
 
 MOST_REMEMBERED = 1_000_000
-"""Series in memory; beyond that all are forgotten and made known again."""
+"""The cache is cleared when it holds this many series. Their names are then written again."""
 
 Series = tuple[str, str]
-"""Entity id, metric."""
+"""A tuple of entity id and metric name."""
 
 
 class Perfdata(Engine):
-    """Makes metrics known; its beat makes hourly documents of the values in the event log."""
+    """Registers the names of new metrics, and periodically compacts metric values into hourly documents."""
 
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._known: set[Series] = set()
         self._compaction = _Compaction()
 
-    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - the contract's
-        """Forward every event; only a metric that is new is written."""
+    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - required by the interface
+        """Forward every event, and store the names of metrics that were not seen before."""
         effects = Effects(forward=list(batch.events))
         names = self._new_names([event for event in batch.events if event.perf_data_array])
         if names:
@@ -49,11 +49,10 @@ class Perfdata(Engine):
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Put the values of hours that are over into hourly documents, a part at a time. Raises StoreError."""
+        """Compact the next chunk of metric values from past hours into hourly documents. Raises StoreError."""
         return self._compaction.step(segments.position((now - QUIET_SECONDS) // HOUR * HOUR), ctx)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Forget the series of ``partitions``."""
         if partitions is None:
             self._known.clear()
         else:
@@ -74,32 +73,32 @@ class Perfdata(Engine):
 
 
 class _Compaction:
-    """What was read of the log and is not in hourly documents yet, by entity.
+    """Copies metric values from the event log into hourly documents, in steps.
 
-    Each step notes in the database how far it came: one that was not written, or another instance that went on
-    meanwhile, shows there, and the log is read again.
+    Each step stores its progress. If the stored progress differs from ours (a write failed, or another instance
+    continued), the buffered values are discarded and the log is read again.
     """
 
     def __init__(self) -> None:
-        self._left: list[tuple[str, list[bytes]]] = []
-        self._goal = 0
+        self._buffered: list[tuple[str, list[bytes]]] = []
+        self._end_segment = 0
         self._reached = Progress()
 
     def step(self, before: int, ctx: Context) -> Effects:
-        """Return the writes of the next part of what the log has up to ``before``."""
+        """Return the writes for the next chunk of values, up to the log position ``before``."""
         reached = ctx.ask(event_log.progress, event_log.HOURLY)
-        if not self._left or reached != self._reached:
+        if not self._buffered or reached != self._reached:
             self._read(reached, before, ctx)
-            if self._goal == reached.segment:
+            if self._end_segment == reached.segment:
                 return Effects()
         hourly: list[Operation] = []
         count = 0
-        while self._left and count < VALUES_AT_ONCE and len(hourly) < DOCUMENTS_AT_ONCE:
-            entity, packed = self._left.pop()
+        while self._buffered and count < VALUES_AT_ONCE and len(hourly) < DOCUMENTS_AT_ONCE:
+            entity, packed = self._buffered.pop()
             series = segments.series_of(packed)
             count += sum(map(len, series.values()))
             hourly += metrics.hourly(entity, series)
-        self._reached = Progress(reached.segment, reached.part + 1) if self._left else Progress(self._goal)
+        self._reached = Progress(reached.segment, reached.part + 1) if self._buffered else Progress(self._end_segment)
         return Effects(
             write={metrics.HOURLY: hourly, event_log.PROGRESS: [event_log.note(event_log.HOURLY, self._reached)]},
             more=True,
@@ -107,7 +106,7 @@ class _Compaction:
 
     def _read(self, reached: Progress, before: int, ctx: Context) -> None:
         found = ctx.ask(event_log.values_behind, reached.segment, before, SEGMENTS_AT_ONCE)
-        self._goal = reached.segment
+        self._end_segment = reached.segment
         by_entity: dict[str, list[bytes]] = {}
         size = 0
         for segment in found:
@@ -116,8 +115,8 @@ class _Compaction:
             for entity, packed in segments.packed_values(segment).items():
                 by_entity.setdefault(entity, []).append(packed)
                 size += len(packed)
-            self._goal = segment["_id"]
-        self._left = [*by_entity.items()]
+            self._end_segment = segment["_id"]
+        self._buffered = [*by_entity.items()]
 
 
 MANIFEST = Manifest(

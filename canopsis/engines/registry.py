@@ -1,4 +1,4 @@
-"""Finds the engines: each module with a ``MANIFEST``, in this package and in a site's own packages."""
+"""Discovers engines: the modules that define a ``MANIFEST``, in this package and in installed extensions."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ _PACKAGE = "canopsis.engines"
 
 @cache
 def found() -> Found[Manifest]:
-    """Return all engines, and those of a site's own packages that cannot be loaded."""
+    """Return all engines, along with the errors of extensions that failed to load."""
     return extensions.of_site(GROUP, Manifest, own(), "name")
 
 
 @cache
 def own() -> dict[str, Manifest]:
-    """Return the engines of this package by name."""
+    """Return the manifests of the built-in engines, by name."""
     return {each.name: each for each in extensions.in_package(_PACKAGE, "MANIFEST", Manifest)}
 
 
 def registry() -> Registry:
-    """Return all engines by name."""
+    """Return the manifests of all engines, including extensions, by name."""
     return found().things

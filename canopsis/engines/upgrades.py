@@ -1,4 +1,4 @@
-"""Tells a beat to wait with its events during a rolling upgrade."""
+"""Detects a rolling upgrade, during which periodic tasks must not publish events."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ from canopsis.store.mongo import migrations
 
 
 def is_upgrading(ctx: Context) -> bool:
-    """Tell whether an older engine runs: it would refuse new types of events, and all that travel with them."""
+    """Return whether an older release is still running. It would reject a batch that contains a new event type."""
     return bool(ctx.ask(leases.hosts_before, migrations.VERSION, LIFE_SECONDS))

@@ -1,4 +1,4 @@
-"""The links that a message offers, for receivers that show them as buttons."""
+"""Builds the link buttons of a notification: acknowledge, runbook and console."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _BAD_REQUEST = 400
 
 
 class Button(NamedTuple):
-    """A label, and a URL that has only ASCII characters."""
+    """A link button: a label and an ASCII-only URL."""
 
     label: str
     url: str
@@ -30,7 +30,7 @@ def buttons_of(message: Message) -> list[Button]:
 
 
 def fit_links(links: list[str], limit: int) -> list[str]:
-    """Drop the longest of the formatted links until the others fit. A URL that is cut off would be useless."""
+    """Drop the longest links until the rest fit in ``limit`` characters. A truncated URL would be useless."""
     kept = list(links)
     while sum(map(len, kept)) > limit:
         kept.remove(max(kept, key=len))

@@ -1,4 +1,4 @@
-"""How notifiers call a server over HTTP, and read its answer into a receipt or a DeliveryError."""
+"""HTTP requests for notifiers, and the conversion of responses into a delivery receipt or a DeliveryError."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ from canopsis.outbound_proxy import NO_PROXY, site_proxy
 T = TypeVar("T")
 
 MOST_SHOWN = 400
-"""Characters of an answer that a receipt keeps."""
+"""The maximum number of characters of a response body that a delivery receipt quotes."""
 
 MOST_READ = 1 << 20
-"""Bytes of an answer that are read."""
+"""The maximum number of bytes to read from a response."""
 
-_AGAIN = frozenset({408, 425, 429})
-"""Refusals of 4xx that are of the moment, not of the message."""
+_RETRYABLE_STATUSES = frozenset({408, 425, 429})
+"""The 4xx status codes that are temporary, and so worth a retry."""
 
-_LONGEST_WAIT = 3600.0
+_MAX_RETRY_AFTER = 3600.0
 _NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}")
 _VALUE = re.compile(r"[\t\x20-\x7e\x80-\xff]{0,4000}")
 _TOKEN = re.compile(r"[\x21-\x7e]{1,4000}")
-_OURS = frozenset({"content-length", "transfer-encoding", "host", "connection"})
+_RESERVED = frozenset({"content-length", "transfer-encoding", "host", "connection"})
 
 
 class HttpSettings(Settings, frozen=True, kw_only=True):
-    """What every notifier that speaks HTTP has; these fields come after its own."""
+    """The settings that all HTTP notifiers share. They are listed after a notifier's own fields."""
 
     timeout: Annotated[float, setting("Seconds before an attempt fails.", ge=0.1, le=30)] = 10.0
     verify: Annotated[bool, setting("Refuse a server whose certificate is not trusted.")] = True
@@ -45,9 +45,9 @@ class HttpSettings(Settings, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """An answer of any status. ``receipt`` has no secret of the settings; ``content`` may have.
+    """An HTTP response of any status, with header names in lower case.
 
-    The names in ``headers`` are in lower case.
+    Secrets are masked in ``receipt``, the summary for users, but not in ``content``.
     """
 
     status: int
@@ -58,14 +58,14 @@ class Answer:
 
     @property
     def json(self) -> Any:  # noqa: ANN401 - JSON is anything
-        """The content as JSON; None where it is none."""
+        """The body parsed as JSON, or None if it is not valid JSON."""
         try:
             return msgspec.json.decode(self.content)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
             return None
 
     def at(self, *path: str | int) -> Any:  # noqa: ANN401 - JSON is anything
-        """Return the value that keys and places lead to in the JSON; None where there is none."""
+        """Return the value at a path of keys and indexes in the JSON body, or None if it is missing."""
         found = self.json
         for step in path:
             try:
@@ -75,37 +75,37 @@ class Answer:
         return found
 
     def accepted(self) -> Self:
-        """Return the answer if its status is 2xx. Raises DeliveryError, which says whether and when to try again."""
+        """Return this response if its status is 2xx. Otherwise raise DeliveryError, with whether and when to retry."""
         if 200 <= self.status < 300:
             return self
         if 300 <= self.status < 400:
             raise DeliveryError(f"{self.receipt} (redirects are not followed: set url to the new address)", again=False)
-        raise DeliveryError(self.receipt, again=is_later(self.status), after=min(self.retry_after, _LONGEST_WAIT))
+        raise DeliveryError(self.receipt, again=is_later(self.status), after=min(self.retry_after, _MAX_RETRY_AFTER))
 
     def confirmed(self, is_confirmed: bool, service: str) -> Self:
-        """Like ``accepted``, for a ``service`` that confirms in the content: a proxy's page of 200 is no receipt."""
+        """Like ``accepted``, but also raise unless ``is_confirmed``. A 200 alone may be the page of a proxy."""
         self.accepted()
         if not is_confirmed:
             raise self._unconfirmed(service)
         return self
 
     def read(self, kind: type[T], service: str, *path: str | int) -> T:
-        """Return what is ``at`` a path as ``kind``, which confirms the answer. Raises DeliveryError."""
+        """Convert the JSON value at ``path`` to the type ``kind``. Raises DeliveryError on an error or a mismatch."""
         try:
             return msgspec.convert(self.accepted().at(*path), kind, strict=False)
         except msgspec.ValidationError:
             raise self._unconfirmed(service) from None
 
     def _unconfirmed(self, service: str) -> DeliveryError:
-        return DeliveryError(f"{self.receipt} (this is no confirmation of {service}: check url)", again=True)
+        return DeliveryError(f"{self.receipt} (this is not a confirmation from {service}: check url)", again=True)
 
 
 def request(
     settings: HttpSettings, method: str, url: str, body: object = None, headers: Mapping[str, str] | None = None
 ) -> Answer:
-    """Return the answer, whatever its status: ``accepted`` judges that. Raises DeliveryError when there is none.
+    """Send an HTTP request, and return the response whatever its status. Raises DeliveryError if there is none.
 
-    A ``body`` of bytes is sent as it is, any other as JSON; the content type is JSON unless ``headers`` give another.
+    A ``body`` of bytes is sent as it is, any other as JSON. The content type is JSON unless ``headers`` give another.
     """
     content = body if body is None or isinstance(body, bytes) else msgspec.json.encode(body)
     sent = {**({} if body is None else {"Content-Type": "application/json"}), **(headers or {})}
@@ -115,11 +115,11 @@ def request(
         response = client.request(method, url, content, sent)
     except HttpError as error:
         raise DeliveryError(f"{host_of(url)}: {error}", again=True) from None
-    said = response.content.decode("utf-8", "replace").strip()
-    # Error pages like to quote the request.
+    text = response.content.decode("utf-8", "replace").strip()
+    # Error pages often quote the request, including its credentials.
     logins = [*_logins(sent), *proxy.secrets()]
-    reason, said = (without_secrets(each, settings, logins) for each in (response.reason, said))
-    receipt = f"{response.status} {reason}{': ' if said else ''}{bounded(said, MOST_SHOWN)}"
+    reason, text = (without_secrets(each, settings, logins) for each in (response.reason, text))
+    receipt = f"{response.status} {reason}{': ' if text else ''}{bounded(text, MOST_SHOWN)}"
     return Answer(response.status, receipt, response.content, response.retry_after or 0.0, response.headers)
 
 
@@ -128,8 +128,8 @@ def _logins(headers: Mapping[str, str]) -> Iterable[str]:
 
 
 def is_later(status: int) -> bool:
-    """Tell whether a refusal with this status is worth another attempt."""
-    return status >= 500 or status in _AGAIN
+    """Return whether a request that failed with this HTTP status should be retried."""
+    return status >= 500 or status in _RETRYABLE_STATUSES
 
 
 def basic(user: str, password: str) -> dict[str, str]:
@@ -138,12 +138,12 @@ def basic(user: str, password: str) -> dict[str, str]:
 
 
 def check_url(url: str, field: str = "url", credentials: str = "") -> None:
-    """Raise InputError unless ``url`` can be called; ``credentials`` says where those belong."""
+    """Raise InputError unless ``url`` is a valid HTTP(S) URL without a login. ``credentials`` is a hint for users."""
     allowed = f"http:// or https:// with a host, without credentials{credentials and f' ({credentials})'}"
     try:
         parts = urlsplit(url)
         good = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
-        # The resolver refuses an empty or overlong label with an error of its own.
+        # The resolver would raise UnicodeError later for an empty or overlong label.
         (parts.hostname or "").encode("idna")
     except ValueError:
         raise InputError(field, url.rpartition("@")[2], allowed) from None
@@ -152,13 +152,13 @@ def check_url(url: str, field: str = "url", credentials: str = "") -> None:
 
 
 def check_headers(headers: Mapping[str, str]) -> None:
-    """Raise InputError unless the setting ``headers`` can be sent."""
+    """Raise InputError if a custom HTTP header is malformed or reserved."""
     for name, value in headers.items():
-        if not _NAME.fullmatch(name) or name.lower() in _OURS or not _VALUE.fullmatch(value):
-            raise InputError(f"headers.{name}", "", f"valid HTTP headers, except {', '.join(sorted(_OURS))}")
+        if not _NAME.fullmatch(name) or name.lower() in _RESERVED or not _VALUE.fullmatch(value):
+            raise InputError(f"headers.{name}", "", f"valid HTTP headers, except {', '.join(sorted(_RESERVED))}")
 
 
 def check_token(token: str, field: str = "token") -> None:
     """Raise InputError unless the secret ``token`` can be sent in a header."""
     if not _TOKEN.fullmatch(token):
-        raise InputError(field, "", "the token as its maker gave it: ASCII, without spaces or line breaks")
+        raise InputError(field, "", "the token exactly as issued: ASCII, without spaces or line breaks")

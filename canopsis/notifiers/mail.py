@@ -1,4 +1,4 @@
-"""Mail: HTML with a text part, by SMTP. The messages of one alarm are one thread."""
+"""Sends notifications by SMTP, as HTML with a plain text part. The mails about one alarm form a thread."""
 
 from __future__ import annotations
 
@@ -25,28 +25,29 @@ from canopsis.notifiers.notifier import Lookup, Notifier, Receipt, Settings, sec
 from canopsis.notifiers.texts import OPEN
 
 DOMAIN = "canopsis.invalid"
-"""Behind the ``@`` of the ids of our messages, which lead nowhere."""
+"""The domain in our Message-ID headers. It deliberately does not resolve."""
 
-MOST_RECEIVERS = 50
+MAX_RECIPIENTS = 50
 
 _OAUTH = ("oauth_token_url", "oauth_client_id", "oauth_client_secret", "oauth_scope")
 _CONNECTION = ("host", "port", "security", "user", "password", "timeout", "verify", "ca_file", *_OAUTH)
-"""These come all from the rule or all from the site: the site's password never goes to the host of a rule."""
+"""These settings come either all from the rule or all from the site, so the site's password never reaches another host.
+"""
 
 _WITH_HOST = Meta(extra_json_schema={"x-with": "host"})
-_TAKEN = (250, 251)
+_ACCEPTED = (250, 251)
 
-LINES = SMTP.clone(cte_type="7bit")
-"""How mail is written: some servers take no other letters than those of ASCII."""
+MAIL_POLICY = SMTP.clone(cte_type="7bit")
+"""Mail is encoded as 7-bit, because some servers accept only ASCII."""
 
-Said = tuple[int, bytes]
+SmtpReply = tuple[int, bytes]
 
 
 class MailSettings(Settings, frozen=True):
-    """Who gets the mail, and by which server: one of the site, or a ``host`` of the rule's own."""
+    """The recipients and the mail server: one of the site's servers, or a ``host`` for this rule only."""
 
     to: Annotated[
-        list[str], Meta(description="The recipients, one address per line.", min_length=1, max_length=MOST_RECEIVERS)
+        list[str], Meta(description="The recipients, one address per line.", min_length=1, max_length=MAX_RECIPIENTS)
     ]
     server: Annotated[str, setting("The id of a mail server of the site; empty: default.", max_length=64)] = ""
     sender: Annotated[str, setting("The sender; empty: the mail server's default sender.")] = ""
@@ -64,7 +65,6 @@ class MailSettings(Settings, frozen=True):
     oauth_scope: Annotated[mail_server.OAuthScope, _WITH_HOST] = ""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         for at, address in enumerate(self.to):
             if not ADDRESS.fullmatch(address):
                 raise InputError(f"to[{at}]", address, "an address such as ops@example.org, without a display name")
@@ -81,7 +81,7 @@ class MailSettings(Settings, frozen=True):
                 raise InputError(name, value, "only together with host; otherwise set it in the site's mail server")
 
     def completed(self, lookup: Lookup) -> Self:
-        """Return the settings with the site's mail server, unless they have a host. Raises InputError."""
+        """Fill in the site's mail server, unless the settings have their own ``host``. Raises InputError."""
         if self.host:
             return self
         found = lookup(mail_server.KIND.name, self.server or DEFAULT)
@@ -93,16 +93,15 @@ class MailSettings(Settings, frozen=True):
 
 
 def deliver(message: Message, settings: MailSettings) -> Receipt:
-    """Send ``message``. Raises DeliveryError."""
     with _session(settings) as smtp:
         return _send(smtp, settings, letter(message, settings), message.reached)
 
 
 def check_server(server: MailServer) -> None:
-    """Log in to a mail server and offer it the sender, without sending a message. Raises DeliveryError."""
+    """Test a mail server: log in and check that it accepts the sender, without sending mail. Raises DeliveryError."""
     connection = {name: getattr(server, name) for name in _CONNECTION}
     with _session(MailSettings(to=[], **connection)) as smtp:
-        _demand(smtp.mail(parseaddr(server.sender)[1]), "the sender")
+        _require_accepted(smtp.mail(parseaddr(server.sender)[1]), "the sender")
 
 
 @contextmanager
@@ -112,7 +111,7 @@ def _session(settings: MailSettings) -> Iterator[smtplib.SMTP]:
     oauth_client = _oauth_client(settings)
     token = smtp_login.access_token(oauth_client) if oauth_client else ""
     with (
-        _failures(where, settings.timeout),
+        _as_delivery_errors(where, settings.timeout),
         _server(settings) as smtp,
         ended_after(settings.timeout, lambda: smtp.sock),
     ):
@@ -141,8 +140,8 @@ def _oauth_client(settings: MailSettings) -> smtp_login.OAuthClient | None:
 
 
 def letter(message: Message, settings: MailSettings) -> EmailMessage:
-    """Return ``message`` as mail."""
-    mail = EmailMessage(LINES)
+    """Build the email for a notification."""
+    mail = EmailMessage(MAIL_POLICY)
     mail["From"] = settings.sender
     mail["To"] = ", ".join(settings.to)
     mail["Subject"] = message.subject
@@ -172,7 +171,7 @@ def _render_text(message: Message) -> str:
 
 @contextmanager
 def _server(settings: MailSettings) -> Iterator[smtplib.SMTP]:
-    """Give a connection to the mail server; it is closed without a good-bye, which nobody waits for."""
+    """Open a connection to the mail server. It is closed without QUIT, to avoid waiting for the reply."""
     where, timeout = (settings.host, settings.port), settings.timeout
     if settings.security == "tls":
         context = tls_context(settings.ca_file, settings.verify)
@@ -186,46 +185,46 @@ def _server(settings: MailSettings) -> Iterator[smtplib.SMTP]:
 
 
 def _send(smtp: smtplib.SMTP, settings: MailSettings, mail: EmailMessage, reached: Collection[str]) -> Receipt:
-    """Return what the server says once it has the message for its receivers. Raises DeliveryError.
+    """Send the mail to the recipients that are not in ``reached``, and return the reply. Raises DeliveryError.
 
-    It may take it for some and want to be asked again for others, as servers do whom we are new to.
+    A server may accept some recipients and defer others (greylisting). Only the others are then retried.
     """
-    _demand(smtp.mail(parseaddr(settings.sender)[1]), "the sender")
-    answers = {to: smtp.rcpt(to) for to in settings.to if to not in reached}
-    refused = {to: said for to, said in answers.items() if said[0] not in _TAKEN}
-    if len(refused) == len(answers):
-        # One that may be taken later is reason enough to come again.
-        worst = min(refused.values(), key=lambda said: said[0])
-        _demand(worst, "every receiver")
-    taken = smtp.data(mail.as_bytes(policy=LINES))
-    _demand(taken, "the message")
-    lost = "; ".join(f"{to}: {_text(said)}" for to, said in refused.items())
-    receipt = _text(taken) + (f" (not for {lost})" if lost else "")
-    if any(said[0] < 500 for said in refused.values()):
-        raise DeliveryError(receipt, again=True, reached=sorted(answers.keys() - refused.keys()))
+    _require_accepted(smtp.mail(parseaddr(settings.sender)[1]), "the sender")
+    replies = {to: smtp.rcpt(to) for to in settings.to if to not in reached}
+    rejected = {to: reply for to, reply in replies.items() if reply[0] not in _ACCEPTED}
+    if len(rejected) == len(replies):
+        # Report the lowest code, so that one temporary failure (4xx) causes a retry.
+        worst = min(rejected.values(), key=lambda reply: reply[0])
+        _require_accepted(worst, "every receiver")
+    data_reply = smtp.data(mail.as_bytes(policy=MAIL_POLICY))
+    _require_accepted(data_reply, "the message")
+    lost = "; ".join(f"{to}: {_text(reply)}" for to, reply in rejected.items())
+    receipt = _text(data_reply) + (f" (not for {lost})" if lost else "")
+    if any(reply[0] < 500 for reply in rejected.values()):
+        raise DeliveryError(receipt, again=True, reached=sorted(replies.keys() - rejected.keys()))
     return receipt
 
 
-def _demand(said: Said, what: str) -> None:
-    if said[0] not in _TAKEN:
-        raise DeliveryError(f"{what} is refused: {_text(said)}", again=said[0] < 500)
+def _require_accepted(reply: SmtpReply, what: str) -> None:
+    if reply[0] not in _ACCEPTED:
+        raise DeliveryError(f"{what} is refused: {_text(reply)}", again=reply[0] < 500)
 
 
-def _text(said: Said) -> str:
-    return bounded(f"{said[0]} {said[1].decode('utf-8', 'replace')}")
+def _text(reply: SmtpReply) -> str:
+    return bounded(f"{reply[0]} {reply[1].decode('utf-8', 'replace')}")
 
 
 @contextmanager
-def _failures(where: str, timeout: float) -> Iterator[None]:
+def _as_delivery_errors(where: str, timeout: float) -> Iterator[None]:
     try:
         yield
     except TimeoutError:
         raise DeliveryError(f"{where} took longer than {timeout:g} s", again=True) from None
     except smtplib.SMTPAuthenticationError as error:
-        # It is of the password, not of the message: somebody will put it right.
+        # The credentials are at fault, not the message. Retry until somebody corrects them.
         raise DeliveryError(f"{where} refuses the user: {error.smtp_code}", again=True) from None
     except smtplib.SMTPResponseException as error:
-        reason = f"{where}: {error.smtp_code} {_of(error.smtp_error)}"
+        reason = f"{where}: {error.smtp_code} {_decode(error.smtp_error)}"
         raise DeliveryError(reason, again=error.smtp_code < 500) from None
     except smtplib.SMTPNotSupportedError as error:
         raise DeliveryError(f"{where}: {error}", again=False) from None
@@ -234,8 +233,8 @@ def _failures(where: str, timeout: float) -> Iterator[None]:
         raise DeliveryError(f"{where}: {bounded(why)}", again=True) from None
 
 
-def _of(said: bytes | str) -> str:
-    return said.decode("utf-8", "replace") if isinstance(said, bytes) else said
+def _decode(reply: bytes | str) -> str:
+    return reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
 
 
 NOTIFIER = Notifier("mail", "Mail, by SMTP.", MailSettings, deliver)

@@ -1,4 +1,4 @@
-"""The HTML part of a mail."""
+"""Renders the HTML part of a notification mail."""
 
 from __future__ import annotations
 

@@ -20,52 +20,52 @@ from canopsis.errors import DeliveryError, InputError, shorten
 from canopsis.http_client import host_of
 
 GROUP = "canopsis.notifiers"
-"""The group of entry points under which a site's own package gives its notifiers: ``NAME = module:NOTIFIER``."""
+"""The entry point group in which extensions register notifiers, as ``NAME = module:NOTIFIER``."""
 
 MASK = "********"
-"""What stands in the place of a secret wherever settings are shown."""
+"""The placeholder that replaces a secret wherever settings are displayed."""
 
 _SECRET_PART = re.compile(r"[^\s/?&=#@:,]{8,}")
-_SHORTEST_SECRET = 4
-"""A shorter one would be found in any text."""
+_MIN_SECRET_LENGTH = 4
+"""Shorter secrets are not masked in texts, because they would match ordinary words."""
 
 Lookup = Callable[[str, str], Mapping[str, Any] | None]
-"""Returns what the site stores under a kind and an id, or None."""
+"""A function that returns a stored configuration object, such as a mail server, by kind and id, or None."""
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The settings of a notifier, each with its meaning by one of the functions below."""
+    """The base class of notifier settings. Annotate each field with ``setting``, ``secret`` or ``secret_url``."""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
+        """Validate the constraints that the type annotations cannot express. Raises InputError."""
 
     def completed(self, _lookup: Lookup) -> Self:
-        """Return the settings with what they leave to the site. Raises InputError when the site lacks that."""
+        """Fill in site-wide values, such as the mail server. Raises InputError if they are not configured."""
         return self
 
 
 def setting(doc: str, **bounds: Any) -> msgspec.Meta:  # noqa: ANN401 - those of Meta
-    """Return the meaning of a setting, and its ``bounds`` (``ge``, ``le``, ``max_length`` …)."""
+    """Return the annotation for a setting: its description and constraints (``ge``, ``le``, ``max_length`` …)."""
     return msgspec.Meta(description=doc, **bounds)
 
 
 def secret(doc: str) -> msgspec.Meta:
-    """Return the meaning of a text, or of an object of texts, that is stored and never shown again."""
+    """Return the annotation for a secret setting, a string or a dict of strings that is masked when displayed."""
     return msgspec.Meta(description=doc, extra={"secret": True}, extra_json_schema={"writeOnly": True})
 
 
 def secret_url(doc: str) -> msgspec.Meta:
-    """Return the meaning of an address of which no more than the host is shown again: many hold a token."""
+    """Return the annotation for a URL setting that may contain a token. Only its scheme and host are displayed."""
     return msgspec.Meta(description=doc, extra={"secret": True, "url": True})
 
 
 Receipt = str
-"""What the receiver answered, for people to read: ``200 OK`` and what came with it."""
+"""A human-readable summary of the receiver's response, such as ``200 OK`` and the start of the body."""
 
 
 @dataclass(frozen=True, slots=True)
 class Ticketed:
-    """The receipt of a ticket system, with the alarm's ticket if it has one: later messages get that as ``ticket``."""
+    """The result of a delivery to a ticket system. The ticket, if any, is attached to the alarm's later messages."""
 
     receipt: Receipt
     ticket: Filed | None
@@ -73,15 +73,14 @@ class Ticketed:
 
 @dataclass(frozen=True, slots=True)
 class Notifier:
-    """A notifier. ``deliver`` gets a message and settings of the struct ``settings``; threads call it.
+    """Declares a way to deliver notifications, such as mail or Slack.
 
-    It returns once the receiver has the message, or raises DeliveryError. It may take ``timeout`` seconds of the
-    settings, where they have one, and at most a minute: others of the same rule wait for it.
-
-    One that ``tracks`` alarms opens and closes something for each, like a pager or a ticket system: it gets no digests.
-
-    One that ``repeats`` keeps ringing until it is cancelled, so it gets every acknowledgement and snooze of an alarm
-    that it was paged for, whatever the rule's ``on`` says.
+    Attributes:
+        deliver: Sends a message, or raises DeliveryError. Must be thread-safe. Later messages wait for it, so it may
+            take the settings' ``timeout``, and at most a minute.
+        tracks: Whether it opens and closes an item per alarm, like a pager or a ticket system. It then gets no digests.
+        repeats: Whether it rings until cancelled. It then gets every acknowledgement and snooze of an alarm that it
+            paged for, regardless of the rule's ``on``.
     """
 
     kind: str
@@ -92,40 +91,41 @@ class Notifier:
     repeats: bool = False
 
     def __post_init__(self) -> None:
-        """Have threads find the struct ready."""
+        """Initialise the settings struct now, before several threads use it at once."""
         prepare(self.settings)
 
     def read(self, given: Mapping[str, Any], *, masked: bool = False) -> Settings:
-        """Return the settings ``given``, checked. Raises InputError, which shows no secret.
+        """Parse and validate the notifier's settings. Raises InputError, which never contains a secret.
 
-        With ``masked``, a mask may stand for a secret and end the check: read the settings again once ``restored``.
+        With ``masked``, validation stops at a masked secret. Validate again after calling ``restored``.
         """
         try:
             found = msgspec.convert(given, self.settings)
             found.check()
         except msgspec.ValidationError as error:
             name, value, allowed = refusal(error, given, self.settings)
-            raise self._refused(name, shorten(value), allowed) from None
+            raise self._invalid_setting(name, shorten(value), allowed) from None
         except InputError as error:
-            if not (masked and error.field in self._secrets() and given.get(error.field) == MASK):
-                raise self._refused(error.field, error.value, error.allowed) from None
+            is_masked_secret = masked and error.field in self._secrets() and given.get(error.field) == MASK
+            if not is_masked_secret:
+                raise self._invalid_setting(error.field, error.value, error.allowed) from None
         return found
 
     def shown(self, given: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the settings ``given`` as anybody may see them."""
+        """Return the settings with their secrets masked, for display."""
         secrets = self._secrets()
         return {name: _masked(value, secrets[name]) if name in secrets else value for name, value in given.items()}
 
     def restored(self, given: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the settings ``given`` with the secrets that are ``stored`` where they stand as they are shown."""
+        """Replace the masked secrets in submitted settings with their stored values."""
         shown, secrets = self.shown(stored), self._secrets()
         found = dict(given)
         for name in secrets.keys() & given.keys():
             found[name] = unmasked(given[name], shown.get(name), stored.get(name), f"settings.{name}")
         return found
 
-    def _refused(self, name: str, shown: str, allowed: str) -> InputError:
-        """Return the error of a setting; ``shown`` is the value as errors have it."""
+    def _invalid_setting(self, name: str, shown: str, allowed: str) -> InputError:
+        """Build the InputError for an invalid setting. The value is masked if the setting is a secret."""
         field = f"settings.{name}" if name else "settings"
         if name.partition(".")[0].partition("[")[0] in self._secrets():
             return InputError(field, MASK, allowed)
@@ -134,7 +134,7 @@ class Notifier:
         return error
 
     def _secrets(self) -> dict[str, bool]:
-        """Return which settings are secrets, and whether each is an address."""
+        """Map the name of each secret setting to whether it is a URL."""
         return _secrets_of(self.settings)
 
 
@@ -159,18 +159,18 @@ def _masked(value: object, is_url: bool) -> object:
 
 
 def without_secrets(text: str, settings: Settings, more: Iterable[str] = ()) -> str:
-    """Return ``text`` with a mask for the secrets of ``settings``, for ``more``, and for each long word of them."""
+    """Mask the secrets of ``settings`` and those in ``more`` in a text, including long fragments of them."""
     whole = [*_secret_texts(settings), *more]
     whole += [quote(each, safe="") for each in whole]
     parts = {part for each in whole for part in parts_of(each)}
-    for part in sorted((each for each in parts if len(each) >= _SHORTEST_SECRET), key=len, reverse=True):
+    for part in sorted((each for each in parts if len(each) >= _MIN_SECRET_LENGTH), key=len, reverse=True):
         text = text.replace(part, MASK)
     # Receivers such as ntfy echo the message, and anybody who may read notifications sees the receipt.
     return mask_tokens(text, MASK)
 
 
 def parts_of(whole: str) -> list[str]:
-    """Return what betrays a secret: all of it, and each long word of it."""
+    """Return the strings to mask for a secret: the complete value, and each fragment of 8 or more characters."""
     return [whole, *_SECRET_PART.findall(whole)]
 
 
@@ -184,7 +184,7 @@ def _secret_texts(settings: Settings) -> Iterator[str]:
 
 
 def unmasked(given: object, shown: object, stored: object, field: str) -> object:
-    """Return the secret ``given``, or the ``stored`` one where it is sent as it was ``shown``. Raises InputError."""
+    """Return the submitted secret, or the stored one if the client sent the mask back. Raises InputError."""
     if isinstance(given, dict):
         before = stored if isinstance(stored, dict) else {}
         masked = dict.fromkeys(before, MASK)
@@ -197,7 +197,7 @@ def unmasked(given: object, shown: object, stored: object, field: str) -> object
 
 
 def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
-    """Return a context that trusts the certificates in ``ca_file``, or the system's. Raises DeliveryError."""
+    """Return a TLS context that trusts the certificates in ``ca_file``, or the system's. Raises DeliveryError."""
     try:
         return http_client.tls_context(ca_file, verify)
     except ssl.SSLError as error:
@@ -206,13 +206,13 @@ def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
 
 @cache
 def notifiers() -> extensions.Found[Notifier]:
-    """Return the notifiers by kind: those of this package, and a site's own."""
+    """Return the built-in notifiers and those of extensions, by kind."""
     own = {each.kind: each for each in extensions.in_package("canopsis.notifiers", "NOTIFIER", Notifier)}
     return extensions.of_site(GROUP, Notifier, own, "kind")
 
 
 def notifier_of(kind: str) -> Notifier:
-    """Return the notifier ``kind``. Raises InputError."""
+    """Look up a notifier by its kind, such as ``mail``. Raises InputError."""
     found = notifiers()
     if kind in found.broken:
         raise InputError("notifier", kind, f"one that can be loaded ({found.broken[kind]})")

@@ -17,7 +17,7 @@ from canopsis.notifiers.http_call import HttpSettings, request
 from canopsis.notifiers.notifier import secret
 
 MAX_TOKEN_TIMEOUT = 10.0
-"""Seconds for a token request. It comes on top of the mail's own timeout."""
+"""The longest timeout of an OAuth token request, in seconds. It is in addition to the SMTP timeout."""
 
 EXPIRY_MARGIN = 120.0
 """An OAuth token is renewed this many seconds before it expires."""

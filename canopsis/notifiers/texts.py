@@ -1,4 +1,4 @@
-"""The parts of a message for notifiers that lay it out themselves, and how to make them fit."""
+"""Helpers for notifiers that format a message themselves: its text parts, colours, and truncation."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.core.notifications.message_status import ACTIVE_STATUSES, worst_st
 from canopsis.core.notifications.wording import ELLIPSIS
 
 OPEN = "Open in Canopsis"
-"""The label of the link."""
+"""The label of the link to the console."""
 
 UNSEEN = "\N{ZERO WIDTH SPACE}"
 
@@ -27,12 +27,12 @@ _MENTION = re.compile(r"(?<![A-Za-z0-9])@(?=\w)|<(?=[!@#])")
 
 
 def tone_of(message: Message) -> str:
-    """Return ``digest``, or the name of the worst state of the alarm and its group. Only a recovery is ``ok``."""
+    """Return the name of the worst state in the alarm's group, such as ``critical``, or ``digest`` for a digest."""
     return "digest" if message.folded else STATES[worst_state(message.alert)]
 
 
 def severity_of(message: Message) -> str:
-    """Return the tone, but for a digest the worst state that somebody still has to act on, if there is one."""
+    """Like ``tone_of``, but for a digest, return the worst state that still needs action, if there is one."""
     urgent = urgent_statuses(message.folded)
     return next((status for status in ACTIVE_STATUSES if status in urgent), tone_of(message))
 
@@ -43,29 +43,29 @@ def color_of(message: Message) -> str:
 
 
 def subject_of(message: Message) -> str:
-    """Return the subject; a template may have made none, which most services refuse."""
+    """Return the subject, or the rule id if a template left it empty. Most services reject an empty subject."""
     return message.subject or message.rule
 
 
 def headline_of(message: Message) -> str:
-    """Return the subject behind a sign in the colour of the state."""
+    """Return the subject, prefixed with an emoji in the colour of the alarm's state."""
     return f"{_ICONS[tone_of(message)]} {subject_of(message)}"
 
 
 def content_of(message: Message) -> str:
-    """Return the text without subject and link; it may be empty."""
+    """Return the message's body, without the subject and the link. It may be empty."""
     return ("\n".join(message.details) if message.body is None else message.body).strip()
 
 
 def without_mentions(text: str) -> str:
-    """Return ``text`` as it looks, but so that no chat finds ``@channel`` or ``<!here>`` in it."""
+    """Disable chat mentions such as ``@channel`` and ``<!here>`` by inserting a zero-width space."""
     return _MENTION.sub(rf"\g<0>{UNSEEN}", text)
 
 
 def fitted(text: str, limit: int, size: Callable[[str], int] = len) -> str:
-    """Return ``text``, or as much of its beginning as has a ``size`` within ``limit`` with the mark of a cut.
+    """Truncate a text with an ellipsis so that it fits in ``limit``, as measured by the ``size`` function.
 
-    No character may have a size below 1.
+    ``size`` must count at least 1 for every character.
     """
     if len(text) <= limit and size(text) <= limit:
         return text
@@ -95,7 +95,7 @@ def fit_content(content: MessageContent, limit: int, size: Callable[[str], int] 
 
 
 def utf16_size(text: str) -> int:
-    """Return the length of ``text`` as Java and JavaScript count it: an emoji is two."""
+    """Return the length in UTF-16 code units, as Java and JavaScript count it. An emoji counts as two."""
     return len(text.encode("utf-16-le")) // 2
 
 

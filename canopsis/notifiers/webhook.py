@@ -13,13 +13,13 @@ from canopsis.notifiers.http_call import MOST_SHOWN, Answer, HttpSettings, check
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, secret_url
 
 _FAILURE = re.compile(r'"ok"\s*:\s*false(?:.*?"error"\s*:\s*"(\w+))?|returned HTTP error (\d+)', re.DOTALL)
-"""What Slack and Teams say with a status of 200 when they did not take a message."""
+"""Matches the errors that Slack and Teams report in the body of a 200 response."""
 
-_FAILURES_AGAIN = frozenset({"ratelimited", "rate_limited", "internal_error", "fatal_error", "service_unavailable"})
+_TEMPORARY_FAILURES = frozenset({"ratelimited", "rate_limited", "internal_error", "fatal_error", "service_unavailable"})
 
 
 class WebhookSettings(HttpSettings, frozen=True):
-    """Where it goes, and how."""
+    """The URL and the HTTP headers of a webhook."""
 
     url: Annotated[str, secret_url("The address that receives the message: http:// or https://.")]
     headers: Annotated[dict[str, str], secret("More HTTP headers, such as Authorization.")] = msgspec.field(
@@ -27,32 +27,32 @@ class WebhookSettings(HttpSettings, frozen=True):
     )
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url, credentials="put them in an Authorization header")
         check_headers(self.headers)
 
 
 def deliver(message: Message, settings: WebhookSettings) -> Receipt:
-    """Post ``message``. Raises DeliveryError."""
+    """Post the message to the webhook. Raises DeliveryError."""
     return post(settings, message.id, body_of(message))
 
 
 def post(settings: WebhookSettings, message_id: str, body: bytes) -> Receipt:
-    """Post ``body``, JSON unless the headers of ``settings`` say otherwise. Raises DeliveryError."""
+    """Post a body to the webhook, as JSON unless the settings give another content type. Raises DeliveryError."""
     headers = {"Idempotency-Key": message_id, **settings.headers}
     return taken(request(settings, "POST", settings.url, body, headers)).receipt
 
 
 def taken(answer: Answer) -> Answer:
-    """Return an accepted answer, unless it tells of a failure as Slack or Teams do. Raises DeliveryError."""
+    """Return a 2xx response, unless its body has a Slack or Teams error. Otherwise raise DeliveryError."""
     if found := _FAILURE.search(answer.accepted().content[: 4 * MOST_SHOWN].decode("utf-8", "replace")):
         code = found[1] or found[2] or ""
-        raise DeliveryError(answer.receipt, again=code in _FAILURES_AGAIN or (code.isdecimal() and is_later(int(code))))
+        is_temporary = code in _TEMPORARY_FAILURES or (code.isdecimal() and is_later(int(code)))
+        raise DeliveryError(answer.receipt, again=is_temporary)
     return answer
 
 
 def body_of(message: Message) -> bytes:
-    """Return what is posted: what the template of the rule made, or the alert with what the message is about."""
+    """Return the request body: the output of the rule's template, or else the alarm and message details as JSON."""
     if message.body is not None:
         return message.body.encode()
     own = {"notification_id": message.id, "rule": message.rule, "subject": webhook_subject_of(message)}
@@ -71,7 +71,7 @@ def body_of(message: Message) -> bytes:
 
 
 def webhook_subject_of(message: Message | Folded) -> str:
-    """Return the subject in the fixed form that programs parse."""
+    """Return the subject for webhook payloads, whose format is stable because programs parse it."""
     return message.subject if message.webhook_subject is None else message.webhook_subject
 
 

@@ -1,9 +1,8 @@
-"""Beats: the periodic work of engines, one instance at a time, and the metrics of each instance.
+"""Runs the periodic tasks of engines ("beats"), and publishes each instance's own metrics.
 
-They run in a thread and on a connection of their own, so that long work (compaction) does not hold
-events up. Each is isolated: one that fails stops no other, is logged once and seen in the status. Its lease
-is renewed before each write and each publish, and one that lost it does neither. What the broker does not take is
-sent again; what must outlive the process, a beat finds again in the store.
+Beats have their own thread and broker connection, so that long work such as compaction does not delay events. A failing
+beat does not stop the others; it is logged once and shown in the status. A lease, renewed before each write and
+publish, lets only one instance run a beat at a time. Unconfirmed messages are published again.
 """
 
 from __future__ import annotations
@@ -36,26 +35,30 @@ from canopsis.transport.topology import EVENTS, depth
 _LOG = logging.getLogger(__name__)
 
 RULES_SECONDS = 10.0
-"""How often what rules did is written."""
+"""Seconds between two writes of the rule match statistics."""
 
 RETRY_SECONDS = 2.0
-"""Before what the broker did not take is sent again."""
+"""Seconds before unconfirmed messages are published again."""
 
 TIMER_SECONDS = 1.0
-"""Between the beats of an engine that runs timers."""
+"""The interval of the periodic task, in seconds, for engines that run timers."""
 
-FIRST_SECONDS = 2.0
-"""Wait before the first beat: a new site has figures of itself soon."""
+STARTUP_DELAY = 2.0
+"""Seconds before the first periodic run. It is short so that a new site shows its own metrics soon."""
 
 _NOTHING = Effects()
 
 
 @dataclass(slots=True)
 class Beating:
-    """One engine's beat. ``queues`` tells which of its queues this instance reads now.
+    """The schedule and retry state of one engine's periodic task.
 
-    An engine that has no beat (``beats`` False) tells its metrics all the same, unless it is given no events
-    (``measured`` False). ``unsent`` is what the broker did not take yet; ``unwritten`` waits for that.
+    Attributes:
+        queues: Returns the engine's queues that this instance currently consumes.
+        beats: Whether to call ``Engine.beat``.
+        measured: Whether to publish the engine's metrics.
+        unsent: Messages that the broker has not confirmed yet.
+        unwritten: Writes to apply once those messages are confirmed.
     """
 
     engine: Engine
@@ -71,7 +74,7 @@ class Beating:
 
 
 class Publishing:
-    """A connection that is made when something is to be published, and made again after a failure."""
+    """The broker connection of the periodic tasks. It connects on first use, and reconnects after a failure."""
 
     def __init__(self, settings: AmqpSettings, name: str) -> None:
         self._settings = settings
@@ -98,14 +101,14 @@ class Publishing:
         return sum(depth(self.connection(), queue) or 0 for queue in queues)
 
     def connection(self) -> Connection:
-        """Return the connection, made if it is not there. Raises TransportError."""
+        """Return the broker connection, and open it if necessary. Raises TransportError."""
         if self._connection is None or not self._connection.is_open:
             self.close()
             self._connection = connect(self._settings, self._name)
         return self._connection
 
     def idle(self) -> None:
-        """Take what the broker sent (heartbeats). Raises TransportError."""
+        """Process incoming AMQP frames, such as heartbeats. Raises TransportError."""
         if self._connection is not None:
             self._connection.serve()
 
@@ -123,30 +126,30 @@ class Publishing:
 
 
 class Beats:
-    """The beats of one process."""
+    """Runs the periodic tasks of a process's engines in a background thread."""
 
     def __init__(
-        self, db: Store, publishing: Publishing, instance: Instance, counters: Counters, beatings: Sequence[Beating]
+        self, db: Store, publishing: Publishing, instance: Instance, counters: Counters, tasks: Sequence[Beating]
     ) -> None:
         self._db = db
         self._publishing = publishing
         self._instance = instance
         self._counters = counters
-        self._beatings = beatings
+        self._beatings = tasks
         self._rules_due = 0.0
         self._failures: dict[str, str] = {}
         self._stop = threading.Event()
-        self._thread = threading.Thread(target=self._keep, name="beat", daemon=True)
+        self._thread = threading.Thread(target=self._loop, name="beat", daemon=True)
 
     def start(self) -> None:
-        """Begin; the first beat comes after two seconds."""
+        """Start the background thread. Each task first runs within two seconds."""
         now = time.monotonic()
-        for beating in self._beatings:
-            beating.due = now + min(FIRST_SECONDS, beating.interval)
+        for task in self._beatings:
+            task.due = now + min(STARTUP_DELAY, task.interval)
         self._thread.start()
 
     def end(self) -> None:
-        """Stop and give the leases back; never raises."""
+        """Stop the background thread and release its leases. Never raises."""
         self._stop.set()
         if self._thread.is_alive():
             self._thread.join(2.0)
@@ -157,37 +160,37 @@ class Beats:
 
     def _release(self) -> None:
         try:
-            for beating in self._beatings:
-                if beating.beats:
-                    leases.release_beat(self._db, beating.engine.name, self._instance.id)
+            for task in self._beatings:
+                if task.beats:
+                    leases.release_beat(self._db, task.engine.name, self._instance.id)
         except StoreError as error:
             _LOG.warning("cannot release the beats' leases; they will expire: %s", error)
 
     def failures(self) -> dict[str, str]:
-        """Return why the beat of each engine failed the last time, of those that did. Any thread may ask."""
+        """Return the error of each engine whose last periodic run failed. Thread-safe."""
         return dict(self._failures)
 
     def turn(self, now: float) -> None:
-        """Do what is due at ``now`` (seconds, monotonic). Nothing that fails stops another; its next turn comes."""
+        """Run the tasks that are due at ``now`` (monotonic seconds). A failing task does not stop the others."""
         if self._rules_due <= now:
             self._rules_due = now + RULES_SECONDS
             self._guard("the counts of rules", self.count_rules)
-        due = [beating for beating in self._beatings if beating.due <= now]
-        late = [beating for beating in self._beatings if beating not in due and beating.unsent and beating.retry <= now]
-        for beating in due:
-            beating.due = now + beating.interval
-        measured = [beating for beating in due if beating.measured]
+        due = [task for task in self._beatings if task.due <= now]
+        late = [task for task in self._beatings if task not in due and task.unsent and task.retry <= now]
+        for task in due:
+            task.due = now + task.interval
+        measured = [task for task in due if task.measured]
         if measured:
-            self._guard("the metrics", partial(self._tell, measured, now))
-        for beating in late:
-            self._watch(beating, partial(self._send, beating, now))
-        for beating in due:
-            if beating.beats:
-                self._watch(beating, partial(self._beat, beating, now))
+            self._guard("the metrics", partial(self._publish_metrics, measured, now))
+        for task in late:
+            self._watch(task, partial(self._send, task, now))
+        for task in due:
+            if task.beats:
+                self._watch(task, partial(self._beat, task, now))
 
-    def _watch(self, beating: Beating, work: Callable[[], object]) -> None:
-        """Do ``work``, and say it once when it begins to fail or to work again."""
-        name = beating.engine.name
+    def _watch(self, task: Beating, work: Callable[[], object]) -> None:
+        """Run part of a periodic task, and log only when it starts failing or recovers."""
+        name = task.engine.name
         why = self._guard(f"the beat of {name}", work)
         if why:
             if name not in self._failures:
@@ -197,7 +200,7 @@ class Beats:
             _LOG.warning("the beat of %s works again", name)
 
     def _guard(self, name: str, work: Callable[[], object]) -> str:
-        """Do ``work``; return why it failed, nothing when it did not."""
+        """Call ``work`` and catch its exceptions. Return the error text, or an empty string on success."""
         try:
             work()
         except TransportError as error:
@@ -212,53 +215,53 @@ class Beats:
             return reason_of(error)
         return ""
 
-    def _holds(self, beating: Beating) -> bool:
-        """Take or renew the lease; without it nothing is written or sent any more: another instance beats."""
-        name, holder = beating.engine.name, self._instance.id
-        if leases.take_beat(self._db, name, holder, max(2 * beating.interval, 10.0)):
+    def _renew_lease(self, task: Beating) -> bool:
+        """Acquire or renew a task's lease. If another instance has it, drop the pending output and return False."""
+        name, holder = task.engine.name, self._instance.id
+        if leases.take_beat(self._db, name, holder, max(2 * task.interval, 10.0)):
             return True
-        if beating.unsent:
-            _LOG.warning("the beat of %s moved to another instance: dropping %s messages", name, len(beating.unsent))
-            beating.unsent.clear()
-        beating.unwritten = no_writes()
+        if task.unsent:
+            _LOG.warning("the beat of %s moved to another instance: dropping %s messages", name, len(task.unsent))
+            task.unsent.clear()
+        task.unwritten = no_writes()
         return False
 
-    def _beat(self, beating: Beating, now: float) -> None:
-        more = self._send(beating, now)
+    def _beat(self, task: Beating, now: float) -> None:
+        more = self._send(task, now)
         while more and not self._stop.is_set():
             ctx = StoreContext(self._db)
-            effects = beating.engine.beat(ctx.now, ctx)
+            effects = task.engine.beat(ctx.now, ctx)
             if effects == _NOTHING:
                 return
-            more = self._write(beating, effects, ctx.now) and self._send(beating, now) and effects.more
+            more = self._write(task, effects, ctx.now) and self._send(task, now) and effects.more
 
-    def _write(self, beating: Beating, effects: Effects, now: float) -> bool:
-        """Write what a beat wants; False when another instance beats by now."""
-        if not self._holds(beating):
+    def _write(self, task: Beating, effects: Effects, now: float) -> bool:
+        """Apply a task's writes and queue its messages. Returns False if another instance has the lease."""
+        if not self._renew_lease(task):
             return False
-        dead = letters([(beating.engine.name, dead) for dead in effects.dead], now)
-        # What is deleted has its letter first.
+        dead = letters([(task.engine.name, dead) for dead in effects.dead], now)
+        # Dead letters come first, because the other writes may delete the original documents.
         bad = apply_each(self._db, dead | effects.write)
         apply_each(self._db, letters(bad, now))
-        beating.unsent += effects.publish
-        beating.unwritten = effects.afterwards
+        task.unsent += effects.publish
+        task.unwritten = effects.afterwards
         return True
 
-    def _send(self, beating: Beating, now: float) -> bool:
-        """Send what the broker has not taken; False when another instance beats by now."""
-        if not self._holds(beating):
+    def _send(self, task: Beating, now: float) -> bool:
+        """Publish a task's pending messages, then apply its deferred writes. Returns False if the lease is lost."""
+        if not self._renew_lease(task):
             return False
-        if beating.unsent:
-            beating.retry = now + RETRY_SECONDS
-            self._publishing.publish(beating.unsent)
-            beating.unsent.clear()
-        if beating.unwritten:
-            apply_each(self._db, letters(apply_each(self._db, beating.unwritten), time.time()))
-            beating.unwritten = no_writes()
+        if task.unsent:
+            task.retry = now + RETRY_SECONDS
+            self._publishing.publish(task.unsent)
+            task.unsent.clear()
+        if task.unwritten:
+            apply_each(self._db, letters(apply_each(self._db, task.unwritten), time.time()))
+            task.unwritten = no_writes()
         return True
 
     def count_rules(self) -> None:
-        """Write what rules did. Raises StoreError, and keeps it for the next time."""
+        """Write the rule match statistics. On StoreError, keep them for the next attempt and re-raise."""
         counts = self._counters.rules.take()
         try:
             rules.count(self._db, counts)
@@ -266,26 +269,28 @@ class Beats:
             self._counters.rules.add(counts)
             raise
 
-    def _tell(self, due: Sequence[Beating], now: float) -> None:
+    def _publish_metrics(self, due: Sequence[Beating], now: float) -> None:
         messages = []
-        for beating in due:
-            name = beating.engine.name
+        for task in due:
+            name = task.engine.name
             after = Reading(now, self._counters.read(name))
-            values = measured(beating.last, after, self._publishing.depth(beating.queues()))
+            values = measured(task.last, after, self._publishing.depth(task.queues()))
             event = perf_event(name, self._instance.host, self._instance.number, time.time(), values)
             messages.append(_outgoing(event))
-            beating.last = after
-        who, untold = self._instance, self._counters.sources.untold()
-        messages += [_outgoing(source_event(name, who.host, who.number, time.time(), untold[name])) for name in untold]
+            task.last = after
+        instance, untold = self._instance, self._counters.sources.untold()
+        messages += [
+            _outgoing(source_event(name, instance.host, instance.number, time.time(), untold[name])) for name in untold
+        ]
         self._publishing.publish(messages)
         self._counters.sources.tell(untold)
 
-    def _keep(self) -> None:
+    def _loop(self) -> None:
         while not self._stop.is_set():
             self._guard("the connection", self._publishing.idle)
             self.turn(time.monotonic())
             self._stop.wait(min(1.0, *(max(0.0, each.due - time.monotonic()) for each in self._beatings)))
-        # Here, not at the end alone: a turn that the end did not wait for may take a lease after it.
+        # Release here too: if ``end`` stopped waiting, the last run may have acquired a lease after it.
         self._release()
 
 

@@ -14,16 +14,14 @@ R = TypeVar("R")
 
 
 class StoreContext:
-    """The ``Context`` of one batch."""
+    """The ``Context`` implementation that reads from MongoDB. One is created for each batch."""
 
     def __init__(self, db: Store, now: float | None = None) -> None:
         self._db = db
         self.now = time.time() if now is None else now
 
     def new_id(self) -> str:
-        """Return an id that nobody else has."""
         return new_id()
 
     def ask(self, function: Callable[Concatenate[Store, P], R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Return what the database says. Raises StoreError when it does not answer."""
         return function(self._db, *args, **kwargs)

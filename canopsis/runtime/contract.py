@@ -1,8 +1,7 @@
-"""The contract of an engine: events in, effects out, as data.
+"""The engine interface: an engine receives events and returns their effects as data.
 
-An engine never writes, publishes or acknowledges. It returns ``Effects``; the runner writes them,
-publishes with confirms and only then acknowledges. It reads through ``Context`` alone, so it is
-tested without a broker or a database.
+An engine never writes, publishes or acknowledges. It returns ``Effects``; the runner writes them, publishes with
+confirms, and only then acknowledges. An engine reads only through ``Context``, so its tests need no servers.
 """
 
 from __future__ import annotations
@@ -29,10 +28,11 @@ R = TypeVar("R")
 
 
 class Raw(Protocol):
-    """A message as it came: nothing decoded, nothing trusted. The transport's ``Delivery`` is one.
+    """An undecoded, unvalidated broker message. The transport's ``Delivery`` implements this protocol.
 
-    ``received`` is the broker's time of receipt in seconds, or None when the broker does not stamp
-    messages or its clock cannot be right. ``stamp`` is its mark as it stands: stable over redelivery.
+    Attributes:
+        received: When the broker received it, in Unix seconds. None if the timestamp is missing or implausible.
+        stamp: The broker's unmodified timestamp, which stays the same on redelivery.
     """
 
     @property
@@ -55,7 +55,7 @@ class Raw(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class InternalMessage:
-    """A raw message that did not come from the broker: one engine of a process wrote it to another."""
+    """A raw message that one engine passes to another in memory, without the broker."""
 
     body: bytes
     exchange: str = ""
@@ -68,14 +68,14 @@ class InternalMessage:
 
 
 Message = InternalMessage
-"""Its former name, which extensions may import."""
+"""The former name of ``InternalMessage``, kept for extensions."""
 
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """What ``process`` gets: decoded events, or raw messages for an engine whose input is raw.
+    """The input of ``Engine.process``: decoded events, or raw messages if the engine takes raw input.
 
-    ``envelope`` is what earlier engines know of the events.
+    ``envelope`` holds the information that earlier engines attached to the events.
     """
 
     events: Sequence[Event] = ()
@@ -85,7 +85,7 @@ class Batch:
 
 @dataclass(frozen=True, slots=True)
 class Outgoing:
-    """A message for an exchange; ``body`` is JSON bytes."""
+    """A message to publish to an exchange. The body is encoded JSON."""
 
     exchange: str
     routing_key: str
@@ -94,7 +94,7 @@ class Outgoing:
 
 @dataclass(frozen=True, slots=True)
 class Drop:
-    """An event that is taken out of the chain, and the rule that did it, if one did."""
+    """Records that an event was dropped, with the reason and the responsible rule, if any."""
 
     event_id: str
     rule: str = ""
@@ -103,9 +103,9 @@ class Drop:
 
 @dataclass(frozen=True, slots=True)
 class Dead:
-    """What cannot be processed: the original bytes and why.
+    """A dead letter: the original bytes of input that cannot be processed, and the reason.
 
-    ``key`` is the same when the same message comes again, or empty when nothing tells.
+    ``key`` identifies the message across redeliveries. It is empty if the message has no stable identity.
     """
 
     body: bytes
@@ -116,24 +116,23 @@ class Dead:
 
     @classmethod
     def of(cls, raw: Raw, reason: str, at: str = "", *, body: bytes | None = None, index: int = 0) -> Dead:
-        """Return the dead letter of ``raw``, or of its element ``index`` when ``body`` is given."""
+        """Create a dead letter for a message, or for its element at ``index`` if that element's ``body`` is given."""
         stable = raw.message_id or ("" if raw.stamp is None else str(raw.stamp))
         return cls(raw.body if body is None else body, reason, at, f"{stable}/{index}" if stable else "", raw)
 
 
 @dataclass(slots=True)
 class Effects:
-    """What follows from a batch. ``incoming = len(forward) + len(move) + len(drop) + len(dead)`` holds.
+    """An engine's output for one batch. Every input event must be forwarded, moved, dropped or dead-lettered.
 
-    ``move`` are events that have another entity now: they go to its partition of this engine's queues, which
-    answers for them as if they had never been here. ``rules`` is what rules did, counted once the batch is done.
-
-    ``incoming`` is set by engines whose input is raw: how many elements the messages had. ``more``
-    is for ``beat``: there is more to do, call again at once. So is ``afterwards``: it is written once the broker has
-    what is published, and marks that work as done. ``counts`` are events by source and kind,
-    beside the balance: an event that is counted is forwarded, dropped or dead as any other. ``envelope`` is
-    what is known besides of the events that go on: it is added to that of the batch. What was decided of an event is
-    noted there: ``effects.envelope.note(event, Decision("tally", "counted"))``.
+    Attributes:
+        move: Events whose entity changed. They are requeued to this engine, in the new entity's partition.
+        rules: Match statistics per rule, recorded once the batch is done.
+        incoming: The number of events in the input messages. Only engines with raw input set it.
+        more: Set by ``beat`` to be called again immediately.
+        counts: Statistics per source, such as late events. A counted event must still be accounted for as above.
+        envelope: Information for later engines, as in ``envelope.note(event, Decision("tally", "counted"))``.
+        afterwards: Writes of ``beat`` to apply once the broker has confirmed ``publish``, to mark that work as done.
     """
 
     forward: list[Event] = field(default_factory=list)
@@ -150,66 +149,66 @@ class Effects:
     afterwards: Writes = field(default_factory=no_writes)
 
     def count(self, source: str, kind: CounterName) -> None:
-        """Count one event of ``source`` (``source_counters.source_of``)."""
+        """Increment a per-source counter. ``source`` is a name from ``source_counters.source_of``."""
         key = (source, kind)
         self.counts[key] = self.counts.get(key, 0) + 1
 
 
 class Context(Protocol):
-    """What an engine may read. ``now`` is the time of this batch, in seconds since the epoch."""
+    """An engine's access to the database and the clock. ``now`` is the Unix time of the current batch."""
 
     now: float
 
     def new_id(self) -> str:
-        """Return an id that nobody else has, for what nothing stable can be derived of."""
+        """Return a new unique id. Use it only where no deterministic id can be derived."""
         ...
 
     def ask(self, function: Callable[Concatenate[Store, P], R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Return what ``function``, one of ``canopsis.store``, says to ``args``. Raises StoreError."""
+        """Call a ``canopsis.store`` function with the database as its first argument. Raises StoreError."""
         ...
 
 
 class Engine:
-    """One step of the chain: what it is for is in its ``manifest``. The hooks of this class do the least there is.
+    """The base class of engines, the stages of the event processing chain. By default it forwards every event.
 
-    ``process`` and ``forget`` are called by one thread. ``beat`` runs in another thread beside them, on one
-    instance of the site at a time: it shares nothing with ``process`` but what it was made of, and what both
-    find in the store. ``name`` is its section in ``etc/amqp2engines.conf``; its manifest gives it.
+    One thread calls ``process`` and ``forget``. ``beat`` runs concurrently in another thread, on one instance of the
+    site at a time, and must share only constructor arguments and the database with ``process``. ``name`` comes from the
+    manifest, and names the engine's section in ``etc/amqp2engines.conf``.
     """
 
     name: str = ""
 
-    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - the contract's
-        """Return what follows from ``batch``; here: every event goes on.
+    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - overrides use it
+        """Return the effects of a batch. The default implementation forwards every event.
 
-        Never raises for bad data (that is ``dead``). Raises StoreError, and remembers nothing of the batch then.
+        Report bad data in ``Effects.dead``; do not raise. On StoreError, cache nothing from the batch.
         """
         return Effects(forward=list(batch.events))
 
-    def beat(self, now: float, ctx: Context) -> Effects:  # noqa: ARG002 - the contract's
-        """Return periodic work; called each ``beat_interval`` where the manifest says ``beats``.
+    def beat(self, now: float, ctx: Context) -> Effects:  # noqa: ARG002 - overrides use it
+        """Do periodic work. Called every ``beat_interval`` seconds if the manifest sets ``beats``.
 
-        What it publishes is sent again until the broker takes it. What must outlive the process it finds again in the
-        store: documents with a ``wake_at``.
+        Publishing is retried until the broker confirms. Work that must survive a restart belongs in the database, as
+        documents with a ``wake_at`` time.
         """
         return Effects()
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Drop what is remembered of ``partitions`` (None: everything): somebody else holds them."""
+        """Discard the cached state of ``partitions`` (all if None), because another instance may now own them."""
 
     def close(self) -> None:
-        """End what runs in threads of the engine's own, within a few seconds: the database is closed next."""
+        """Stop the engine's own threads within a few seconds. The database connection is closed next."""
 
 
 def encode(event: Event) -> bytes:
-    """Return the JSON of ``event`` as it travels between processes."""
+    """Encode an event as the JSON that is sent between processes."""
     return _ENCODER.encode(event)
 
 
 def to_the_chain(events: Sequence[Event]) -> list[Outgoing]:
-    """Return the messages that take ``events`` of a beat through the chain, in order.
+    """Return the broker messages that feed internally generated events into the engine chain, in order.
 
-    An event that the log keeps has its own routing key, as subscribers expect. The others come by the thousand.
+    Logged event types get one message each, with the routing key that subscribers expect. Others are sent in bulk.
     """
     messages: list[Outgoing] = []
     for is_kept, run in groupby(events, lambda event: type(event) in KEPT):
@@ -222,6 +221,6 @@ def to_the_chain(events: Sequence[Event]) -> list[Outgoing]:
 
 _SEVERAL = "canopsis.timers._._._"
 _PART_BYTES = 1 << 17
-"""Small enough that the cleaner, the worker and the database work on them side by side."""
+"""Bulk messages are kept this small so that the cleaner, the worker and the database can work in parallel."""
 
 _ENCODER = msgspec.json.Encoder()

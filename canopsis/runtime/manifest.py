@@ -1,6 +1,6 @@
-"""The manifest of an engine: its name, input, options, place and beats, declared once in the engine's own module.
+"""Engine manifests: each engine's module declares its name, input, options and position in the chain.
 
-Registry, configuration model, the roles' default chain and the reference are made from it.
+The registry, the configuration model, the Ansible roles' default chain and the reference are built from them.
 """
 
 from __future__ import annotations
@@ -20,43 +20,45 @@ if TYPE_CHECKING:
     from canopsis.runtime.contract import Engine
 
 GROUP = "canopsis.engines"
-"""The group of entry points under which a site's own package gives its engines: ``NAME = package.module:MANIFEST``."""
+"""The entry point group in which extensions register engines, as ``NAME = package.module:MANIFEST``."""
 
 Input = Literal["events", "raw"]
-"""What an engine takes: ``events`` (partitioned, decoded) or ``raw`` (one queue, messages as they came)."""
+"""An engine's input type: ``events`` (decoded, in partitioned queues) or ``raw`` (undecoded, in one queue)."""
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
-    """The options of an engine: each with its default, and what it means, by one of the functions below."""
+    """The base class of engine options. Give each field a default, and annotate it with a helper of this module."""
 
 
 def about(doc: str) -> Meta:
-    """Return what a switch (``bool``), a text (``str``) or a choice (``Literal``) means."""
+    """Return the annotation that documents a ``bool``, ``str`` or ``Literal`` option."""
     return Meta(description=doc)
 
 
 def seconds(low: float, high: float, doc: str) -> Meta:
-    """Return the bounds and meaning of a ``float``; a file may give it with a unit (``5m``)."""
+    """Return the annotation for a duration option (``float``). Configuration files may use a unit, as in ``5m``."""
     return Meta(ge=low, le=high, description=doc, extra={"kind": "duration", "arguments": (low, high)})
 
 
 def count(low: int, high: int, doc: str) -> Meta:
-    """Return the bounds and meaning of an ``int``."""
+    """Return the annotation for an ``int`` option, with its bounds and description."""
     return Meta(ge=low, le=high, description=doc)
 
 
 def paths(doc: str) -> Meta:
-    """Return what a list of files (``tuple[str, ...]``) means; without it such a list is one of names."""
+    """Return the annotation for an option that lists file paths. Without it, ``tuple[str, ...]`` is a list of names."""
     return Meta(description=doc, extra={"kind": "files"})
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where an engine stands in the chain of a site that configures nothing.
+    """An engine's position in the default chain.
 
-    The engines of the line follow one another; ``after`` and ``before`` name some that it must follow
-    or come before. ``next`` makes an engine stand beside the line, with these after it. ``beat_interval`` is in
-    seconds, None for that of every engine.
+    Attributes:
+        after: Engines that must come earlier in the main sequence.
+        before: Engines that must come later in the main sequence.
+        next: If set, the engine is outside the main sequence, and sends its output to these engines.
+        beat_interval: Seconds between periodic runs, or None for the default.
     """
 
     process: str = WORKER
@@ -68,13 +70,16 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """An engine: ``make`` gets its options and the number of partitions.
+    """Declares an engine.
 
-    ``binding`` is the exchange and the key by which messages come in from outside. ``place`` None means that an
-    engine is in the chain only where the inventory says so. ``beats`` tells whether it has a ``beat``;
-    one that runs ``timers`` beats every second, in a thread that no long work holds up.
-    One that ``moves`` events to another entity has queues of its own wherever events come by partition.
-    ``check`` raises ConfigError for options that are each allowed and cannot work.
+    Attributes:
+        make: Creates the engine from its options and the number of partitions.
+        binding: The exchange and routing key from which it receives external messages.
+        place: Its position in the default chain. If None, it runs only where the inventory lists it.
+        beats: Whether it implements ``beat``.
+        moves: Whether it can change an event's entity. It then gets its own queues in a partitioned process.
+        check: Raises ConfigError for options that pass type validation but cannot work.
+        timers: Whether ``beat`` runs every second, in a thread that long tasks do not block.
     """
 
     name: str
@@ -89,13 +94,12 @@ class Manifest:
     timers: bool = False
 
     def engine(self, given: Mapping[str, object], partitions: int) -> Engine:
-        """Return the engine with the options ``given``. Raises ConfigError."""
         made = self.make(self.read(given), partitions)
         made.name = self.name
         return made
 
     def read(self, given: Mapping[str, object]) -> Options:
-        """Return the options ``given``, defaults filled in. Raises ConfigError."""
+        """Validate the given options and fill in the defaults. Raises ConfigError."""
         try:
             return msgspec.convert(given, self.options)
         except msgspec.ValidationError as error:
@@ -103,34 +107,34 @@ class Manifest:
 
 
 Registry = Mapping[str, Manifest]
-"""The engines there are, by name."""
+"""The manifests of the available engines, by name."""
 
 
 def placed(manifests: Iterable[Manifest]) -> list[tuple[Manifest, tuple[str, ...]]]:
-    """Return those of ``manifests`` that have a place, each with the names of those that get what it lets through.
+    """Order the engines of the default chain, and pair each with the names of the engines that get its output.
 
-    Each engine comes before those that follow it. Raises ConfigError when no order keeps every place.
+    Manifests without a position are skipped. Raises ConfigError if the positions contradict each other.
     """
     own = {each.name: (each, each.place) for each in manifests if each.place is not None}
-    line = {name for name, (_, place) in own.items() if place.next is None}
-    before: dict[str, set[str]] = {name: set(own[name][1].after) & line for name in sorted(line)}
-    for name in line:
-        for later in set(own[name][1].before) & line:
+    sequence = {name for name, (_, place) in own.items() if place.next is None}
+    before: dict[str, set[str]] = {name: set(own[name][1].after) & sequence for name in sorted(sequence)}
+    for name in sequence:
+        for later in set(own[name][1].before) & sequence:
             before[later].add(name)
     order = _sorted(before)
     follows = {name: tuple(order[at + 1 : at + 2]) for at, name in enumerate(order)}
-    beside = [name for name in sorted(own) if name not in line]
-    return [(own[name][0], follows.get(name, own[name][1].next or ())) for name in (*beside, *order)]
+    outside = [name for name in sorted(own) if name not in sequence]
+    return [(own[name][0], follows.get(name, own[name][1].next or ())) for name in (*outside, *order)]
 
 
 def _sorted(before: Mapping[str, set[str]]) -> list[str]:
-    """Return names so that each comes after those ``before`` it, as near to the alphabet as that allows."""
+    """Sort names topologically, and break ties alphabetically. ``before`` maps each name to its predecessors."""
     sorter, order = TopologicalSorter(before), []
     try:
         sorter.prepare()
     except CycleError as error:
-        circle = " -> ".join(reversed(error.args[1]))
-        raise ConfigError(f"the positions of these engines contradict each other: {circle}") from None
+        cycle = " -> ".join(reversed(error.args[1]))
+        raise ConfigError(f"the positions of these engines contradict each other: {cycle}") from None
     ready: list[str] = []
     while sorter.is_active():
         ready = sorted([*ready, *sorter.get_ready()])

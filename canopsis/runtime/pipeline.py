@@ -36,14 +36,17 @@ from canopsis.transport.topology import queue_name
 _LOG = logging.getLogger(__name__)
 
 Unit = Event | Raw
-"""The least that can be a dead letter of its own."""
+"""The smallest piece of input that can become a dead letter: one event or one raw message."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stage:
-    """An engine at its place: who gets what it lets through, in this process or by a queue.
+    """An engine in a process's pipeline, with the destinations of its output.
 
-    ``moves`` tells whether what it moves goes to its own queues; without them it goes on like the rest.
+    Attributes:
+        local: The next engines in this process.
+        remote: The next engines in other processes.
+        moves: Whether the engine has queues to requeue moved events to. If not, they are forwarded.
     """
 
     engine: Engine
@@ -54,16 +57,14 @@ class Stage:
 
     @property
     def name(self) -> str:
-        """The engine's name."""
         return self.engine.name
 
 
 @dataclass(slots=True)
 class Outcome:
-    """All that follows from one batch: to be written, then published, then acknowledged.
+    """The combined effects of all engines for one batch, which the runner writes and publishes.
 
-    ``hops`` are events for engines of other processes, by engine; ``dead`` and ``drop`` are by
-    the engine that said so.
+    ``hops`` maps an engine's name to the events to send to its queues.
     """
 
     write: Writes = field(default_factory=dict)
@@ -78,17 +79,17 @@ class Outcome:
 
 
 class Pipeline:
-    """The engines of one process. For one thread."""
+    """Passes batches through the engines of one process. Not thread-safe."""
 
     def __init__(self, stages: Sequence[Stage]) -> None:
         self.stages = tuple(stages)
         self._inputs = {stage.name: stage.input for stage in stages}
 
     def run(self, batches: Mapping[str, Batch], ctx: Context) -> Outcome:
-        """Hand each batch to the engine it is for, and on from engine to engine.
+        """Run each batch through the engine that it is keyed by, and through the engines that follow.
 
-        An event that makes an engine raise becomes a dead letter, the others go on. Raises
-        StoreError when an engine could not read: nothing is remembered then, run again.
+        An event that makes an engine raise becomes a dead letter, and the others continue. On StoreError, all engine
+        caches are cleared, and the caller should retry.
         """
         waiting = {name: Batch(list(batch.events), list(batch.raw)) for name, batch in batches.items()}
         outcome = Outcome()
@@ -96,17 +97,16 @@ class Pipeline:
             outcome.envelope.add(batch.envelope)
         try:
             for stage in self.stages:
-                came = waiting.pop(stage.name, None)
-                if came is not None and (came.events or came.raw):
-                    effects = self._process(stage, replace(came, envelope=outcome.envelope), ctx, outcome)
-                    self._hand_on(stage, effects, waiting, outcome)
+                incoming_batch = waiting.pop(stage.name, None)
+                if incoming_batch is not None and (incoming_batch.events or incoming_batch.raw):
+                    effects = self._process(stage, replace(incoming_batch, envelope=outcome.envelope), ctx, outcome)
+                    self._route_effects(stage, effects, waiting, outcome)
         except StoreError:
             self.forget(None)
             raise
         return outcome
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Have every engine forget ``partitions`` (None: all)."""
         for stage in self.stages:
             stage.engine.forget(partitions)
 
@@ -126,7 +126,7 @@ class Pipeline:
         outcome.tallies.setdefault(stage.name, Tally()).add(tally)
         return effects
 
-    def _hand_on(self, stage: Stage, effects: Effects, waiting: dict[str, Batch], outcome: Outcome) -> None:
+    def _route_effects(self, stage: Stage, effects: Effects, waiting: dict[str, Batch], outcome: Outcome) -> None:
         for collection, operations in effects.write.items():
             outcome.write.setdefault(collection, []).extend(operations)
         outcome.publish += effects.publish
@@ -140,11 +140,11 @@ class Pipeline:
         if not effects.forward:
             return
         for name in stage.local:
-            there = waiting.get(name) or Batch()
+            queued = waiting.get(name) or Batch()
             if self._inputs[name] == "events":
-                waiting[name] = Batch([*there.events, *effects.forward] if there.events else effects.forward)
+                waiting[name] = Batch([*queued.events, *effects.forward] if queued.events else effects.forward)
             else:
-                waiting[name] = Batch((), [*there.raw, *as_messages(name, effects.forward)])
+                waiting[name] = Batch((), [*queued.raw, *as_messages(name, effects.forward)])
         for name in stage.remote:
             outcome.hops.setdefault(name, []).extend(effects.forward)
 
@@ -152,7 +152,7 @@ class Pipeline:
 def stages_of(
     chain: ChainSettings, process: str, engines: Mapping[str, tuple[Engine, Input]], entries: Collection[str] = ()
 ) -> list[Stage]:
-    """Return the stages of ``process``: ``engines`` are its own and what each takes, ``entries`` those with queues."""
+    """Build the pipeline stages of a process. ``entries`` names the engines that have their own queues."""
     stages = []
     for settings in chain.of_process(process):
         engine, takes = engines[settings.name]
@@ -163,32 +163,32 @@ def stages_of(
 
 
 def as_messages(name: str, events: Sequence[Event]) -> list[InternalMessage]:
-    """Return ``events`` as messages for the engine ``name``, whose input is raw."""
+    """Encode events as raw messages, for an engine that takes raw input."""
     return [InternalMessage(body, routing_key=queue_name(name)) for body in pack(map(encode, events))]
 
 
 def _without_poison(stage: Stage, batch: Batch, ctx: Context) -> Effects:
-    """Process ``batch``; whatever makes the engine raise is taken out and becomes a dead letter."""
-    answer = _attempt(stage, batch, ctx)
-    if isinstance(answer, Effects):
-        return answer
+    """Process a batch. Each event that makes the engine raise is removed and becomes a dead letter."""
+    result = _attempt(stage, batch, ctx)
+    if isinstance(result, Effects):
+        return result
     units: list[Unit] = [*batch.events, *batch.raw]
     dead: list[Dead] = []
     retry = partial(_retry, stage, batch.envelope, ctx)
-    while not isinstance(answer, Effects):
-        place = _first_poison(retry, units)
-        error = retry(units[: place + 1])
-        reason = error if isinstance(error, Exception) else answer
+    while not isinstance(result, Effects):
+        index = _first_poison(retry, units)
+        error = retry(units[: index + 1])
+        reason = error if isinstance(error, Exception) else result
         _LOG.error("%s failed on one event, now a dead letter: %s", stage.name, reason_of(reason), exc_info=reason)
-        dead.append(_dead_unit(stage, units.pop(place), reason))
-        answer = retry(units)
-    answer.dead += dead
-    answer.incoming += len(dead)
-    return answer
+        dead.append(_dead_unit(stage, units.pop(index), reason))
+        result = retry(units)
+    result.dead += dead
+    result.incoming += len(dead)
+    return result
 
 
 def _first_poison(retry: Callable[[Sequence[Unit]], Effects | Exception], units: Sequence[Unit]) -> int:
-    """Return the place of the last unit of the shortest beginning of ``units`` that fails."""
+    """Return the index of the first event that makes the engine fail, by bisecting on prefixes of the batch."""
     good, bad = 0, 1
     while bad < len(units) and isinstance(retry(units[:bad]), Effects):
         good, bad = bad, min(2 * bad, len(units))
@@ -202,7 +202,7 @@ def _first_poison(retry: Callable[[Sequence[Unit]], Effects | Exception], units:
 
 
 def _retry(stage: Stage, envelope: Envelope, ctx: Context, units: Sequence[Unit]) -> Effects | Exception:
-    """Process ``units`` from a clean memory."""
+    """Clear the engine's cache, then process part of a batch again."""
     stage.engine.forget(None)
     if not units:
         return Effects()

@@ -1,4 +1,4 @@
-"""One engine process, from its start to SIGTERM."""
+"""Starts an engine process, and shuts it down on SIGTERM."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ from canopsis.store.mongo.operations import Document
 _LOG = logging.getLogger(__name__)
 
 DRAIN_SECONDS = 8.0
-"""How long a stopping process may finish its batch; what it could not goes back to the queues."""
+"""Seconds that a stopping process has to finish its batch. Unacknowledged messages then return to the queues."""
 
 _START_PAUSE = 1.0
-_GARBAGE = 50_000
-"""Objects made and not freed before the youngest are looked through."""
+_GC_THRESHOLD = 50_000
+"""The garbage collector's threshold for the youngest generation, in net allocations."""
 
 _FAILURE_LENGTH = 300
 
@@ -42,18 +42,17 @@ _STOPPING = (signal.SIGTERM, signal.SIGINT)
 
 
 def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str] | None = None) -> int:
-    """Run the engines of one process until SIGTERM or SIGINT; return 0.
+    """Run the engines of one process until SIGTERM or SIGINT, and return 0.
 
-    ``broken`` are engines that cannot be loaded, and why.
-    Waits for the database and the broker however long they are away. Raises ConfigError when the
-    chain cannot work.
+    Waits indefinitely for the database and the broker. Raises ConfigError if the engine chain is invalid. ``broken``
+    has the load errors of extension engines, by name.
     """
     settings.chain.check(registry, broken)
     malloc_tuning.give_back()
     log_format.write_to(sys.stdout, logging.INFO)
     stop = threading.Event()
-    # Blocked here and in every thread to come, taken by one that does nothing else: a handler would
-    # run in the middle of whatever holds the lock of ``stop``.
+    # Block the signals in all threads, and wait for them in a dedicated one. A signal handler could interrupt code that
+    # holds the lock inside ``stop``, and deadlock.
     signal.pthread_sigmask(signal.SIG_BLOCK, _STOPPING)
     threading.Thread(target=_await_signal, args=(stop,), name="signals", daemon=True).start()
     _spare_the_collector()
@@ -63,7 +62,7 @@ def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str
 
 
 class Process:
-    """The parts of one engine process, put together. ``host`` is its name in leases and metrics."""
+    """Assembles the components of an engine process. ``host`` is the host name used in leases and metrics."""
 
     def __init__(
         self, settings: ProcessSettings, registry: Registry, db: Store, stop: threading.Event, host: str = ""
@@ -86,7 +85,7 @@ class Process:
         self._beats = self._make_beats()
 
     def run(self) -> None:
-        """Work until ``stop`` is set, then give leases back."""
+        """Process messages until ``stop`` is set, then release the leases."""
         self._health.say(f"starting {', '.join(self._engines)}")
         if not self._await_database():
             return
@@ -105,7 +104,7 @@ class Process:
             self._health.say("stopped")
 
     def _await_database(self) -> bool:
-        """Wait until the database answers and has its shape; False once ``stop`` is set."""
+        """Wait until the database is reachable and migrated. Returns False if the process is stopped first."""
         while not self._stop.is_set():
             try:
                 if migrations.version(self._db) == migrations.VERSION:
@@ -121,7 +120,7 @@ class Process:
     def _make_beats(self) -> list[Beats]:
         chain, manifests = self._settings.chain, self._registry
         intake, runner = self._runner.intake, self._runner
-        beating = [
+        periodic = [
             Beating(
                 engine,
                 chain.engine(engine.name).beat_interval,
@@ -133,7 +132,7 @@ class Process:
         ]
         timed = (engine for engine, _ in self._engines.values() if manifests[engine.name].timers)
         timers = [Beating(engine, TIMER_SECONDS, measured=False) for engine in timed]
-        threads = {f"{self._settings.process} beat": beating, f"{self._settings.process} timers": timers}
+        threads = {f"{self._settings.process} beat": periodic, f"{self._settings.process} timers": timers}
         return [
             Beats(self._db, Publishing(self._settings.amqp, name), self._instance, self.counters, each)
             for name, each in threads.items()
@@ -156,7 +155,7 @@ class Process:
 
 
 def make_engines(settings: ProcessSettings, registry: Registry) -> dict[str, tuple[Engine, Input]]:
-    """Return the engines of the process and what each takes, by name."""
+    """Create the engines of this process. Maps each name to the engine and its input type."""
     chain = settings.chain
     engines = {}
     for own in chain.of_process(settings.process):
@@ -166,14 +165,14 @@ def make_engines(settings: ProcessSettings, registry: Registry) -> dict[str, tup
 
 
 def _failure(error: BaseException | None) -> str:
-    """Return what ends the process, nothing when it ends in order."""
+    """Describe the exception that ends the process. Returns an empty string for a clean shutdown."""
     return bounded(f"{type(error).__name__}: {error}", _FAILURE_LENGTH) if error is not None else ""
 
 
 def _spare_the_collector() -> None:
-    """Look for garbage in circles less often: batches make many objects, and hardly any circle."""
+    """Run the garbage collector less often: batches allocate many objects, but hardly any reference cycles."""
     gc.freeze()
-    gc.set_threshold(_GARBAGE, 20, 20)
+    gc.set_threshold(_GC_THRESHOLD, 20, 20)
 
 
 def _await_signal(stop: threading.Event) -> None:

@@ -1,4 +1,4 @@
-"""Consume → engines in memory → write → publish confirmed → acknowledge: the order that loses nothing."""
+"""The main loop of an engine process. It acknowledges messages only after writing and publishing their effects."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from canopsis.runtime.messages.dead_letters import letters, minimal
 from canopsis.runtime.messages.intake import Intake, Taken
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.messages.pacing import Pacing
-from canopsis.runtime.messages.poison_messages import MOST_DEATHS, end_all, groups, is_suspect, key_of
+from canopsis.runtime.messages.poison_messages import MOST_DEATHS, clear_markers, groups, is_suspect, key_of
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.partitions.assignment import Lease
@@ -38,18 +38,18 @@ from canopsis.transport.topology import bind, declare
 _LOG = logging.getLogger(__name__)
 
 _IDLE_SECONDS = 0.5
-"""How long one look at the broker may wait: a stop or a change of partitions is seen after it."""
+"""The longest wait for messages. A stop request or a partition change is noticed after at most this time."""
 
 _RESTORE_SECONDS = 10.0
-"""A queue that is deleted ends our subscription; of a binding that is, nobody tells us."""
+"""Seconds between redeclarations of bindings. The broker reports a deleted queue, but not a deleted binding."""
 
-_LONGEST_FENCE_PAUSE = 2.0
-_LONGEST_PAUSE = 10.0
-"""Before a broker that lets us in and then refuses the queues is tried again."""
+_MAX_FENCE_PAUSE = 2.0
+_MAX_RECONNECT_PAUSE = 10.0
+"""The maximum backoff before reconnecting to a broker that accepts the connection but then fails on the queues."""
 
 
 class Runner:
-    """Runs the engines of one process until ``stop`` is set. For one thread."""
+    """Consumes messages and runs the engines of one process until ``stop`` is set. Not thread-safe."""
 
     def __init__(
         self,
@@ -75,15 +75,15 @@ class Runner:
         self._losses = 0
         self.intake = Intake(settings.chain, settings.process, registry)
         self.partitions: frozenset[int] = frozenset()
-        """The partitions that are read now."""
+        """The partitions that this instance currently consumes."""
         self._oldest = math.inf
 
     def run(self, lease: Lease) -> None:
-        """Read and work until ``stop`` is set; connect again whenever the broker is lost."""
+        """Process messages until ``stop`` is set, and reconnect whenever the broker connection is lost."""
         while not self._stop.is_set():
             self._pause()
             connection = connect_for_ever(
-                self._settings.amqp, self._stop, self._settings.process, self._say_waiting_for_broker
+                self._settings.amqp, self._stop, self._settings.process, self._report_waiting_for_broker
             )
             if connection is None:
                 break
@@ -94,33 +94,33 @@ class Runner:
                 self._health.say(f"waiting for the broker: {error}")
             finally:
                 connection.close()
-                # Who reads these partitions now is not known: nothing remembered of them can be trusted.
+                # Another instance may take over these partitions now, so their cached state cannot be trusted.
                 self.partitions = frozenset()
                 self._fence.lose()
                 self._pipeline.forget(None)
 
     def close(self) -> None:
-        """Give the threads back; after ``run``."""
+        """Shut down the write threads. Call this after ``run`` has returned."""
         self._store.close()
 
     def _pause(self) -> None:
-        """Wait before the next connection: longer after each that did not bring a batch through."""
+        """Back off before reconnecting. The delay doubles with each connection that completed no batch."""
         if self._losses:
-            longest = min(_LONGEST_PAUSE, 0.1 * 2**self._losses)
-            self._stop.wait(longest * random.uniform(0.5, 1.0))  # noqa: S311 - spreads load, guards nothing
+            longest = min(_MAX_RECONNECT_PAUSE, 0.1 * 2**self._losses)
+            self._stop.wait(longest * random.uniform(0.5, 1.0))  # noqa: S311 - jitter, not security
 
-    def _say_waiting_for_broker(self, error: TransportError, _pause: float) -> None:
+    def _report_waiting_for_broker(self, error: TransportError, _pause: float) -> None:
         self._health.say(f"waiting for the broker: {error}")
 
     def handle(self, taken: Taken, outbox: Outbox, alive: Callable[[], object]) -> Outcome | None:
-        """Do all that follows from ``taken``, but the acknowledge; None when ``stop`` came first.
+        """Run a batch through the engines, then write and publish the results. The caller acknowledges it.
 
-        Raises Fenced, TransportError.
+        Returns None if the process is stopping. Raises Fenced, TransportError.
         """
         while True:
             try:
                 claim = self._fence.claim(taken.partitions)
-                # After the fence: what its former holder did came before this batch.
+                # Take the time after the fence, so that it is later than the previous owner's writes.
                 ctx = StoreContext(self._db)
                 outcome = self._pipeline.run(taken.batches, ctx)
                 break
@@ -140,32 +140,32 @@ class Runner:
         return outcome
 
     def take(self, deliveries: Sequence[Delivery]) -> Taken:
-        """Return what is in ``deliveries``; see ``waited``."""
+        """Decode broker messages into a batch, and record the age of the oldest for ``waited``."""
         taken = self.intake.take(deliveries)
         self._oldest = min(taken.oldest.values(), default=math.inf)
         return taken
 
     def rested(self) -> None:
-        """Note that nothing waits."""
+        """Reset the measured lag, because the queues are empty."""
         self._oldest = math.inf
 
     def waited(self) -> float:
-        """Return for how many seconds the events that are handled now have been on their way to here."""
+        """Return the lag: the seconds since the oldest message of the current batch was queued."""
         return max(0.0, time.time() - self._oldest)
 
     def put_aside(self, delivery: Delivery, reason: str, alive: Callable[[], object]) -> bool:
-        """Make a dead letter of a message that cannot be handled at all; False when ``stop`` came first."""
+        """Store an unprocessable message as a dead letter. Returns False if the process is stopping."""
         engine = self.intake.engine_of(delivery.queue)
         _LOG.error("a message of %s becomes a dead letter: %s", delivery.queue, reason)
         self._pipeline.forget(None)
-        letter = minimal(engine, delivery.body, reason, time.time(), (delivery.exchange, delivery.routing_key))
-        if self._store.write({dead_letters.COLLECTION: [letter]}, alive) is None:
+        dead_letter = minimal(engine, delivery.body, reason, time.time(), (delivery.exchange, delivery.routing_key))
+        if self._store.write({dead_letters.COLLECTION: [dead_letter]}, alive) is None:
             return False
         self._counters.add({engine: Tally(1, 0, 0, 1)})
         return True
 
-    def begin_trial(self, key: str, alive: Callable[[], object]) -> int | None:
-        """Mark a message that is handled alone; return how many processes died of it, None when ``stop`` came first."""
+    def mark_suspect(self, key: str, alive: Callable[[], object]) -> int | None:
+        """Mark a suspected poison message as in progress. Return how many crashes it caused, or None if stopping."""
         while True:
             try:
                 return poison_messages.begin(self._db, key)
@@ -173,25 +173,25 @@ class Runner:
                 if not self._store.wait(error, alive):
                     return None
 
-    def end_trial(self, key: str) -> None:
-        """Take the mark away: whatever came of the message, nobody died."""
-        end_all(self._db, (key,))
+    def unmark_suspect(self, key: str) -> None:
+        """Remove the marker of a suspected poison message, because the process survived it."""
+        clear_markers(self._db, (key,))
 
     def forget(self) -> None:
-        """Have the engines forget everything: what they did last is not known to be written."""
+        """Clear all engine caches, because their latest changes may not have been written."""
         self._pipeline.forget(None)
 
     def fenced(self, error: Fenced) -> None:
-        """Forget everything: another instance has a partition that this one took for its own."""
+        """Clear all caches and back off, after another instance took over one of our partitions."""
         self._fences += 1
         self.intake.pace.halve()
         _LOG.warning("fenced, reading again from the queue: %s", error)
         self._fence.lose()
         self._pipeline.forget(None)
-        self._stop.wait(min(0.05 * 2**self._fences, _LONGEST_FENCE_PAUSE))
+        self._stop.wait(min(0.05 * 2**self._fences, _MAX_FENCE_PAUSE))
 
     def done(self, messages: int, taken: Taken, outcome: Outcome) -> None:
-        """Count a batch that is acknowledged."""
+        """Update the counters and the batch size after a batch has been acknowledged."""
         self._fences = self._losses = 0
         self.intake.pace.learn(messages, taken.incoming(outcome))
         taken.time_in(outcome, time.time())
@@ -201,13 +201,13 @@ class Runner:
         for engine, drop in outcome.drop:
             _LOG.debug("%s dropped %s by rule %s: %s", engine, drop.event_id, drop.rule, drop.reason)
 
-    def tell_marks(self, passed: Sequence[tuple[str, str]], alive: Callable[[], object]) -> None:
-        """Tell who waits for marks that all before them is acknowledged. One that is lost here is sent again."""
+    def record_marks(self, passed: Sequence[tuple[str, str]], alive: Callable[[], object]) -> None:
+        """Record that all messages ahead of these queue markers are acknowledged. A lost marker is sent again."""
         if passed:
             self._store.write(marks.passed(passed), alive)
 
     def hold(self, consumer: Consumer, wanted: frozenset[int]) -> bool:
-        """Give up and take over partitions, between two batches; tell whether anything changed."""
+        """Switch to consuming the ``wanted`` partitions, between two batches. Return whether anything changed."""
         if wanted == self.partitions:
             return False
         lost, gained = self.partitions - wanted, wanted - self.partitions
@@ -221,34 +221,33 @@ class Runner:
         return True
 
     def is_stopping(self) -> bool:
-        """Tell whether ``stop`` is set."""
         return self._stop.is_set()
 
     def rest(self, seconds: float) -> None:
-        """Do nothing for so long, unless ``stop`` comes; nothing at all for none."""
+        """Sleep for the given time, or until ``stop`` is set."""
         if seconds > 0:
             self._stop.wait(seconds)
 
     def session_parts(self, connection: Connection) -> tuple[Outbox, Consumer]:
-        """Declare the queues of the site and return what publishes and what consumes. Raises TransportError."""
+        """Declare the site's queues, and create the outbox and the consumer of a connection. Raises TransportError."""
         chain = self._settings.chain
         declare(connection, chain.topology(self._registry))
-        # Once, at the door: behind it the batches come as they were made there.
+        # Only the first process buffers events. Later ones receive the batches that it formed.
         holds = not self.intake.shared_partitions
         outbox = Outbox(ConfirmingPublisher(connection), self._registry, chain.partitions, holds=holds)
         return outbox, Consumer(connection, stamped=stamps(connection.version, self._settings.amqp))
 
     def restore(self, connection: Connection) -> None:
-        """Make exchanges and bindings again that somebody deleted. Raises TransportError."""
+        """Redeclare the exchanges and bindings, in case they were deleted. Raises TransportError."""
         bind(connection, self._settings.chain.topology(self._registry))
 
     def running(self) -> bool:
-        """Note that events flow; return whether that is new."""
+        """Set the process state to "running", and return whether that is a change."""
         return self._health.say("running")
 
 
 class _Session:
-    """One connection, from declaring to losing it or stopping."""
+    """Consumes messages over one broker connection, until it is lost or the process stops."""
 
     def __init__(self, runner: Runner, connection: Connection, lease: Lease) -> None:
         self._runner = runner
@@ -257,11 +256,10 @@ class _Session:
         self._outbox, self._consumer = runner.session_parts(connection)
         self._restored = time.monotonic()
         self._batcher = Batcher()
-        self._unsettled: list[Delivery] = []
+        self._unacknowledged: list[Delivery] = []
         self._uncounted: list[tuple[int, Taken, Outcome]] = []
 
     def work(self) -> None:
-        """Handle batch after batch. Raises TransportError."""
         runner, intake = self._runner, self._runner.intake
         intake.subscribe(self._consumer, frozenset())
         pacing, is_behind = Pacing(), False
@@ -270,104 +268,103 @@ class _Session:
             was_behind, is_behind = is_behind, runner.waited() > BEHIND
             if runner.running() or has_changed or is_behind != was_behind:
                 self._lease.hurry()
-            most = max(1, intake.pace.messages() - len(self._unsettled))
-            wait = self._batcher.seconds_left() if self._unsettled else _IDLE_SECONDS
-            deliveries = self._consumer.gather(most, wait)
+            limit = max(1, intake.pace.messages() - len(self._unacknowledged))
+            wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
+            deliveries = self._consumer.gather(limit, wait)
             self._restore()
             begun = time.monotonic()
             self._batch(deliveries)
-            self._send_due(is_full=len(deliveries) == most)
+            self._send_due(is_full=len(deliveries) == limit)
             if not deliveries:
                 runner.rested()
             else:
                 pause = pacing.seconds()
-                if len(deliveries) < most:
+                if len(deliveries) < limit:
                     runner.rest(begun + pause - time.monotonic())
-        self._settle()
+        self._flush_and_ack()
         self._consumer.close()
 
     def _send_due(self, *, is_full: bool) -> None:
         if is_full or self._batcher.is_all_due():
-            self._settle()
+            self._flush_and_ack()
         elif urgent := self._batcher.take_urgent():
             self._outbox.hurry(urgent)
 
-    def _settle(self) -> None:
-        """Have the broker confirm all that follows from the messages handled so far; then acknowledge them."""
-        if not self._unsettled:
+    def _flush_and_ack(self) -> None:
+        """Publish buffered events and wait for the confirms, then acknowledge all messages processed so far."""
+        if not self._unacknowledged:
             return
         self._outbox.release()
-        self._consumer.ack(self._unsettled)
+        self._consumer.ack(self._unacknowledged)
         for batch in self._uncounted:
             self._runner.done(*batch)
         passed = [mark for _, taken, _ in self._uncounted for mark in taken.marks]
-        self._unsettled, self._uncounted = [], []
+        self._unacknowledged, self._uncounted = [], []
         self._batcher.all_sent()
-        self._runner.tell_marks(passed, self._alive)
+        self._runner.record_marks(passed, self._alive)
 
     def _restore(self) -> None:
-        # A broker that blocks us reads nothing of what we ask.
+        # RabbitMQ does not read from a blocked connection.
         if time.monotonic() - self._restored > _RESTORE_SECONDS and not self._connection.blocked:
             self._runner.restore(self._connection)
             self._restored = time.monotonic()
 
     def _batch(self, deliveries: Sequence[Delivery]) -> None:
         for group in groups(deliveries):
-            if not (self._trial(group[0]) if is_suspect(group[0]) else self._handle(group)):
+            if not (self._handle_suspect(group[0]) if is_suspect(group[0]) else self._handle(group)):
                 return
 
-    def _trial(self, delivery: Delivery) -> bool:
-        """Handle a message that did not come through before, alone and marked; see ``_handle``."""
+    def _handle_suspect(self, delivery: Delivery) -> bool:
+        """Process a suspected poison message alone, or dead-letter it if it has crashed too many processes."""
         key = key_of(delivery)
-        deaths = self._runner.begin_trial(key, self._alive)
-        if deaths is None:
+        crashes = self._runner.mark_suspect(key, self._alive)
+        if crashes is None:
             return False
         try:
-            if deaths < MOST_DEATHS:
+            if crashes < MOST_DEATHS:
                 return self._handle([delivery])
-            return self._put_aside(
-                delivery, f"poison message: {deaths} processes died while handling only this message"
-            )
+            reason = f"poison message: {crashes} processes died while handling only this message"
+            return self._dead_letter(delivery, reason)
         finally:
-            # Not reached by a process that dies.
-            self._runner.end_trial(key)
+            # A crash skips this, and the marker that remains counts the crash.
+            self._runner.unmark_suspect(key)
 
     def _handle(self, deliveries: Sequence[Delivery]) -> bool:
-        """Do all that follows from ``deliveries``; False when those after them are not to be handled now."""
+        """Process a group of messages. Returns False if the messages after them must not be processed now."""
         try:
             taken = self._runner.take(deliveries)
             outcome = self._runner.handle(taken, self._outbox, self._alive)
         except Fenced as error:
-            self._settle()
+            self._flush_and_ack()
             self._runner.fenced(error)
             self._consumer.give_back()
             return False
         except (TransportError, StoreError):
             raise
-        except Exception as error:  # noqa: BLE001 - whatever a message holds, it must not stop the chain
+        except Exception as error:  # noqa: BLE001 - no message may stop the process
             return self._find_poison(deliveries, error)
         if outcome is None:
             return False
-        self._unsettled += deliveries
+        self._unacknowledged += deliveries
         self._uncounted.append((len(deliveries), taken, outcome))
-        # What came back is not held: the next end of a process would count against it.
+        # Acknowledge redelivered messages at once, or another restart would make them look like poison messages.
         if self._outbox.holds and not deliveries[0].redelivered:
             self._batcher.see(len(deliveries), (event for events in outcome.hops.values() for event in events))
         else:
-            self._settle()
+            self._flush_and_ack()
         return True
 
     def _find_poison(self, deliveries: Sequence[Delivery], error: Exception) -> bool:
-        """Handle the halves of what failed one after the other; a message that fails alone is put aside."""
+        """Bisect a failed group of messages. A message that fails on its own becomes a dead letter."""
         self._runner.forget()
         if len(deliveries) == 1:
-            return self._put_aside(deliveries[0], f"it cannot be handled: {reason_of(error)}")
+            return self._dead_letter(deliveries[0], f"it cannot be handled: {reason_of(error)}")
         middle = len(deliveries) // 2
         return self._handle(deliveries[:middle]) and self._handle(deliveries[middle:])
 
-    def _put_aside(self, delivery: Delivery, reason: str) -> bool:
-        # Its acknowledge covers all messages before it.
-        self._settle()
+    def _dead_letter(self, delivery: Delivery, reason: str) -> bool:
+        # Acknowledgements are cumulative, so finish the earlier messages first.
+        self._flush_and_ack()
         done = self._runner.put_aside(delivery, reason, self._alive)
         if done:
             self._consumer.ack([delivery])

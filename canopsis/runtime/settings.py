@@ -42,7 +42,7 @@ class EngineSettings:
 
 @dataclass(frozen=True, slots=True)
 class ChainSettings:
-    """The chain of a site."""
+    """The engine chain of a site: its engines and the number of partitions."""
 
     engines: tuple[EngineSettings, ...]
     partitions: Annotated[
@@ -50,19 +50,17 @@ class ChainSettings:
     ] = PARTITIONS
 
     def engine(self, name: str) -> EngineSettings:
-        """Return an engine of the chain by name. Raises KeyError."""
         return {engine.name: engine for engine in self.engines}[name]
 
     def processes(self) -> tuple[str, ...]:
-        """Return the names of the processes, in the order of the file."""
+        """Return the process names, in the order in which the configuration file lists them."""
         return tuple(dict.fromkeys(engine.process for engine in self.engines))
 
     def instances(self, process: str) -> int:
-        """Return how many instances of ``process`` run on each host."""
         return max(engine.instances for engine in self.engines if engine.process == process)
 
     def ordered(self) -> tuple[EngineSettings, ...]:
-        """Return all engines of a chain that was checked, each before those that follow it."""
+        """Return all engines in processing order. The chain must have passed ``check``."""
         before: dict[str, list[str]] = {engine.name: [] for engine in self.engines}
         for engine in self.engines:
             for name in engine.next:
@@ -71,13 +69,13 @@ class ChainSettings:
         return tuple(sorted(self.engines, key=lambda engine: order[engine.name]))
 
     def of_process(self, process: str) -> tuple[EngineSettings, ...]:
-        """Return the engines of ``process``, each before those that follow it. Raises ConfigError."""
+        """Return the engines of one process, in processing order. Raises ConfigError."""
         return tuple(engine for engine in self.ordered() if engine.process == process)
 
     def entries(self, process: str, registry: Registry) -> tuple[str, ...]:
-        """Return the engines of ``process`` that have queues: fed from outside, or by another process.
+        """Return the engines of a process that need queues, because their input comes from outside the process.
 
-        Where events come by partition, so does one that moves events between partitions.
+        In a partitioned process, an engine that moves events between partitions needs queues too.
         """
         fed = {name for engine in self.engines if engine.process != process for name in engine.next}
         own = [engine.name for engine in self.of_process(process)]
@@ -87,17 +85,16 @@ class ChainSettings:
         return tuple(name for name in own if name in fed)
 
     def is_fed(self, name: str, registry: Registry) -> bool:
-        """Tell whether the engine ``name`` gets any events: from outside, or from another engine."""
+        """Return whether the named engine receives events, from an exchange or from another engine."""
         return registry[name].binding is not None or any(name in engine.next for engine in self.engines)
 
     def topology(self, registry: Registry) -> Topology:
-        """Return the queues of the site."""
         from canopsis.transport.topology import Topology  # noqa: PLC0415 - `service` must not load kombu
 
         return Topology(tuple(queue for process in self.processes() for queue in self._queues(process, registry)))
 
     def documents(self, registry: Registry) -> dict[str, dict[str, object]]:
-        """Return the processes with their queues, as the database keeps them."""
+        """Return each process's queue names and partition count, in the form stored in the database."""
         names = {process: self._queues(process, registry) for process in self.processes()}
         partitioned = {process: any(queue.partition for queue in queues) for process, queues in names.items()}
         return {
@@ -116,7 +113,7 @@ class ChainSettings:
         return site_topology(raw, [each.name for each in entries if each.input == "events"], self.partitions).queues
 
     def check(self, registry: Registry, broken: Mapping[str, str] | None = None) -> None:
-        """Raise ConfigError with everything that cannot work; ``broken`` are engines that cannot be loaded, and why."""
+        """Validate the chain and engine options. Raises ConfigError. ``broken`` has the load errors of extensions."""
         found = faults(self.links(), registry, broken)
         if found:
             raise ConfigError("\n".join(f"{FILE}: {each}" for each in found))
@@ -124,13 +121,13 @@ class ChainSettings:
             registry[engine.name].check(registry[engine.name].read(engine.options))
 
     def links(self) -> list[Link]:
-        """Return the chain as it is checked."""
+        """Convert the engines to the ``Link`` objects that chain validation takes."""
         return [Link(engine.name, engine.next, engine.process, engine.instances) for engine in self.engines]
 
 
 @dataclass(frozen=True, slots=True)
 class ProcessSettings:
-    """Everything one engine process is told: which it is (``instance`` counts from 1), and the site."""
+    """The settings of one engine process. Instances are numbered from 1."""
 
     process: str
     chain: ChainSettings

@@ -24,11 +24,11 @@ from canopsis.store.mongo.operations import Delete, Document, Insert, Merge, Ope
 _LOG = logging.getLogger(__name__)
 
 _PARALLEL = 4
-_FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 1.0
+_FIRST_PAUSE, _MAX_PAUSE = 0.1, 1.0
 
 
 class SafeStore:
-    """The database, as the runner uses it. ``alive`` is called between tries; it raises to break off."""
+    """Writes to the database, and retries while it is unavailable. ``alive`` runs between tries and may raise."""
 
     def __init__(self, db: Store, stop: threading.Event, health: Health) -> None:
         self._db = db
@@ -40,11 +40,11 @@ class SafeStore:
     def write(
         self, writes: Writes, alive: Callable[[], object], claim: Claim = UNFENCED
     ) -> list[tuple[str, Dead]] | None:
-        """Do all ``writes``, guarded ones first, for they may forbid the rest; None once ``stop`` is set.
+        """Apply a batch's writes. Return rejected documents as dead letters, or None if the process is stopping.
 
-        The others are tried again until the database took them. Returns the documents that the database cannot hold,
-        as dead letters; the others are written. Raises Fenced: also when the database went away, so that what came of
-        the guarded ones is not known. Then the batch is to come again; what is written of it already is a repeat.
+        Guarded (fenced) writes go first, because their failure cancels the rest. Others are retried until they succeed.
+        Raises Fenced if a partition was lost, or if a database failure left the result of the guarded writes unknown.
+        The batch must then be redelivered; whatever was already written is recognised as a duplicate.
         """
         guarded, left = write.split(writes)
         try:
@@ -59,7 +59,7 @@ class SafeStore:
         return None if rest is None else bad + rest
 
     def _guarded(self, writes: Writes, claim: Claim) -> list[tuple[str, Dead]]:
-        problem = _refusal(partial(write.apply_guarded, self._db, writes, claim))
+        problem = _rejection_reason(partial(write.apply_guarded, self._db, writes, claim))
         return one_by_one(self._db, writes, problem, claim) if problem else []
 
     def _until_done(self, writes: Writes, alive: Callable[[], object]) -> list[tuple[str, Dead]] | None:
@@ -67,18 +67,18 @@ class SafeStore:
         while left:
             part = left.pop()
             try:
-                problem = _refusal(partial(self._all, part))
+                problem = _rejection_reason(partial(self._all, part))
                 bad += one_by_one(self._db, part, problem) if problem else []
                 self._health.say("running")
             except StoreError as error:
-                # What a slow database cannot do in the time of one write it would never do as a whole.
+                # Split the writes: a slow database may never finish all of them within one timeout.
                 left += write.halves(part)
                 if not self.wait(error, alive):
                     return None
         return bad
 
     def wait(self, error: StoreError, alive: Callable[[], object]) -> bool:
-        """Wait until a primary answers; False once ``stop`` is set. What was not done is said until it is."""
+        """Report the error in the process state, and wait for a MongoDB primary. Returns False if stopping."""
         self._health.say(f"waiting for the database: {error}")
         pause = _FIRST_PAUSE
         while not self._stop.wait(pause):
@@ -86,17 +86,16 @@ class SafeStore:
             try:
                 client.ping(self._db)
             except StoreError:
-                pause = min(2 * pause, _LONGEST_PAUSE)
+                pause = min(2 * pause, _MAX_PAUSE)
                 continue
             return True
         return False
 
     def close(self) -> None:
-        """Give the threads back."""
         self._pool.shutdown(wait=False, cancel_futures=True)
 
     def _all(self, writes: Writes) -> None:
-        """Do all ``writes`` at once."""
+        """Apply the writes of all collections in parallel."""
         parts = [{name: operations} for name, operations in writes.items()]
         others = [self._pool.submit(write.apply, self._db, part) for part in parts[:-1]]
         try:
@@ -109,54 +108,51 @@ class SafeStore:
 
 
 def apply_each(db: Store, writes: Writes) -> list[tuple[str, Dead]]:
-    """Do all ``writes``; return the documents that the database cannot hold, as dead letters.
-
-    None of them is guarded. Raises StoreError.
-    """
-    problem = _refusal(partial(write.apply, db, writes))
+    """Apply unguarded writes, and return the documents that MongoDB rejects as dead letters. Raises StoreError."""
+    problem = _rejection_reason(partial(write.apply, db, writes))
     return one_by_one(db, writes, problem) if problem else []
 
 
 def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> list[tuple[str, Dead]]:
-    """Do ``writes``, each by itself; return those that cannot be done. Raises Fenced, StoreError."""
+    """Apply the writes one at a time, and return the rejected ones as dead letters. Raises Fenced, StoreError."""
     _LOG.warning("one of the documents cannot be written: %s", why)
     bad = []
     for collection, operations in writes.items():
         for operation in operations:
             problem = _problem(db, collection, operation, claim)
             if problem and collection == dead_letters.COLLECTION:
-                _write_least(db, operation, problem)
+                _write_minimal(db, operation, problem)
             elif problem:
                 bad.append((collection, _dead_document(operation, problem)))
     return bad
 
 
-def _write_least(db: Store, letter: Operation, why: str) -> None:
-    """Write the least of a dead letter. Raises StoreError."""
+def _write_minimal(db: Store, dead_letter: Operation, why: str) -> None:
+    """Store a minimal version of a dead letter that the database rejected. Raises StoreError."""
     _LOG.warning("a dead letter is kept without its headers: %s", why)
-    problem = _problem(db, dead_letters.COLLECTION, reduced(letter, why, time.time()), UNFENCED)
+    problem = _problem(db, dead_letters.COLLECTION, reduced(dead_letter, why, time.time()), UNFENCED)
     if problem:
-        # Made to fit: the server refuses everything, and nothing may be acknowledged.
+        # A minimal dead letter is always valid, so the server rejects all writes. Nothing may be acknowledged.
         raise StoreError(f"dead letters cannot be written: {problem}")
 
 
 def _problem(db: Store, collection: str, operation: Operation, claim: Claim) -> str:
-    """Return why ``operation`` cannot be written, or an empty text. Raises Fenced, StoreError."""
+    """Try one write. Return why it was rejected, or an empty string on success. Raises Fenced, StoreError."""
     if isinstance(operation, Insert):
         try:
             write.check_encodable(operation.document)
         except InputError as error:
             return str(error)
-    return _refusal(partial(write.apply, db, {collection: [operation]}, claim))
+    return _rejection_reason(partial(write.apply, db, {collection: [operation]}, claim))
 
 
-def _refusal(work: Callable[[], object]) -> str:
-    """Do ``work``; return why BSON or the server refuses a document, an empty text when none was. Raises StoreError."""
+def _rejection_reason(work: Callable[[], object]) -> str:
+    """Run a write. Return why BSON or the server rejected a document, or an empty string. Raises StoreError."""
     try:
         work()
     except StoreError:
         raise
-    except Exception as error:  # noqa: BLE001 - pymongo, BSON and the server say it in a dozen ways
+    except Exception as error:  # noqa: BLE001 - pymongo and BSON raise many different types
         return client.refusal_of(error)
     return ""
 

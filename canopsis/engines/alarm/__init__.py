@@ -1,4 +1,4 @@
-"""The alarm engine: keeps open alarms in memory, writes each once per batch, and publishes an alert per change."""
+"""The alarm engine: caches open alarms, writes each once per batch, and publishes an alert for each change."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from canopsis.core.events.envelope import Envelope, Suppression
 from canopsis.core.events.event import Action, Event
 from canopsis.core.rules.timing import delay, flapping, maintenance_window
 from canopsis.engines.alarm import ticket_numbers
-from canopsis.engines.alarm.grouping import Grouping
-from canopsis.engines.alarm.history import Past
-from canopsis.engines.alarm.timers import Timers
+from canopsis.engines.alarm.grouping import AlarmGrouper
+from canopsis.engines.alarm.history import ProcessedEvents
+from canopsis.engines.alarm.timers import AlarmTimers
 from canopsis.engines.alarm.window_sweep import WindowSweep
-from canopsis.engines.alarm.writes import Writing
+from canopsis.engines.alarm.writes import AlarmWrites
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, to_the_chain
 from canopsis.runtime.manifest import Manifest, Options, Place, about, seconds
 from canopsis.runtime.monitoring.source_counters import source_of
@@ -36,33 +36,33 @@ from canopsis.store.history import event_log
 from canopsis.store.live_rules import LiveRules
 from canopsis.transport.topology import ALERTS
 
-_LONGEST_DELAY = 3.2e7
+_MAX_DELAY = 3.2e7
 
 MOST_REMEMBERED = 1_000_000
-"""Entities in memory; beyond that all are forgotten and read again."""
+"""The cache is cleared when it holds this many entities."""
 
 _ENCODER = msgspec.json.Encoder()
 
 
 class AlarmOptions(Options, frozen=True):
-    """How long alarms stay open, and what opens them."""
+    """Options that control which checks open an alarm, and how long it stays open."""
 
-    resolve_delay: Annotated[
-        float, seconds(0, _LONGEST_DELAY, "An alarm that is back to OK is resolved after this.")
-    ] = 60.0
-    cancel_resolve_delay: Annotated[float, seconds(0, _LONGEST_DELAY, "A cancelled alarm is resolved after this.")] = (
-        3600.0
+    resolve_delay: Annotated[float, seconds(0, _MAX_DELAY, "An alarm that is back to OK is resolved after this.")] = (
+        60.0
     )
+    cancel_resolve_delay: Annotated[float, seconds(0, _MAX_DELAY, "A cancelled alarm is resolved after this.")] = 3600.0
     soft_states: Annotated[bool, about("Whether soft states (`state_type` 0) open, move and close alarms.")] = False
 
 
 @dataclass(slots=True)
-class _Known:
-    """What is remembered of an entity: its open alarm, and the time of its newest check.
+class _CachedEntity:
+    """The cached alarm state of one entity.
 
-    Checks that came before ``since`` are missing in ``newest``, but none of them counts as later than ``since``, which
-    is 0 once the event log was asked for them. ``unwritten`` is how many checks came since the alarm changed.
-    ``swings`` are those of the last alarm that ended, UNSET until the database was asked.
+    Attributes:
+        newest: The timestamp of its newest known check.
+        since: Checks older than this may be missing from ``newest``. 0 once the event log has been queried.
+        unwritten: The number of checks received since the alarm last changed.
+        swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
     """
 
     alarm: Alarm | None
@@ -71,81 +71,84 @@ class _Known:
     unwritten: int = 0
     swings: Swings | UnsetType | None = UNSET
 
-    def see(self, timestamp: float | None, now: float) -> None:
-        """Take note of the time of a check; one that is yet to come (a clock was ahead) is none."""
+    def record_check_time(self, timestamp: float | None, now: float) -> None:
+        """Update the time of the newest check. A cached time in the future (a clock was ahead) is discarded."""
         if self.newest is not None and self.newest > now:
             self.newest, self.since = None, inf
         if timestamp is not None and (self.newest is None or timestamp > self.newest):
             self.newest = min(timestamp, now)
 
     def current(self, now: float) -> Alarm | None:
-        """Return the alarm, with the time of the newest check and how many came: both move in memory alone."""
+        """Return the alarm with up-to-date ``last_event`` and ``events_count``, which repeated checks do not write."""
         alarm, newest = self.alarm, self.newest
-        if alarm is None or newest is None or (alarm.last_event == newest and not self.unwritten):
+        if alarm is None or newest is None:
             return alarm
-        is_behind = alarm.last_event < newest or alarm.last_event > now
-        last = newest if is_behind else alarm.last_event
+        if alarm.last_event == newest and not self.unwritten:
+            return alarm
+        is_outdated = alarm.last_event < newest or alarm.last_event > now
+        last = newest if is_outdated else alarm.last_event
         return structs.replace(alarm, last_event=last, events_count=alarm.events_count + self.unwritten)
 
 
 @dataclass(slots=True)
-class _Work:
-    """What comes of a batch."""
+class _BatchState:
+    """The inputs and accumulated results of the batch that is being processed."""
 
     effects: Effects
-    writing: Writing
+    alarm_writes: AlarmWrites
     now: float
     rules: TimingRules
     envelope: Envelope
 
 
 class AlarmEngine(Engine):
-    """Remembers for each entity its open alarm, or that it has none: quiet events read and write nothing."""
+    """Applies events to alarms. Open alarms are cached, so an event that changes nothing needs no database access."""
 
     def __init__(self, options: AlarmOptions, partitions: int) -> None:
         self._partitions = partitions
-        self._memory: dict[str, _Known] = {}
+        self._memory: dict[str, _CachedEntity] = {}
         self._since = inf
-        """Whoever is not remembered had no check since then."""
+        """Entities that are not in the cache have had no check since this time."""
         self._rules = LifecycleRules(**structs.asdict(options))
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping.KIND)
         self._delays = LiveRules(delay.KIND)
-        self._timers, self._sweep = Timers(self._rules), WindowSweep(self._windows)
-        self._grouping = Grouping()
+        self._timers, self._sweep = AlarmTimers(self._rules), WindowSweep(self._windows)
+        self._grouping = AlarmGrouper()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward every event; write and tell what it changes. Raises StoreError before anything is remembered."""
+        """Apply the events to their alarms, and forward all of them. Raises StoreError before changing cached state."""
         effects = Effects(forward=list(batch.events))
-        acting = [place for place, event in enumerate(batch.events) if type(event) in ACTING]
-        events = [batch.events[place] for place in acting]
-        self._recall(events, ctx)
+        acting = [index for index, event in enumerate(batch.events) if type(event) in ACTING]
+        events = [batch.events[index] for index in acting]
+        self._load_alarms(events, ctx)
         memory, now = self._memory, ctx.now
-        moving = {event.entity_id for event in events if not is_quiet(event, *self._where(event), now)}
-        rules = self._timing(events, moving, ctx)
-        past = self._past([event for event in events if event.entity_id in moving], moving, ctx)
-        if past is not None:
-            effects.envelope.logged = past.logged
-        work = _Work(effects, Writing(ctx.new_id), now, rules, batch.envelope)
-        for place, event in zip(acting, events, strict=True):
-            if past is not None and event.entity_id in moving:
-                effects.forward[place] = self._act(event, work, past)
+        may_change = {
+            event.entity_id for event in events if not is_quiet(event, memory[event.entity_id].alarm, self._rules, now)
+        }
+        rules = self._load_timing_rules(events, may_change, ctx)
+        history = self._load_history([event for event in events if event.entity_id in may_change], may_change, ctx)
+        if history is not None:
+            effects.envelope.logged = history.logged
+        work = _BatchState(effects, AlarmWrites(ctx.new_id), now, rules, batch.envelope)
+        for index, event in zip(acting, events, strict=True):
+            if history is not None and event.entity_id in may_change:
+                effects.forward[index] = self._apply_event(event, work, history)
                 continue
-            own = event if past is None else past.identify(event)[0]
-            effects.forward[place] = _let_pass(own, memory[own.entity_id], effects, now)
-        effects.write = work.writing.writes(events, [effects.forward[place] for place in acting], now)
+            own = event if history is None else history.identify(event)[0]
+            effects.forward[index] = _pass_through(own, memory[own.entity_id], effects, now)
+        effects.write = work.alarm_writes.writes(events, [effects.forward[index] for index in acting], now)
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Publish an event for each thing that is due to happen to an alarm by itself. Raises StoreError."""
+        """Publish the periodic events: new ticket numbers, timers, maintenance windows, grouping. Raises StoreError."""
         effects = ticket_numbers.announced(now, ctx)
-        placed, writes = self._grouping.beat(now, ctx)
+        regroup_events, writes = self._grouping.beat(now, ctx)
         timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
-        effects.publish += to_the_chain([*timed, *placed])
+        effects.publish += to_the_chain([*timed, *regroup_events])
         effects.write = writes
         return effects
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Forget the alarms of ``partitions``."""
         self._since = inf
         if partitions is None:
             self._memory.clear()
@@ -153,63 +156,65 @@ class AlarmEngine(Engine):
         for entity in [entity for entity in self._memory if partition_of(entity, self._partitions) in partitions]:
             del self._memory[entity]
 
-    def _where(self, event: Event) -> tuple[Alarm | None, LifecycleRules]:
-        return self._memory[event.entity_id].alarm, self._rules
-
-    def _timing(self, events: Sequence[Event], moving: Collection[str], ctx: Context) -> TimingRules:
-        """Return the rules for the alarms that may change: quiet events meet none."""
-        if not moving:
+    def _load_timing_rules(self, events: Sequence[Event], may_change: Collection[str], ctx: Context) -> TimingRules:
+        """Load the maintenance, flapping and delay rules, unless no alarm can change in this batch."""
+        if not may_change:
             return NONE.rules
-        # The beat may have woken an alarm for a window that it knows and we do not yet.
+        # The periodic thread may have woken an alarm for a maintenance window that is not in our cache yet.
         windows = self._windows.current(ctx, fresh=Wake in map(type, events))
         rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx))
-        known = {entity: self._memory[entity] for entity in moving} if rules.flapping.rules else {}
-        if unknown := sorted(name for name, each in known.items() if each.alarm is None and each.swings is UNSET):
+        known = {entity: self._memory[entity] for entity in may_change} if rules.flapping.rules else {}
+        unknown = sorted(name for name, each in known.items() if each.alarm is None and each.swings is UNSET)
+        if unknown:
             found = ctx.ask(alarms.last_swings, unknown)
             for entity in unknown:
                 known[entity].swings = found.get(entity)
         return rules
 
-    def _past(self, events: Sequence[Event], moving: Collection[str], ctx: Context) -> Past | None:
-        """Ask for the past of ``events``, all those on the entities that may change: quiet ones cost nothing."""
+    def _load_history(
+        self, events: Sequence[Event], may_change: Collection[str], ctx: Context
+    ) -> ProcessedEvents | None:
+        """Load the history needed to detect redelivered and late events. Returns None if ``events`` is empty."""
         if not events:
             return None
         memory, now = self._memory, ctx.now
-        past = Past(events, {entity: memory[entity].alarm for entity in moving}, ctx)
-        for entity in moving:
-            memory[entity].see(None, now)
+        history = ProcessedEvents(events, {entity: memory[entity].alarm for entity in may_change}, ctx)
+        for entity in may_change:
+            memory[entity].record_check_time(None, now)
         unknown: dict[str, float] = {}
         for event in events:
             if type(event) is Check and event.timestamp < memory[event.entity_id].since:
                 unknown[event.entity_id] = min(event.timestamp, unknown.get(event.entity_id, event.timestamp))
         newest = ctx.ask(event_log.newest_checks, unknown, now) if unknown else {}
         for entity in unknown:
-            memory[entity].see(newest.get(entity), now)
+            memory[entity].record_check_time(newest.get(entity), now)
             memory[entity].since = 0.0
-        return past
+        return history
 
-    def _act(self, event: Event, work: _Work, past: Past) -> Event:
-        """Do what ``event`` does to the alarm of its entity; return it as it is to go on."""
+    def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
+        """Apply an event to the alarm of its entity, and return the event to forward."""
         known, effects, now = self._memory[event.entity_id], work.effects, work.now
         alarm = known.current(now)
-        own, came = past.identify(event)
-        came = came or past.is_written(own, alarm)
-        if came or own is not event:
+        own, is_duplicate = history.identify(event)
+        is_duplicate = is_duplicate or history.is_written(own, alarm)
+        reuses_id = own is not event
+        if is_duplicate or reuses_id:
             effects.count(source_of(event), "repeated")
-        if came:
-            again = past.again(own, alarm)
-            if again is not None:
-                _tell(again, own, effects)
-            return _with_outcome(own, alarm, again)
+        if is_duplicate:
+            repeat_change = history.repeat_change(own, alarm)
+            if repeat_change is not None:
+                _publish_alert(repeat_change, own, effects)
+            return _with_outcome(own, alarm, repeat_change)
         around = Circumstances(work.rules, work.envelope.entity(own.entity_id), known.swings or None)
         change = apply(own, alarm, self._rules, now, known.newest, around=around)
-        own = _see(own, known, effects, now) if type(own) is Check else own
+        if type(own) is Check:
+            own = _record_check(own, known, effects, now)
         if change is not None:
-            known.alarm, known.unwritten = _take(change, alarm, own, work), 0
+            known.alarm, known.unwritten = _record_change(change, alarm, own, work), 0
             known.swings = change.alarm.swings if known.alarm is None else None
         return _with_outcome(own, alarm, change)
 
-    def _recall(self, events: Sequence[Event], ctx: Context) -> None:
+    def _load_alarms(self, events: Sequence[Event], ctx: Context) -> None:
         memory = self._memory
         unknown = {event.entity_id for event in events if event.entity_id not in memory}
         if not unknown:
@@ -222,45 +227,46 @@ class AlarmEngine(Engine):
         self._since = min(self._since, ctx.now)
         for entity in unknown:
             alarm = found.get(entity)
-            memory[entity] = _Known(alarm, None if alarm is None else alarm.last_event, self._since)
+            memory[entity] = _CachedEntity(alarm, None if alarm is None else alarm.last_event, self._since)
 
 
-def _take(change: Change, before: Alarm | None, event: Event, work: _Work) -> Alarm | None:
-    """Have a change written and told; return the alarm to remember."""
+def _record_change(change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
+    """Queue the write and the alert for a change. Return the updated alarm, or None if it is now resolved."""
     after = change.alarm
     if change.kind != "seen":
-        if change.steps or not change.fields <= UNTOLD:
-            _tell(change, event, work.effects)
-        after = work.writing.add(before, change)
+        needs_alert = change.steps or not change.fields <= UNTOLD
+        if needs_alert:
+            _publish_alert(change, event, work.effects)
+        after = work.alarm_writes.add(before, change)
     return after if after.open else None
 
 
-def _let_pass(event: Event, known: _Known, effects: Effects, now: float) -> Event:
-    """Return a quiet event as it is to go on."""
+def _pass_through(event: Event, known: _CachedEntity, effects: Effects, now: float) -> Event:
+    """Record an event that cannot change the alarm, and return the event to forward."""
     if type(event) is not Check:
         return _with_outcome(event, known.alarm, None)
     known.unwritten += 1
-    return _see(event, known, effects, now)
+    return _record_check(event, known, effects, now)
 
 
 def _with_outcome(event: Event, alarm: Alarm | None, change: Change | None) -> Event:
-    """Return an event, an action with what came of it."""
+    """Set the ``outcome`` of an action, such as an acknowledgement. Other events are returned unchanged."""
     if not isinstance(event, Action):
         return event
     return structs.replace(event, outcome=outcome_of(event, alarm, change))
 
 
-def _see(event: Check, known: _Known, effects: Effects, now: float) -> Check:
-    """Take note of a check; return it, marked where it is late."""
+def _record_check(event: Check, known: _CachedEntity, effects: Effects, now: float) -> Check:
+    """Record the time of a check and return the check, with ``late`` set if it arrived out of order."""
     if is_late(event.timestamp, known.newest, now):
         effects.count(source_of(event), "late")
         return structs.replace(event, late=True)
-    known.see(event.timestamp, now)
+    known.record_check_time(event.timestamp, now)
     return event
 
 
-def _tell(change: Change, event: Event, effects: Effects) -> None:
-    """Tell subscribers and the engines to come what became of an alarm."""
+def _publish_alert(change: Change, event: Event, effects: Effects) -> None:
+    """Publish an alert about an alarm change, and add it to the envelope for the engines that follow."""
     body = alert_body(change, event)
     effects.envelope.alerts[event.event_id] = body
     if (mark := change.alarm.maintenance) is not None:

@@ -1,6 +1,6 @@
-"""The alarm engine's beat, third part: finds the causes among the open alarms, and sends each alarm its place.
+"""Periodic task of the alarm engine: groups open alarms by root cause, and emits ``regroup`` events.
 
-It reads all open alarms when it begins to beat or a grouping rule changes, and else only those in the news.
+It loads all open alarms at startup and when a grouping rule changes, and otherwise only those in the change feed.
 """
 
 from __future__ import annotations
@@ -19,30 +19,30 @@ from canopsis.core.grouping.node import Rules, fields_read, node_of
 from canopsis.core.rules import grouping
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
-from canopsis.engines.alarm.timers import FIRST_PAUSE, LONGEST_PAUSE
-from canopsis.engines.alarm.window_sweep import GAP
+from canopsis.engines.alarm.timers import FIRST_PAUSE, MAX_PAUSE
+from canopsis.engines.alarm.window_sweep import MAX_BEAT_GAP
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms, news
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document, Writes
 
-MOST_NEWS = 50_000
+MAX_CHANGES = 50_000
 
 _SOURCE: Document = {"connector": "canopsis", "connector_name": "grouping"}
 
 
 @dataclass(frozen=True, slots=True)
-class _Sent:
-    """An alarm has lacked its place ``since``; it was sent ``at`` a time, and is again after ``pause`` seconds."""
+class _RegroupRetry:
+    """Retry state of a ``regroup`` event that has not been applied to its alarm yet."""
 
     since: float
     at: float = -inf
     pause: float = FIRST_PAUSE / 2
 
 
-class Grouping:
-    """For the beat's thread. All that it knows, it can read again."""
+class AlarmGrouper:
+    """Computes the groups of open alarms. Runs in the periodic thread; its state is a cache of the database."""
 
     def __init__(self) -> None:
         self._live = LiveRules(grouping.KIND)
@@ -50,57 +50,61 @@ class Grouping:
         self._causes = Causes(self._rules)
         self._host_checks = HostChecks()
         self._stored: dict[str, Standing] = {}
-        self._sent: dict[str, _Sent] = {}
-        self._last = -inf
-        self._said: float | None = None
+        self._retries: dict[str, _RegroupRetry] = {}
+        self._last_run = -inf
+        self._stored_pending_since: float | None = None
 
     def beat(self, now: float, ctx: Context) -> tuple[list[Event], Writes]:
-        """Return the events that are due, and the writes. Raises StoreError."""
+        """Update the groups. Return the ``regroup`` events to publish and the change feed writes. Raises StoreError."""
         rules = self._live.current(ctx)
-        is_anew = not 0 <= now - self._last < GAP or rules is not self._rules
-        if is_anew and is_upgrading(ctx):
+        ran_recently = 0 <= now - self._last_run < MAX_BEAT_GAP
+        reload_all = not ran_recently or rules is not self._rules
+        if reload_all and is_upgrading(ctx):
             return [], {}
-        named, done = ctx.ask(news.unread, news.GROUPING, str, MOST_NEWS)
-        ids = None if is_anew else set(named)
-        found = ctx.ask(alarms.for_grouping, ids, fields_read(rules)) if is_anew or ids else []
-        if is_anew:
-            self._rules, self._causes, self._stored, self._sent = rules, Causes(rules), {}, {}
+        changed_ids, done = ctx.ask(news.unread, news.GROUPING, str, MAX_CHANGES)
+        ids = None if reload_all else set(changed_ids)
+        found = ctx.ask(alarms.for_grouping, ids, fields_read(rules)) if reload_all or ids else []
+        if reload_all:
+            self._rules, self._causes, self._stored, self._retries = rules, Causes(rules), {}, {}
             self._host_checks = HostChecks()
-        # Whatever fails from here on, the next beat begins anew.
-        self._last = -inf
-        read = self._take(found, ids or set())
+        # If anything below fails, the next run reloads all alarms.
+        self._last_run = -inf
+        read = self._update_graph(found, ids or set())
         hosts = self._causes.hosts_behind_failed_parents()
         self._causes.set_ok_hosts(self._host_checks.find_ok_hosts(hosts, now, ctx))
-        self._compare(self._causes.settle(now), read, now)
-        self._last = now
-        since = min((each.since for each in self._sent.values()), default=None)
-        if since != self._said or done or is_anew:
-            done, self._said = [news.unsettled(since), *done], since
+        self._schedule_regroups(self._causes.settle(now), read, now)
+        self._last_run = now
+        since = min((each.since for each in self._retries.values()), default=None)
+        if since != self._stored_pending_since or done or reload_all:
+            done = [news.unsettled(since), *done]
+            self._stored_pending_since = since
         return self._events(now), {news.COLLECTION: done} if done else {}
 
-    def _take(self, found: Iterable[Document], named: set[str]) -> set[str]:
+    def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()
         for alarm in found:
             stored = self._stored[alarm["_id"]] = _standing_of(alarm)
             self._causes.put(node_of(alarm, self._rules), stored)
             read.add(alarm["_id"])
-        for name in named - read:
+        for name in changed_ids - read:
             self._causes.remove(name)
             self._stored.pop(name, None)
-            self._sent.pop(name, None)
+            self._retries.pop(name, None)
         return read
 
-    def _compare(self, changed: set[str], read: set[str], now: float) -> None:
+    def _schedule_regroups(self, changed: set[str], read: set[str], now: float) -> None:
         for name in changed | read:
-            sent = self._sent.pop(name, None)
-            if self._causes.standing.get(name, ALONE) != self._stored[name]:
-                self._sent[name] = _Sent(now) if sent is None or name in changed else sent
+            retry = self._retries.pop(name, None)
+            needs_regroup = self._causes.standing.get(name, ALONE) != self._stored[name]
+            if needs_regroup:
+                self._retries[name] = _RegroupRetry(now) if retry is None or name in changed else retry
 
     def _events(self, now: float) -> list[Event]:
-        """Return the events of followers, then of causes: a line that shows its count has its followers."""
-        due = [name for name, each in self._sent.items() if now >= each.at + each.pause]
+        """Return the due ``regroup`` events. Causes come last, so that their follower count is already true."""
+        due = [name for name, each in self._retries.items() if now >= each.at + each.pause]
         for name in due:
-            self._sent[name] = _Sent(self._sent[name].since, now, min(2 * self._sent[name].pause, LONGEST_PAUSE))
+            retry = self._retries[name]
+            self._retries[name] = _RegroupRetry(retry.since, at=now, pause=min(2 * retry.pause, MAX_PAUSE))
         return sorted((self._event(name, now) for name in due), key=lambda event: "followers" in event.extra)
 
     def _event(self, name: str, now: float) -> Event:

@@ -1,4 +1,4 @@
-"""Looks up the newest checks of the hosts behind a failed parent, for grouping.
+"""Looks up the newest checks of hosts whose parent is down, for alarm grouping.
 
 An OK check of a host without an alarm changes nothing, so only the event log has it. Reading it from there costs
 nothing per event, and nothing at all while no parent is down.
@@ -15,17 +15,17 @@ from canopsis.store.history import event_log
 from canopsis.store.history.event_log import CheckResult
 
 REFRESH_INTERVAL = 5.0
-"""Seconds between two lookups of one host."""
+"""Seconds between two queries for the same host's newest check."""
 
 MAX_REFRESHES = 100
-"""The number of hosts that one beat looks up again. In a larger outage, each host is looked up less often."""
+"""The maximum number of hosts to refresh in one run. In a larger outage, each host is refreshed less often."""
 
 OVERLAP = 300.0
-"""Seconds by which a lookup reaches back before the previous one, because checks are stored with a delay."""
+"""Seconds by which each query of the event log overlaps the previous one, because checks are stored with a delay."""
 
 
 class HostChecks:
-    """A cache of the event log. Runs in the periodic thread."""
+    """Caches the newest check result of each host, from the event log. Runs in the periodic thread."""
 
     def __init__(self) -> None:
         self._looked_up_at: dict[str, float] = {}
@@ -34,7 +34,7 @@ class HostChecks:
     def find_ok_hosts(self, failed_at: Mapping[str, float], now: float, ctx: Context) -> dict[str, float]:
         """Return the hosts whose newest check is OK, each with the time of that check. Raises StoreError.
 
-        ``failed_at`` has the hosts to consider, each with the time at which its parents failed.
+        ``failed_at`` maps each candidate host to the time at which its parent hosts went down.
         """
         self._looked_up_at = {host: at for host, at in self._looked_up_at.items() if host in failed_at}
         self._newest = {host: check for host, check in self._newest.items() if host in failed_at}

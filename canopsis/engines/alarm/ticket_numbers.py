@@ -1,7 +1,7 @@
-"""Puts the numbers of the tickets that the sender has made on their alarms, by an event each.
+"""Emits an ``assocticket`` event for each ticket that the notification sender created, to link it to its alarm.
 
-A beat that publishes waits for the broker, and the sender's must not. A number counts as announced once the broker has
-its event: a kill repeats the event and loses none.
+The sender does not publish these itself, because it must not wait for the broker. A ticket is marked as announced only
+after the broker has confirmed its event, so a crash may repeat an event but never loses one.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from canopsis.store.outbox.tickets import News
 
 
 def announced(now: float, ctx: Context) -> Effects:
-    """Return the effects of a beat that announces each new ticket. Raises StoreError."""
+    """Return effects that publish an event for each new ticket, then mark it as announced. Raises StoreError."""
     if not (news := ctx.ask(tickets.unannounced)):
         return Effects()
     events = [_event(each, now) for each in news]

@@ -1,4 +1,4 @@
-"""The alarm engine's beat, first part: an event for each alarm whose ``wake_at`` has come."""
+"""Periodic task of the alarm engine: emits an event for each alarm whose timer (``wake_at``) has expired."""
 
 from __future__ import annotations
 
@@ -8,32 +8,35 @@ from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms
 
-MOST_DUE = 10_000
-"""Alarms that are being woken at one time."""
+MAX_DUE_ALARMS = 10_000
+"""The maximum number of due alarms to load in one run."""
 
-FIRST_PAUSE, LONGEST_PAUSE = 5.0, 300.0
-"""Seconds before an alarm that is still due is woken again: a chain that is behind must not get ever more."""
+FIRST_PAUSE, MAX_PAUSE = 5.0, 300.0
+"""Backoff in seconds before an expired timer fires again, so that lagging engines are not flooded with repeats."""
 
 
-class Timers:
-    """Remembers which alarms it woke. For the beat's thread."""
+class AlarmTimers:
+    """Fires expired alarm timers, and backs off while an earlier event is pending. Runs in the periodic thread."""
 
     def __init__(self, rules: LifecycleRules) -> None:
         self._rules = rules
-        self._checked = False
-        """Whether it has looked for alarms that were timed by other delays."""
+        self._has_checked_delays = False
+        """Whether the startup search for timers that were computed from outdated delay settings has run."""
         self._woken: dict[tuple[str, float], tuple[float, float]] = {}
-        """By id and ``wake_at``: when an alarm was woken, and for how many seconds it is left alone."""
+        """Maps (alarm id, ``wake_at``) to the time at which the timer last fired, and its backoff in seconds."""
 
     def events(self, now: float, ctx: Context) -> list[Event]:
-        """Return the events that are due. Raises StoreError."""
+        """Return the events for all expired alarm timers. Raises StoreError."""
         waiting = {key for key, (at, pause) in self._woken.items() if at <= now < at + pause}
-        due = ctx.ask(alarms.due, now, MOST_DUE, waiting)
-        if not self._checked:
-            seen, perhaps = {alarm.id for alarm in due}, ctx.ask(alarms.perhaps_mistimed, MOST_DUE)
-            due += [each for each in perhaps if each.id not in seen and next_wake(each, self._rules) != each.wake_at]
-            self._checked = True
+        due = ctx.ask(alarms.due, now, MAX_DUE_ALARMS, waiting)
+        if not self._has_checked_delays:
+            due_ids = {alarm.id for alarm in due}
+            others = [each for each in ctx.ask(alarms.perhaps_mistimed, MAX_DUE_ALARMS) if each.id not in due_ids]
+            due += [each for each in others if next_wake(each, self._rules) != each.wake_at]
+            self._has_checked_delays = True
         before, self._woken = self._woken, {key: self._woken[key] for key in waiting}
-        for key in ((alarm.id, alarm.wake_at or 0.0) for alarm in due):
-            self._woken[key] = now, min(2 * before[key][1], LONGEST_PAUSE) if key in before else FIRST_PAUSE
+        for alarm in due:
+            key = (alarm.id, alarm.wake_at or 0.0)
+            backoff = min(2 * before[key][1], MAX_PAUSE) if key in before else FIRST_PAUSE
+            self._woken[key] = (now, backoff)
         return [event for alarm in due for event in woken(alarm, self._rules, now)]

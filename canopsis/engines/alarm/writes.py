@@ -1,4 +1,4 @@
-"""Combines the changes of a batch into one write per alarm, and moves older steps to segments."""
+"""Combines the alarm changes of a batch into one write per alarm, and archives older timeline steps."""
 
 from __future__ import annotations
 
@@ -15,22 +15,22 @@ from canopsis.core.grouping.node import READ
 from canopsis.store import alarm_steps, alarms, news
 from canopsis.store.mongo.operations import Guarded, Insert, Operation, Writes
 
-_ALWAYS = {"last_event", "events_count", "written_by"}
-"""Fields that repeats move in memory alone: whenever anything is written they go along."""
+_ALWAYS_WRITTEN = {"last_event", "events_count", "written_by"}
+"""Repeated checks update these fields only in memory, so every write of the alarm includes them."""
 
-_FOLDED = {"steps", "older"}
+_STEP_FIELDS = {"steps", "older"}
 
-_REGROUPING = READ | {"open", "cause", "followers", "infos", "team", "owner"}
-"""Fields whose change may give an alarm, or others, another group."""
+_GROUPING_FIELDS = READ | {"open", "cause", "followers", "infos", "team", "owner"}
+"""A change to one of these fields may move this alarm, or others, to another group."""
 
 
-MOST_STEPS = 1000
-"""Steps of the segments that are one document."""
+MAX_STEPS_PER_DOCUMENT = 1000
+"""The maximum number of archived steps in one document."""
 
 
 @dataclass(slots=True)
-class _Pending:
-    """What a batch does to one alarm; one that it opens ``is_new``. ``rev`` is the revision that it gets."""
+class _PendingWrite:
+    """The accumulated changes of one alarm in a batch, and the revision number that it will get."""
 
     is_new: bool
     rev: int
@@ -39,49 +39,49 @@ class _Pending:
     steps: list[Step] = field(default_factory=list)
 
 
-class _Segments:
-    """The segments of one batch: those of many alarms are one document."""
+class _StepArchive:
+    """Archives the older timeline steps of a batch's alarms in segments, several of which share one document."""
 
     def __init__(self, new_id: Callable[[], str]) -> None:
         self._new_id = new_id
         self._document = ""
-        self._place = self._room = 0
+        self._index = self._steps_left = 0
         self._found: dict[str, list[Segment]] = {}
 
-    def fold(self, alarm: Alarm, fresh: int) -> None:
-        """Take the steps out of an alarm, which is the one that is remembered, that are not of its last write."""
-        after, segments = folded(alarm, fresh, self._name)
+    def archive(self, alarm: Alarm, fresh: int) -> None:
+        """Move older steps out of the alarm, in place. ``fresh`` is the number of steps that this batch added."""
+        after, segments = folded(alarm, fresh, self._next_segment_id)
         alarm.steps, alarm.older = after.steps, after.older
         for segment in segments:
             self._found.setdefault(alarm_steps.document_of(segment.id), []).append(segment)
 
     def inserts(self) -> list[Operation]:
-        """Return the writes."""
         return [alarm_steps.insert(document, segments) for document, segments in self._found.items()]
 
-    def _name(self, steps: int) -> str:
-        if self._room < steps:
-            self._document, self._place, self._room = self._new_id(), 0, MOST_STEPS
-        name = alarm_steps.segment_id(self._document, self._place)
-        self._place += 1
-        self._room -= steps
+    def _next_segment_id(self, steps: int) -> str:
+        if self._steps_left < steps:
+            self._document, self._index, self._steps_left = self._new_id(), 0, MAX_STEPS_PER_DOCUMENT
+        name = alarm_steps.segment_id(self._document, self._index)
+        self._index += 1
+        self._steps_left -= steps
         return name
 
 
-class Writing:
-    """The writes of one batch. ``new_id`` gives ids of documents."""
+class AlarmWrites:
+    """Collects the alarm changes of one batch, and turns them into database writes."""
 
     def __init__(self, new_id: Callable[[], str]) -> None:
-        self._pending: dict[str, _Pending] = {}
-        self._segments = _Segments(new_id)
+        self._pending: dict[str, _PendingWrite] = {}
+        self._segments = _StepArchive(new_id)
         self._new_id = new_id
 
     def add(self, before: Alarm | None, change: Change) -> Alarm:
-        """Take a change in; return the alarm as it is to be remembered."""
+        """Record a change and return the updated alarm for the cache."""
         alarm = change.alarm
         work = self._pending.get(alarm.id)
         if work is None:
-            work = self._pending[alarm.id] = _Pending(before is None, 1 if before is None else before.rev + 1, alarm)
+            rev = 1 if before is None else before.rev + 1
+            work = self._pending[alarm.id] = _PendingWrite(is_new=before is None, rev=rev, alarm=alarm)
         alarm.rev = work.rev
         work.alarm = alarm
         work.fields |= change.fields
@@ -89,28 +89,28 @@ class Writing:
         return alarm
 
     def writes(self, events: Sequence[Event], after: Sequence[Event], now: float) -> Writes:
-        """Return the writes, older steps first.
+        """Return the batch's database writes, with archived steps before the alarms that refer to them.
 
-        ``events`` are all those of the batch that act on alarms, ``after`` the same as they go on.
+        ``events`` are the alarm-related events as received; ``after`` are the same events as forwarded.
         """
         works = list(self._pending.values())
         if not works:
             return {}
-        self._sign(events, after)
+        self._record_event_ids(events, after)
         for work in works:
-            self._segments.fold(work.alarm, len(work.steps))
+            self._segments.archive(work.alarm, len(work.steps))
         segments = self._segments.inserts()
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
         writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
-        if moved := [work.alarm.id for work in works if not _REGROUPING.isdisjoint(work.fields)]:
+        if moved := [work.alarm.id for work in works if not _GROUPING_FIELDS.isdisjoint(work.fields)]:
             writes[news.COLLECTION] = [news.posted(news.GROUPING, moved, self._new_id(), now)]
         return writes
 
-    def _sign(self, events: Sequence[Event], after: Sequence[Event]) -> None:
-        """Note in each alarm all events of the batch on its entity: delivered again, they are known.
+    def _record_event_ids(self, events: Sequence[Event], after: Sequence[Event]) -> None:
+        """Store the ids of all the entity's events in each alarm's ``written_by``, to recognise a redelivery.
 
-        One that had no effect (an acknowledge before the alarm opened) could have one the second time.
-        One that got an id of its own is noted under both: it comes again with the first.
+        Events without effect are included: an acknowledgement that preceded the alarm would take effect on redelivery.
+        An event that was given a derived id is stored under both ids, because it is redelivered with the original.
         """
         works = self._pending.values()
         ids: dict[str, dict[str, None]] = {work.alarm.entity_id: {} for work in works}
@@ -118,16 +118,16 @@ class Writing:
             if event.entity_id in ids:
                 ids[event.entity_id] |= {event.event_id: None, own.event_id: None}
         for work in works:
-            work.alarm.written_by = _until_its_end(work.alarm, list(ids[work.alarm.entity_id]))
+            work.alarm.written_by = _ids_until_resolved(work.alarm, list(ids[work.alarm.entity_id]))
 
 
-def _until_its_end(alarm: Alarm, ids: list[str]) -> list[str]:
-    """Return those of ``ids`` that came before the alarm ended: what follows is for the next one."""
+def _ids_until_resolved(alarm: Alarm, ids: list[str]) -> list[str]:
+    """Cut the event ids after the event that resolved the alarm. Later events belong to the next alarm."""
     return ids if alarm.open else ids[: ids.index(alarm.steps[-1].e) + 1]
 
 
-def _operation(work: _Pending) -> Operation:
+def _operation(work: _PendingWrite) -> Operation:
     if work.is_new:
         return Insert(msgspec.to_builtins(work.alarm), guarded=True)
-    names = work.fields | _ALWAYS | (_FOLDED if work.steps else set())
+    names = work.fields | _ALWAYS_WRITTEN | (_STEP_FIELDS if work.steps else set())
     return Guarded(work.alarm.id, {"$set": builtins_of(work.alarm, names)})

@@ -1,4 +1,4 @@
-"""The context engine: stores entities and their facts, hands them on with each event, and notices silence."""
+"""The context engine: stores hosts and services, attaches their metadata to events, and detects silent ones."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Action, Event
 from canopsis.engines.context.downtimes import Downtimes
-from canopsis.engines.context.hearing import Hearing
-from canopsis.engines.context.memory import MOST_REMEMBERED, NEWS, KnownEntities
+from canopsis.engines.context.hearing import LastSeenRecorder
+from canopsis.engines.context.memory import INVALIDATING_EVENTS, MOST_REMEMBERED, KnownEntities
 from canopsis.engines.context.timers import EntityTimers
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
@@ -32,64 +32,65 @@ from canopsis.store.mongo.operations import Document
 DISABLED, DELETED = "the entity is disabled", "the entity was deleted"
 
 Seen = tuple[str, str, str]
-"""Entity id, connector, connector_name."""
+"""A tuple of entity id, connector and connector name."""
 
-_OWN = frozenset(each.struct for each in EVENT_TYPES.values() if not each.from_sources)
-_WORDS = frozenset(each.struct for each in EVENT_TYPES.values() if not issubclass(each.struct, Action)) - _OWN
-"""The events that show that their source and their entity are alive."""
+_INTERNAL = frozenset(each.struct for each in EVENT_TYPES.values() if not each.from_sources)
+_NOT_ACTIONS = frozenset(each.struct for each in EVENT_TYPES.values() if not issubclass(each.struct, Action))
+_SIGNS_OF_LIFE = _NOT_ACTIONS - _INTERNAL
+"""The event types that prove that their source and their entity are alive."""
 
 
 class ContextEngine(Engine):
-    """Writes an entity when it is new, when another connector speaks of it, or when its facts change."""
+    """Writes an entity to the database when it is new, is reported by a new connector, or has changed metadata."""
 
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._seen: set[Seen] = set()
         self._entities = KnownEntities(partitions)
-        self._hearing = Hearing()
+        self._last_seen = LastSeenRecorder()
         self._timers = EntityTimers()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward events with what is known of their entities; drop those of disabled ones. Raises StoreError."""
+        """Attach entity metadata to the events, and drop the events of disabled entities. Raises StoreError."""
         if max(len(self._seen), len(self._entities.facts)) >= MOST_REMEMBERED:
             self.forget(None)
         events, now = batch.events, ctx.now
         effects, writes = Effects(), EntityWrites(now)
-        words = [event for event in events if type(event) in _WORDS]
-        news = [event for event in events if type(event) in NEWS] if len(words) < len(events) else []
-        downtimes = Downtimes(words, ctx)
-        sources = self._hearing.sources_due(words, now)
-        stored = self._recall(events, news, sources, writes, ctx)
-        self._learn(batch, words, writes, effects)
-        heard = self._hearing.of_entities(words, self._entities.watched, now)
-        self._hand_on(events, {name: stored[name] for name in stored.keys() - heard - sources.keys()}, effects)
+        from_sources = [event for event in events if type(event) in _SIGNS_OF_LIFE]
+        has_others = len(from_sources) < len(events)
+        entity_events = [event for event in events if type(event) in INVALIDATING_EVENTS] if has_others else []
+        downtimes = Downtimes(from_sources, ctx)
+        sources = self._last_seen.sources_due(from_sources, now)
+        stored = self._load_entities(events, entity_events, sources, writes, ctx)
+        self._learn(batch, from_sources, writes, effects)
+        heard = self._last_seen.of_entities(from_sources, self._entities.watched, now)
+        self._forward(events, {name: stored[name] for name in stored.keys() - heard - sources.keys()}, effects)
         downtimes.add_to(effects, now)
-        operations = writes.operations() + self._hearing.of_sources(sources, stored, now)
+        operations = writes.operations() + self._last_seen.of_sources(sources, stored, now)
         operations += [entity_timers.heard(heard, now)] if heard else []
         if operations:
             effects.write[entities.COLLECTION] = operations
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Tell the engines of entities that changed or went silent. Raises StoreError."""
+        """Publish events for entities that changed or went silent. Raises StoreError."""
         return self._timers.beat(now, ctx)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Forget the entities of ``partitions``."""
         self._entities.forget(partitions)
-        self._hearing = Hearing()
+        self._last_seen = LastSeenRecorder()
         kept = () if partitions is None else self._seen
         self._seen = {key for key in kept if partition_of(key[0], self._partitions) not in (partitions or ())}
 
-    def _recall(
+    def _load_entities(
         self,
         events: Sequence[Event],
-        news: Sequence[Event],
+        entity_events: Sequence[Event],
         sources: Mapping[str, Event],
         writes: EntityWrites,
         ctx: Context,
     ) -> dict[str, Document]:
-        """Read what is unknown or out of date, in one query, and have what is new written. Return what was read."""
+        """Load uncached and stale entities in one query, and queue writes for new ones. Return the loaded documents."""
         seen, facts = self._seen, self._entities.facts
         unseen = {
             key: event
@@ -97,68 +98,68 @@ class ContextEngine(Engine):
             if (key := (event.entity_id, event.connector, event.connector_name)) not in seen
         }
         new = {key: event for key, event in unseen.items() if _registers(event)}
-        stale = [*(event for key, event in unseen.items() if key in new or key[0] not in facts), *news]
+        stale = [*(event for key, event in unseen.items() if key in new or key[0] not in facts), *entity_events]
         read = self._entities.to_read(stale)
-        said = [fact for event in new.values() for fact in entities_of(event)]
-        said += [fact for event in sources.values() for fact in entities_of(event) if fact.type == "connector"]
-        watched = {str(event.extra.get(WATCHED)) for event in news if type(event) is NoEvents}
-        wanted = {*read, *(fact.id for fact in said), *watched}
+        reported = [fact for event in new.values() for fact in entities_of(event)]
+        reported += [fact for event in sources.values() for fact in entities_of(event) if fact.type == "connector"]
+        watched = {str(event.extra.get(WATCHED)) for event in entity_events if type(event) is NoEvents}
+        wanted = {*read, *(fact.id for fact in reported), *watched}
         stored = ctx.ask(entities.known, sorted(wanted)) if wanted else {}
         self._entities.take(stale, read, stored)
-        writes.register(said, stored)
+        writes.register(reported, stored)
         seen.update(new)
-        if gone := {event.entity_id for event in news if type(event) is EntityDeleted}:
+        if gone := {event.entity_id for event in entity_events if type(event) is EntityDeleted}:
             self._seen = {key for key in seen if key[0] not in gone}
         return stored
 
-    def _learn(self, batch: Batch, words: Sequence[Event], writes: EntityWrites, effects: Effects) -> None:
-        """Take in the facts that events carry, and the infos that earlier engines noted in the envelope."""
+    def _learn(self, batch: Batch, from_sources: Sequence[Event], writes: EntityWrites, effects: Effects) -> None:
+        """Update entity metadata from the events' extra fields, and from infos that earlier engines added."""
         noted = batch.envelope.entities
-        for event in words:
+        for event in from_sources:
             if event.extra and not learning.KEYS.isdisjoint(event.extra):
-                self._take(event, event.extra, writes, effects)
+                self._update_facts(event, event.extra, writes, effects)
             if noted and event.entity_id in noted:
-                self._take(event, {INFOS: noted[event.entity_id].infos}, writes, effects)
+                self._update_facts(event, {INFOS: noted[event.entity_id].infos}, writes, effects)
 
-    def _take(self, event: Event, said: Mapping[str, Any], writes: EntityWrites, effects: Effects) -> None:
+    def _update_facts(self, event: Event, reported: Mapping[str, Any], writes: EntityWrites, effects: Effects) -> None:
         memory, name = self._entities, event.entity_id
         if not memory.facts[name].enabled:
             return
         own = memory.own.get(name, UNKNOWN)
-        news = learning.news_of(said, own, memory.pinned[name])
-        for reason in news.refused:
+        learned = learning.news_of(reported, own, memory.pinned[name])
+        for reason in learned.refused:
             effects.envelope.note(event, Decision(MANIFEST.name, "refused a fact", reason=reason))
-        if (news.infos or news.fields) and writes.learn(name, news):
-            memory.set(name, news.added_to(own))
+        if (learned.infos or learned.fields) and writes.learn(name, learned):
+            memory.set(name, learned.added_to(own))
 
-    def _hand_on(self, events: Sequence[Event], unheard: Mapping[str, Document], effects: Effects) -> None:
-        facts, told, forward = self._entities.facts, effects.envelope.entities, effects.forward.append
+    def _forward(self, events: Sequence[Event], not_just_seen: Mapping[str, Document], effects: Effects) -> None:
+        facts, attached, forward = self._entities.facts, effects.envelope.entities, effects.forward.append
         for event in events:
             known = facts[event.entity_id]
             if known is not UNKNOWN:
-                told[event.entity_id] = known
-            if type(event) in NEWS:
-                forward(_for_the_alarm(event, unheard, is_enabled=known.enabled))
-            elif known.enabled or type(event) in _OWN:
+                attached[event.entity_id] = known
+            if type(event) in INVALIDATING_EVENTS:
+                forward(_to_alarm_event(event, not_just_seen, is_enabled=known.enabled))
+            elif known.enabled or type(event) in _INTERNAL:
                 forward(event)
             else:
                 effects.drop.append(Drop(event.event_id, reason=DISABLED))
 
 
 def _registers(event: Event) -> bool:
-    """Tell whether an event makes its entity known; what is done to a given alarm says nothing of the world."""
-    return type(event) not in _OWN and not (isinstance(event, Action) and event.alarm_id)
+    """Return whether the event may create its entity. Internal events and actions on a specific alarm do not."""
+    return type(event) not in _INTERNAL and not (isinstance(event, Action) and event.alarm_id)
 
 
-def _for_the_alarm(event: Event, unheard: Mapping[str, Document], *, is_enabled: bool) -> Event:
-    """Return what news of an entity mean for its alarm."""
+def _to_alarm_event(event: Event, not_just_seen: Mapping[str, Document], *, is_enabled: bool) -> Event:
+    """Convert an entity event (updated, deleted or silent) into the event that the alarm engine should apply."""
     common = {name: getattr(event, name) for name in Event.__struct_fields__}
     if type(event) is EntityDeleted or not is_enabled:
         return Resolve(**common | {"output": DISABLED if type(event) is not EntityDeleted else DELETED}, at_once=True)
     if type(event) is EntityUpdated:
         return Wake(**common)
-    # Asked again here: the event may have waited in a queue behind the very events that were missed.
-    stored = unheard.get(str(event.extra.get(WATCHED)), {})
+    # Check again: this event may have been queued behind the very events that seemed to be missing.
+    stored = not_just_seen.get(str(event.extra.get(WATCHED)), {})
     if stored.get("silent_since") is None:
         return structs.replace(event, output=HEARD)
     watch, since = msgspec.convert(stored["watch"], Watch), stored["silent_since"]

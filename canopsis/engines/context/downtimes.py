@@ -1,8 +1,8 @@
-"""Makes maintenance windows of ``downtime`` events.
+"""Turns ``downtime`` events into maintenance windows.
 
-A window belongs to one entity, so to one partition: it is written in the batch's transaction, under the fence. The
-version of all windows is shared by the workers, and raising it in there would make their transactions conflict. So it
-is raised right after, before the batch is acknowledged, and again when a crash in between brings the batch back.
+A window belongs to one entity, and so to one partition; it is written in the batch's fenced transaction. The version
+counter of the windows is shared by all workers, so incrementing it there would cause write conflicts. It is incremented
+after the transaction and before the acknowledgement, so a redelivery after a crash increments it too.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from canopsis.runtime.contract import Context, Effects
 from canopsis.store import rules
 
 _ENGINE = "context"
-_NOTHING = "it does not end after it starts, and there is none to cancel"
+_NO_WINDOW = "it does not end after it starts, and there is none to cancel"
 
 
 class Downtimes:
-    """The windows that the downtimes among some events are about. Raises StoreError."""
+    """Updates the maintenance windows for a batch's ``downtime`` events. The constructor raises StoreError."""
 
     def __init__(self, events: Sequence[Event], ctx: Context) -> None:
         self._ids = {window_id(event) for event in events if type(event) is Downtime}
         self._stored = ctx.ask(rules.get_all, KIND.name, sorted(self._ids)) if self._ids else {}
 
     def add_to(self, effects: Effects, now: float) -> None:
-        """Add the writes for the downtimes that ``effects`` forwards."""
+        """Add a maintenance window write to ``effects`` for each ``downtime`` event that it forwards."""
         if not self._ids:
             return
         usable = {name: each for name, each in self._stored.items() if "unusable" not in each}
@@ -40,7 +40,7 @@ class Downtimes:
             if type(event) is Downtime:
                 name = window_id(event)
                 if (window := applied(event, after.get(name), now)) is None:
-                    effects.envelope.note(event, Decision(_ENGINE, "made no maintenance window", reason=_NOTHING))
+                    effects.envelope.note(event, Decision(_ENGINE, "made no maintenance window", reason=_NO_WINDOW))
                     continue
                 after[name], authors[name] = window, f"{event.connector}/{event.connector_name}"
                 effects.envelope.note(event, Decision(_ENGINE, "saved a maintenance window", rule=name))

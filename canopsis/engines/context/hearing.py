@@ -1,4 +1,4 @@
-"""Writes down that sources and watched entities are alive: once for each slack of their watch, not for each event."""
+"""Records when sources and watched entities were last seen. The writes are throttled, not made for every event."""
 
 from __future__ import annotations
 
@@ -13,27 +13,26 @@ from canopsis.store import entity_timers
 from canopsis.store.mongo.operations import Document, Operation
 
 Source = tuple[str, str]
-"""Connector and connector name."""
 
 _OWN_CONNECTORS = ("canopsis", "canopsis-prove", "Engine")
 _CHECK_COMMAND = ("canopsis", "check")
 
 
-class Hearing:
-    """Remembers when it last wrote down each source and entity, and for how long that holds."""
+class LastSeenRecorder:
+    """Throttles last-seen writes, by tracking when each source and entity was last written."""
 
     def __init__(self) -> None:
         self._sources: dict[Source, tuple[float, float]] = {}
         self._entities: dict[str, float] = {}
 
-    def sources_due(self, words: Sequence[Event], now: float) -> dict[str, Event]:
-        """Return, by the id of each source of ``words`` that is to be written down, one of its events."""
-        last = {(event.connector, event.connector_name): event for event in words}
+    def sources_due(self, events: Sequence[Event], now: float) -> dict[str, Event]:
+        """Return the sources whose last-seen time needs a write, as a map of source id to its latest event."""
+        last = {(event.connector, event.connector_name): event for event in events}
         spans = ((source, self._sources.get(source, (0.0, 0.0))) for source in last)
         return {connector_id(*source): last[source] for source, (at, until) in spans if not at <= now < until}
 
     def of_sources(self, due: Mapping[str, Event], stored: Mapping[str, Document], now: float) -> list[Operation]:
-        """Return the writes for the sources that are ``due``."""
+        """Return the writes that update the last-seen time of the given sources."""
         groups: dict[bool, list[str]] = {}
         for name, event in due.items():
             watch = msgspec.convert(stored.get(name, {}).get("watch"), Watch | None) or QUICKEST
@@ -42,11 +41,11 @@ class Hearing:
         return [entity_timers.heard(names, now, polled=polled) for polled, names in groups.items()]
 
     def of_entities(
-        self, words: Sequence[Event], watched: Mapping[str, Sequence[tuple[str, float]]], now: float
+        self, events: Sequence[Event], watched: Mapping[str, Sequence[tuple[str, float]]], now: float
     ) -> set[str]:
-        """Return the watched entities that are to be written down."""
+        """Return the ids of the watched entities whose last-seen time needs a write, and restart their throttle."""
         written, due = self._entities, set()
-        for event in words if watched else ():
+        for event in events if watched else ():
             for name, slack in watched.get(event.entity_id, ()):
                 if not 0 <= now - written.get(name, 0.0) < slack:
                     written[name] = now
@@ -55,6 +54,6 @@ class Hearing:
 
 
 def _is_polled(event: Event) -> bool:
-    """Tell whether an event shows the pace of its source. A tool that sends alerts is quiet when all is well."""
+    """Return whether the event's source sends at regular intervals. An alerting tool is quiet while all is healthy."""
     is_own = event.connector in _OWN_CONNECTORS and (event.connector, event.connector_name) != _CHECK_COMMAND
     return not is_own and not getattr(event, "alert_fingerprint", "")

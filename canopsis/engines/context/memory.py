@@ -1,4 +1,4 @@
-"""What an engine remembers of the entities of its partitions. An ``entityupdated`` event has one read again."""
+"""An engine's cache of the entities in its partitions. An ``entityupdated`` event reloads the entity."""
 
 from __future__ import annotations
 
@@ -17,16 +17,20 @@ from canopsis.store import entities
 from canopsis.store.mongo.operations import Document
 
 MOST_REMEMBERED = 500_000
-"""Entities in memory; beyond that all are forgotten and read again."""
+"""The cache is cleared when it holds this many entities."""
 
-NEWS = frozenset({EntityUpdated, EntityDeleted, NoEvents})
-"""The events that say that what is remembered of their entity is out of date."""
+INVALIDATING_EVENTS = frozenset({EntityUpdated, EntityDeleted, NoEvents})
+"""The event types that invalidate the cache entry of their entity."""
 
 
 class KnownEntities:
-    """``facts`` has each remembered entity with what it inherits, ``own`` and ``pinned`` what is stored with it.
+    """Caches entity metadata. Each attribute is keyed by entity id.
 
-    ``watched`` has, for an entity, those that are watched for silence among it and its host, each with its slack.
+    Attributes:
+        facts: The metadata, including what a service inherits from its host.
+        own: The metadata stored on the entity itself.
+        pinned: The names of the fields that events may not overwrite.
+        watched: The entity and its host if monitored for silence, each with the seconds between last-seen writes.
     """
 
     def __init__(self, partitions: int) -> None:
@@ -39,39 +43,39 @@ class KnownEntities:
         self._slack: dict[str, float] = {}
 
     def recall(self, events: Iterable[Event], ctx: Context) -> None:
-        """Read the entities of ``events`` that are unknown or out of date. Raises StoreError."""
+        """Load the events' entities that are not cached or are stale. Raises StoreError."""
         if len(self.facts) >= MOST_REMEMBERED:
             self.forget(None)
         facts = self.facts
-        if stale := [each for each in events if each.entity_id not in facts or type(each) in NEWS]:
+        if stale := [each for each in events if each.entity_id not in facts or type(each) in INVALIDATING_EVENTS]:
             wanted = self.to_read(stale)
             self.take(stale, wanted, ctx.ask(entities.known, sorted(wanted)))
 
     def to_read(self, stale: Iterable[Event]) -> set[str]:
-        """Return the ids to read for these events: only the host of a known service that inherits a change."""
+        """Return the entity ids to load for these events. A cached service is not reloaded if only its host changed."""
         wanted: set[str | None] = set()
         for event in stale:
             name = event.entity_id
-            is_heir = type(event) is EntityUpdated and INHERITED in event.extra and name in self.facts
-            wanted.update((host_of(name), source_of_alarm(name), None if is_heir else name))
+            only_host_changed = type(event) is EntityUpdated and INHERITED in event.extra and name in self.facts
+            wanted.update((host_of(name), source_of_alarm(name), None if only_host_changed else name))
         return {name for name in wanted if name is not None}
 
     def take(self, stale: Iterable[Event], read: Iterable[str], documents: Mapping[str, Document]) -> None:
-        """Remember the entities of ``stale``; ``documents`` has those of the ids ``read`` that are stored."""
+        """Cache the entities of the ``stale`` events. ``read`` has the queried ids, and ``documents`` the results."""
         for name in read:
-            self._take(name, documents.get(name))
+            self._cache_document(name, documents.get(name))
         for name in {event.entity_id for event in stale}:
             self.set(name, self.own.get(name, UNKNOWN))
             self.watched.pop(name, None)
             if found := tuple((each, self._slack[each]) for each in (name, host_of(name) or "") if each in self._slack):
                 self.watched[name] = found
 
-    def _take(self, name: str, document: Document | None) -> None:
+    def _cache_document(self, name: str, document: Document | None) -> None:
         own = entities.own_facts(document)
         if own is UNKNOWN:
             self.own.pop(name, None)
         elif self.own.get(name) != own:
-            # An equal one stays: the services of a host share it.
+            # An equal object is not replaced, because the services of a host share it.
             self.own[name] = own
         pins = frozenset(document.get("pinned", ()) if document else ())
         self.pinned[name] = self._pins.setdefault(pins, pins)
@@ -80,22 +84,22 @@ class KnownEntities:
             self._slack[name] = msgspec.convert(document["watch"], Watch).slack
 
     def set(self, entity_id: str, own: KnownEntity) -> None:
-        """Remember the facts that an entity has itself."""
+        """Cache an entity's own metadata, and merge it with what the entity inherits."""
         if own is not UNKNOWN:
             self.own[entity_id] = own
-        above = self.own.get(host_of(entity_id) or "", UNKNOWN)
+        inherited_from = self.own.get(host_of(entity_id) or "", UNKNOWN)
         source = self.own.get(source_of_alarm(entity_id) or "", UNKNOWN)
         if source.team:
             # For the alarm of a silent source, the source's team comes before that of the host of the same name.
-            above = msgspec.structs.replace(above, team=source.team)
-        self.facts[entity_id] = inherited(own, above)
+            inherited_from = msgspec.structs.replace(inherited_from, team=source.team)
+        self.facts[entity_id] = inherited(own, inherited_from)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
-        """Forget the entities of ``partitions``; None: all."""
+        """Evict the entities of ``partitions`` from the cache, or all entities if it is None."""
         if partitions is None:
             for each in (self.facts, self.own, self.pinned, self.watched, self._pins, self._slack):
                 each.clear()
             return
-        # Their own facts stay until they are read again: services of other partitions inherit them.
+        # Keep their own metadata until it is reloaded, because services in other partitions inherit it.
         for name in [name for name in self.facts if partition_of(name, self._partitions) in partitions]:
             del self.facts[name]

@@ -1,6 +1,6 @@
-"""The context engine's beat: sends an event for each entity that changed, and finds those that are silent.
+"""Periodic task of the context engine: publishes an event for each entity that changed or went silent.
 
-It publishes first and marks the entity as done afterwards, so a crash repeats an event and loses none.
+It publishes first and marks the entity as done afterwards, so a crash may repeat an event but never loses one.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from canopsis.core.event_types.entities.changes import INHERITED, EntityDeleted,
 from canopsis.core.event_types.entities.noevents import WATCHED, NoEvents
 from canopsis.core.events.event import Event
 from canopsis.core.rules.timing import heartbeat
-from canopsis.engines.context.watching import Watching
+from canopsis.engines.context.watching import SilenceMonitor
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context, Effects, to_the_chain
@@ -29,82 +29,86 @@ from canopsis.store.entity_timers import Progress
 from canopsis.store.mongo.operations import Document, Operation
 
 MOST_LOOKED = 3000
-"""Entities that one beat looks at because they are due or inherit, and again because the silence rules changed."""
+"""The maximum number of entities per run. It applies separately to due entities and to the scan after a rule change."""
 
 RENEW_SECONDS = 5.0
-"""Between two notes that the beat runs. Not by the host's clock, which may be slowed: the database times outages."""
+"""Seconds between two records that this task is alive. Uses the monotonic clock, since the database times outages."""
 
 
 class EntityTimers:
-    """For the beat's thread. All that must outlive it is in the database."""
+    """Finds changed and silent entities. Runs in the periodic thread, and keeps its progress in the database."""
 
     def __init__(self) -> None:
-        self._watching = Watching()
+        self._monitor = SilenceMonitor()
         self._renewed = -inf
-        self._most = MOST_LOOKED
+        self._limit = MOST_LOOKED
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Return the events that are due, and the writes that follow them. Raises StoreError."""
+        """Return the entity events to publish, and the writes to apply after publishing. Raises StoreError."""
         renew = monotonic() - self._renewed >= RENEW_SECONDS
         progress = ctx.ask(entity_timers.progress, now, renew=renew)
         if renew and is_upgrading(ctx):
             return Effects()
         self._renewed = monotonic() if renew else self._renewed
-        self._watching.refresh(ctx)
-        swept, advance = self._swept(progress, now, ctx)
+        self._monitor.refresh(ctx)
+        scanned, advance = self._scan_next_page(progress, now, ctx)
         due, heirs = self._due(now, ctx)
-        # What the sweep finds with news is due anyway, and waits for its turn.
-        looked = [*{each["_id"]: each for each in (*filterfalse(_has_news, swept), *due)}.values()]
-        operations = self._decided(looked, progress, now, ctx)
+        # Skip scanned entities that have a pending event: they are due anyway, and are handled in that order.
+        documents = [*{each["_id"]: each for each in (*filterfalse(_has_pending_event, scanned), *due)}.values()]
+        operations = self._check_entities(documents, progress, now, ctx)
         changed_hosts = [names_in(each["_id"])[1] for each in due if _is_changed_host(each)]
-        if changed_hosts and self._watching.gives_teams_to_services:
+        if changed_hosts and self._monitor.gives_teams_to_services:
             operations.append(entity_timers.wake_watched_services(changed_hosts))
         effects = Effects(publish=to_the_chain([*_events(due, heirs, now)]))
-        if progress.heartbeats != self._watching.heartbeats_version:
-            advance["heartbeats"] = self._watching.heartbeats_version
-            effects.write = {entities.COLLECTION: self._of_heartbeats(now, ctx)}
+        if progress.heartbeats != self._monitor.heartbeats_version:
+            advance["heartbeats"] = self._monitor.heartbeats_version
+            effects.write = {entities.COLLECTION: self._heartbeat_writes(now, ctx)}
         effects.afterwards = ({entities.COLLECTION: operations} if operations else {}) | entity_timers.advanced(advance)
         return effects
 
     def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
-        """Return due entities and what inherits their changes: so few that the workers keep up with other events."""
-        found = ctx.ask(entity_timers.due, now, self._most)
+        """Load due entities, and the services of changed hosts. The number is capped so that workers keep up."""
+        found = ctx.ask(entity_timers.due, now, self._limit)
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
-        below: dict[str, list[Document]] = {}
+        services_by_host: dict[str, list[Document]] = {}
         for each in ctx.ask(entity_timers.heirs, [*hosts.values()]) if hosts else ():
-            below.setdefault(_names(each)["component"], []).append(each)
+            services_by_host.setdefault(_names(each)["component"], []).append(each)
         due: list[Document] = []
         heirs: list[Document] = []
         for each in found:
             if len(due) + len(heirs) >= MOST_LOOKED:
                 break
             due.append(each)
-            heirs += below.get(hosts.get(each["_id"], ""), ())
-        self._most = min(MOST_LOOKED, 2 * (len(due) if len(due) < len(found) else self._most))
+            heirs += services_by_host.get(hosts.get(each["_id"], ""), ())
+        was_cut_short = len(due) < len(found)
+        self._limit = min(MOST_LOOKED, 2 * (len(due) if was_cut_short else self._limit))
         return due, heirs
 
-    def _swept(self, progress: Progress, now: float, ctx: Context) -> tuple[list[Document], Document]:
-        """Return the next entities that have not met the silence rules as they are now, and the progress then."""
-        mark = self._watching.mark(now)
-        after = progress.after if progress.rules == mark else ""
+    def _scan_next_page(self, progress: Progress, now: float, ctx: Context) -> tuple[list[Document], Document]:
+        """Load the next page of entities to check against changed silence rules. Also return the new scan position."""
+        fingerprint = self._monitor.fingerprint(now)
+        after = progress.after if progress.rules == fingerprint else ""
         if after is None:
             return [], {}
         found = ctx.ask(entity_timers.page, after, MOST_LOOKED)
-        return found, {"rules": mark, "after": found[-1]["_id"] if len(found) == MOST_LOOKED else None}
+        return found, {"rules": fingerprint, "after": found[-1]["_id"] if len(found) == MOST_LOOKED else None}
 
-    def _decided(self, looked: Sequence[Document], progress: Progress, now: float, ctx: Context) -> list[Operation]:
-        living = [each for each in looked if not each.get("deleted")]
-        stored = ctx.ask(entities.with_hosts, living) if living and self._watching.has_rules else {}
+    def _check_entities(
+        self, documents: Sequence[Document], progress: Progress, now: float, ctx: Context
+    ) -> list[Operation]:
+        existing = [each for each in documents if not each.get("deleted")]
+        stored = ctx.ask(entities.with_hosts, existing) if existing and self._monitor.has_rules else {}
         changes = (
-            (each, self._watching.look(each, stored, now=now, awake_since=progress.since, ctx=ctx)) for each in living
+            (each, self._monitor.check_entity(each, stored, now=now, awake_since=progress.since, ctx=ctx))
+            for each in existing
         )
         operations = entity_timers.looked_at(each for each in changes if each[1])
-        return operations + [entity_timers.removed(each) for each in looked if each.get("deleted")]
+        return operations + [entity_timers.removed(each) for each in documents if each.get("deleted")]
 
-    def _of_heartbeats(self, now: float, ctx: Context) -> list[Operation]:
-        """Return the writes that give each heartbeat its entity before its first call, and have all looked at."""
+    def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
+        """Return the writes that create each heartbeat's entity before its first call, and schedule a check of all."""
         source = {"connector": heartbeat.CONNECTOR, "connector_name": heartbeat.CONNECTOR_NAME}
-        names = (source | {"component": each.component, "resource": each.id} for each in self._watching.heartbeats)
+        names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
         facts = [fact for each in names for fact in entities_of(own_event(Check, each, now))]
         writes = EntityWrites(now)
         writes.register(facts, ctx.ask(entities.known, sorted({fact.id for fact in facts})))
@@ -119,7 +123,7 @@ def _is_changed_host(document: Document) -> bool:
     return _is_changed(document) and names_in(document["_id"])[0] == "component"
 
 
-def _has_news(document: Document) -> bool:
+def _has_pending_event(document: Document) -> bool:
     return _is_changed(document) or bool(document.get("announce"))
 
 

@@ -1,7 +1,7 @@
-"""Decides for an entity how long it may be silent, whether it is, and when to look at it again.
+"""Decides how long an entity may go without events, whether it is overdue, and when to check it again.
 
 The team of a heartbeat or a silence rule is stored as the entity's ``team``, so that alarms, scopes and searches treat
-it like any other. ``rule_team`` records the value, which tells it apart from a team that the entity has of its own.
+it like any other. ``rule_team`` records the value, to distinguish it from a team that was set on the entity itself.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ from canopsis.store.mongo.operations import Document
 _RULES, _HEARTBEATS = silence.KIND.name, heartbeat.KIND.name
 
 RECHECK_CLOSED_HOURS = 300.0
-"""Seconds between two looks at an entity during its closed hours, which somebody may end early."""
+"""Seconds between two checks of an entity during its closed hours, because a user may end them early."""
 
 ClosedUntil = Callable[[float], float | None]
-"""Returns the end of the closed hours that cover an entity at a time, or None."""
+"""A function that returns the end of the entity's closed hours at a given time, or None outside closed hours."""
 
 
-class Watching:
-    """The silence rules and heartbeats, as of the last ``refresh``."""
+class SilenceMonitor:
+    """Evaluates silence rules and heartbeats for entities, using the rules loaded by the last ``refresh``."""
 
     def __init__(self) -> None:
         self._versions: Mapping[str, int] = {}
@@ -47,47 +47,46 @@ class Watching:
 
     @property
     def heartbeats(self) -> list[Heartbeat]:
-        """All heartbeats."""
         return [*self._heartbeats.values()]
 
     @property
     def heartbeats_version(self) -> int:
-        """A number that changes with the heartbeats."""
+        """A counter that changes whenever a heartbeat is added, edited or deleted."""
         return self._versions[_HEARTBEATS]
 
     @property
     def has_rules(self) -> bool:
-        """Whether any host or service can be watched."""
+        """Whether at least one silence rule or heartbeat exists."""
         return bool(self._rules.rules or self._heartbeats)
 
     @property
     def gives_teams_to_services(self) -> bool:
-        """Whether a silence rule has a team for the services whose host has none."""
+        """Whether any silence rule assigns a team to services. It applies if their host has no team."""
         return any(each.rule.watch == "service" and each.rule.team for each in self._rules.rules)
 
     def refresh(self, ctx: Context) -> None:
-        """Read rules and heartbeats if they have changed. Raises StoreError."""
+        """Reload the silence rules and heartbeats if they have changed. Raises StoreError."""
         found = ctx.ask(rules.changed, (_RULES, _HEARTBEATS), self._versions)
         if found is None:
             return
         self._versions, self._heartbeats = found.versions, {}
         self._rules = make(silence.KIND, found.of_kind[_RULES], {}, self._rules)
         for document in found.of_kind[_HEARTBEATS]:
-            with suppress(InvalidRule):  # Its list and the status name it.
+            with suppress(InvalidRule):  # The rule list and the status report it as invalid.
                 each = parse(Heartbeat, document)
                 self._heartbeats[each.entity_id] = each
 
-    def mark(self, now: float) -> str:
-        """Return a text that changes whenever other rules are in force; empty if there never was any."""
-        resting = " ".join(each.rule.id for each in self._rules.rules if not each.is_active(now))
-        return f"{self._versions[_RULES]}/{crc32(resting.encode())}" if self._versions[_RULES] else ""
+    def fingerprint(self, now: float) -> str:
+        """Return a fingerprint of the active silence rules, or an empty string if no rule has ever existed."""
+        inactive = " ".join(each.rule.id for each in self._rules.rules if not each.is_active(now))
+        return f"{self._versions[_RULES]}/{crc32(inactive.encode())}" if self._versions[_RULES] else ""
 
-    def look(
+    def check_entity(
         self, document: Document, stored: Mapping[str, Document], *, now: float, awake_since: float, ctx: Context
     ) -> Document:
-        """Return the fields of an entity that change, None for those that go. ``stored`` has its host too.
+        """Check one entity for silence, and return the fields to update. A value of None removes the field.
 
-        Raises StoreError.
+        ``stored`` must contain the entity's host. Raises StoreError.
         """
 
         def closed_until(moment: float) -> float | None:
@@ -103,11 +102,13 @@ class Watching:
         fields: Document = {"habit": habit, "watch": watch}
         fields |= _silence(document, watch=watch, now=now, awake_since=awake_since, closed_until=closed_until)
         is_source = document.get("type") == "connector"
-        # Workers write down only what they know to be watched; sources they read again by themselves.
-        fields["changed"] = (not is_source and (old and old.slack) != (watch and watch.slack)) or None
+        # Workers record activity only for entities that they know are watched. They reload sources periodically.
+        workers_must_reload = not is_source and (old and old.slack) != (watch and watch.slack)
+        fields["changed"] = workers_must_reload or None
         if team_changes := self._team_changes(document, team):
             fields |= team_changes | {"changed": True, "rev": document.get("rev", 0) + 1}
-        fields["announce"] = (fields["silent_since"] is None) != (document.get("silent_since") is None) or None
+        is_silent, was_silent = fields["silent_since"] is not None, document.get("silent_since") is not None
+        fields["announce"] = (is_silent != was_silent) or None
         if fields["changed"] or fields["announce"]:
             fields["wake_at"] = AT_ONCE
         plain: Document = msgspec.json.decode(msgspec.json.encode(fields))
@@ -116,7 +117,7 @@ class Watching:
     def _watch_and_team(
         self, document: Document, stored: Mapping[str, Document], habit: Habit | None, now: float
     ) -> tuple[Watch | None, str]:
-        """Return what is expected of an entity, and the team that its heartbeat or silence rule gives it."""
+        """Return how often the entity must send events, and the team that its heartbeat or silence rule assigns."""
         name = document["_id"]
         learnt = habit.watch() if habit is not None else None
         if not self.has_rules:
@@ -136,7 +137,7 @@ class Watching:
         return match.act, "" if known.team else match.rule.team
 
     def _team_changes(self, document: Document, team: str) -> Document:
-        """Return the fields that give an entity the ``team`` of its rule, or that remove the team of an earlier one."""
+        """Return the field updates that assign a rule's team to the entity, or remove the team of an earlier rule."""
         current = document.get("team") or ""
         came_with_a_call = document["_id"] in self._heartbeats and current == team
         is_pinned = "team" in document.get("pinned", ())
@@ -170,18 +171,18 @@ def _silence(
     awake_since: float,
     closed_until: ClosedUntil,
 ) -> Document:
-    """Return the fields that say whether an entity is silent, and when to look at it again."""
+    """Compute the entity fields that record whether it is silent, and when to check it next."""
     is_source = document.get("type") == "connector"
     if watch is None:
-        gone = ("watched_since", "silent_since", "wake_at", "excuse")
-        # Nobody keeps it up to date from now on.
-        return dict.fromkeys(gone if is_source else (*gone, "heard"))
+        removed = ("watched_since", "silent_since", "wake_at", "excuse")
+        # ``heard`` is no longer updated for an unwatched entity, so remove it too.
+        return dict.fromkeys(removed if is_source else (*removed, "heard"))
 
     was_silent, since = document.get("silent_since") is not None, document.get("watched_since", 0.0)
     old = msgspec.convert(document.get("watch"), Watch | None)
     is_new_watch = old is None or watch.slack < old.slack or watch.cron != old.cron
     if watch.rule and not was_silent and is_new_watch:
-        # Until the workers know the watch, ``heard`` may be older than it allows.
+        # ``heard`` may be stale until the workers have loaded the new watch.
         since = now + (QUICKEST.slack if is_source else 0.0)
     last = document.get("heard", since)
     start = max(last, since)
@@ -192,7 +193,7 @@ def _silence(
         excuse = None
     if watch.rule and not was_silent and due <= now:
         if excuse is not None:
-            # The window may have been ended or extended since the last look.
+            # The window may have been ended or extended since the last check.
             known_until = min(excuse.until, now)
             excuse = Excuse(start, closed_until(known_until) or known_until)
         elif until := closed_until(due) or closed_until(min(deadline, now)):
@@ -200,7 +201,7 @@ def _silence(
     if excuse is not None:
         deadline = max(deadline, watch.deadline_from(excuse.until))
     if not was_silent:
-        # While the site was down nobody could send.
+        # Sources could not send while Canopsis was down, so allow them time after a restart.
         deadline = max(deadline, awake_since + min(watch.after, QUICKEST.after))
 
     if now < due:

@@ -1,4 +1,4 @@
-"""Combines what a batch says of each entity into one write."""
+"""Combines a batch's updates to each entity into one database write."""
 
 from __future__ import annotations
 
@@ -11,27 +11,27 @@ from canopsis.store.entities import AT_ONCE, CHANGED
 from canopsis.store.mongo.field_names import escape
 from canopsis.store.mongo.operations import Document, Operation, Upsert
 
-_OF_A_FORMER_LIFE = ("deleted", "enabled", "pinned", *(name for name in FACTS if name != "parents"))
+_RESET_ON_RESTORE = ("deleted", "enabled", "pinned", *(name for name in FACTS if name != "parents"))
 
 
 class EntityWrites:
-    """The writes of one batch."""
+    """Collects the entity upserts of one batch."""
 
     def __init__(self, now: float) -> None:
         self._now = now
         self._upserts: dict[str, Upsert] = {}
 
     def register(self, facts: Iterable[EntityFacts], stored: Mapping[str, Document]) -> None:
-        """Write the entities that are not ``stored`` yet, or not with these connectors and parents."""
+        """Queue an upsert for each entity that is new, or that has a new connector or parent."""
         merged: dict[str, list[EntityFacts]] = {}
         for fact in facts:
             merged.setdefault(fact.id, []).append(fact)
-        for name, said in merged.items():
-            if _adds(said, stored.get(name)):
-                self._upserts[name] = _upsert(said, stored.get(name), self._now)
+        for name, reported in merged.items():
+            if _needs_write(reported, stored.get(name)):
+                self._upserts[name] = _upsert(reported, stored.get(name), self._now)
 
     def learn(self, entity_id: str, news: News) -> bool:
-        """Write new facts. False for an entity that comes back after it was deleted: its next event will do."""
+        """Queue a metadata update. Returns False if this batch restores the deleted entity; its next event retries."""
         known = self._upserts.get(entity_id)
         change: Document = {"$inc": {"rev": 1}} if known is None else known.change
         if "$unset" in change:
@@ -45,12 +45,11 @@ class EntityWrites:
         return True
 
     def operations(self) -> list[Operation]:
-        """Return the writes."""
         return [*self._upserts.values()]
 
 
-def _adds(facts: list[EntityFacts], stored: Document | None) -> bool:
-    """Tell whether ``facts`` say anything of an entity that is not stored."""
+def _needs_write(facts: list[EntityFacts], stored: Document | None) -> bool:
+    """Return whether the entity needs a write: it is new or deleted, or has a new connector or parent."""
     if stored is None or stored.get("deleted"):
         return True
     connectors, parents = stored.get("connectors", ()), stored.get("parents", ())
@@ -62,14 +61,14 @@ def _upsert(facts: list[EntityFacts], stored: Document | None, now: float) -> Up
     own: Document = {"type": first.type, "name": first.name, "created": now}
     if first.component is not None:
         own["component"] = first.component
-    said = {
+    reported = {
         "connectors": sorted({fact.connector for fact in facts}),
         "parents": sorted({parent for fact in facts for parent in fact.parents}),
     }
-    # The beat looks at it once: a silence rule may be about it.
+    # Have the periodic task check it once, because a silence rule may match it.
     woken = {"wake_at": AT_ONCE}
     change: Document = {"$setOnInsert": own, "$set": woken, "$inc": {"rev": 1}}
     if stored is not None and stored.get("deleted"):
-        return Upsert(first.id, change | {"$set": said | CHANGED, "$unset": dict.fromkeys(_OF_A_FORMER_LIFE, "")})
-    change["$addToSet"] = {name: {"$each": each} for name, each in said.items()}
-    return Upsert(first.id, change, own | said | woken | {"rev": 1} if stored is None else None)
+        return Upsert(first.id, change | {"$set": reported | CHANGED, "$unset": dict.fromkeys(_RESET_ON_RESTORE, "")})
+    change["$addToSet"] = {name: {"$each": each} for name, each in reported.items()}
+    return Upsert(first.id, change, own | reported | woken | {"rev": 1} if stored is None else None)

@@ -1,7 +1,7 @@
 """The notification sender: delivers due messages from the outbox, and retries those that fail.
 
-It has a process of its own: nothing that a receiver or a notifier does holds events up. Each lane has one turn at a
-time, in a thread; the beat itself waits for nobody.
+It runs in its own process, so that a slow receiver cannot delay events. The outbox has one queue ("lane") for each
+receiver. A thread delivers from one lane for a few seconds (a "turn"); the periodic task never waits for it.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from canopsis.core.rules.notifying import notification_settings, receiver
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
-from canopsis.engines.notification_sender.threads import Threads
+from canopsis.engines.notification_sender.threads import DeliveryPool
 from canopsis.engines.notification_sender.turns import Briefing
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import Manifest, Place
@@ -25,38 +25,37 @@ __all__ = ["MANIFEST", "NotificationSender", "SenderOptions"]
 
 
 class NotificationSender(Engine):
-    """Has no events: its beat gives a turn to each lane that has something due."""
+    """An engine that consumes no events. It periodically starts delivery for each receiver with due messages."""
 
     def __init__(self, options: SenderOptions) -> None:
         self._options = options
-        self._threads = Threads(options.threads)
+        self._threads = DeliveryPool(options.threads)
         self._rules = LiveRules(KIND)
         self._directory = LiveDeclared(directory.KINDS)
         self._dispatcher = Dispatcher(self._rules, self._directory)
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Start turns and fill the outbox. It publishes nothing, so it goes on without a broker. Raises StoreError."""
+        """Start due deliveries and queue new messages. This works while the broker is down. Raises StoreError."""
         self._start_turns(now, ctx)
         return self._dispatcher.beat(now, ctx)
 
     def close(self) -> None:
-        """Let the turns under way note what they have delivered, or the next sender would repeat it."""
+        """Wait for running deliveries to record their results, so that the next sender does not repeat them."""
         self._threads.close()
 
     @property
     def is_idle(self) -> bool:
-        """Whether no turn is under way."""
         return self._threads.is_idle
 
     def _start_turns(self, now: float, ctx: Context) -> None:
         before = time.monotonic()
         due = ctx.ask(notifications.due_lanes, now)
-        # A rule or a receiver that is newer than what we know would be taken for one that is gone.
+        # Refresh the caches, or a newly created rule or receiver would be mistaken for a deleted one.
         rules = {each.rule.id: each.act for each in self._rules.current(ctx, fresh=bool(due)).rules}
         declared = self._directory.current(ctx, fresh=bool(due))
         settings = declared[notification_settings.KIND.name].get(notification_settings.DEFAULT)
         links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)
-        # A turn whose clock lags would count its attempts too early for the limit.
+        # Account for the queries above. With a stale time, attempts would leave the rate limit window too early.
         now += time.monotonic() - before
         self._threads.offer(due, Briefing(ctx, now, self._options, rules, declared[receiver.KIND.name], links))
 

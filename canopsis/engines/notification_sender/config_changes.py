@@ -1,4 +1,4 @@
-"""Turns edits of rules, contacts, rotas and receivers into inputs of the state machine."""
+"""Re-evaluates the notifications of open alarms when rules, contacts, rotas or receivers are edited."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from canopsis.store.outbox import applied_config
 from canopsis.store.outbox.applied_config import AppliedConfig
 
 RECHECK_AFTER = 10.0
-"""Seconds until open alarms are searched again, to catch those that a worker still matched against the old rules."""
+"""Seconds after a rule edit until open alarms are matched again, in case a worker was still using the old rules."""
 
 CHANGES_PER_DOCUMENT = 1000
 
@@ -27,16 +27,13 @@ Declared = Mapping[str, Mapping[str, Any]]
 
 
 class ConfigWatcher:
-    """Runs in the beat's thread. Its progress is in the database, so a failed write or a restart only repeats work."""
+    """Detects edits of the notification configuration. Its progress is stored, so a restart only repeats work."""
 
     def __init__(self) -> None:
         self._up_to_date_with: tuple[Rules, Declared] | None = None
 
     def apply_edits(self, rules: Rules, declared: Declared, now: float, ctx: Context) -> Effects | None:
-        """Return the writes that queue the alarms affected by a configuration edit for another evaluation.
-
-        Returns None if there is nothing to write. Raises StoreError.
-        """
+        """Return writes that re-evaluate the alarms affected by a configuration edit, or None. Raises StoreError."""
         # The caches return the same objects until something is edited.
         known = self._up_to_date_with
         if known is not None and rules is known[0] and declared is known[1]:
@@ -64,15 +61,15 @@ class ConfigWatcher:
             return None
 
         paging = [each for each in rules.rules if each.rule.id in search_for and each.act.pages_any_match]
-        writes = {notices.COLLECTION: waking, news.COLLECTION: _take_up_open_alarms(paging, rules, now, ctx)}
+        writes = {notices.COLLECTION: waking, news.COLLECTION: _match_open_alarms(paging, rules, now, ctx)}
         return Effects(
             write={collection: operations for collection, operations in writes.items() if operations},
             afterwards={applied_config.COLLECTION: [applied_config.saved(current)]},
         )
 
 
-def _take_up_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, ctx: Context) -> list[Operation]:
-    """Return the news that gives each open problem a notice for the edited rules that it matches."""
+def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, ctx: Context) -> list[Operation]:
+    """Return the change feed entries that apply the edited rules to the open problems that they match."""
     if not edited:
         return []
     patterns = [rule.rule.selector() for rule in edited]

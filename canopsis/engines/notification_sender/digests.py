@@ -1,4 +1,4 @@
-"""Folds the messages that wait for a receiver into one, at a handover or when they exceed its rate limit."""
+"""Combines a receiver's pending messages into one digest, at an on-call handover or above its rate limit."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from canopsis.store.outbox import digests
 from canopsis.store.outbox.digests import Unsent, Waiting
 
 DIGEST = "digest"
-"""What a digest tells of."""
+"""The value of a digest message's ``happened`` field."""
 
 
 class Digests:
-    """The digests that wait for a receiver, during one turn. Every method raises StoreError."""
+    """Creates and claims the digests of one receiver during a delivery run. Every method raises StoreError."""
 
     def __init__(self, lane: Lane, rules: Mapping[str, Telling], ctx: Context) -> None:
         self._lane = lane
@@ -28,11 +28,11 @@ class Digests:
         self._unsent: list[Unsent] | None = None if lane.field == "receiver" else []
 
     def held_back(self) -> set[str]:
-        """Return the alarms of which a digest has an earlier message."""
+        """Return the ids of the alarms in unsent digests. Newer messages about them must wait."""
         return {alarm for each in self._waiting() for alarm in each.alarms}
 
     def claim(self, due: float, until: float) -> Claimed | None:
-        """Take a digest that is ``due`` by then, ``until`` a time; it overtakes none that has one of its alarms."""
+        """Claim a due digest until the given time. It is skipped if an earlier digest covers one of its alarms."""
         earlier: set[str] = set()
         for each in self._waiting():
             if each.wake_at <= due and earlier.isdisjoint(each.alarms):
@@ -41,20 +41,20 @@ class Digests:
             earlier |= each.alarms
         return None
 
-    def fold(self, room: int, now: float) -> bool:
-        """Make a digest of a handover, or of everything if more than ``room`` messages wait.
+    def fold(self, allowance: int, now: float) -> bool:
+        """Combine pending messages into a digest, and return whether one was created.
 
-        Returns whether a digest was made.
+        It covers the messages of an on-call handover, or all messages if more than ``allowance`` are pending.
         """
         held_back = self.held_back()
-        is_crowded = self._ctx.ask(digests.is_crowded, self._lane, room)
+        is_crowded = self._ctx.ask(digests.is_crowded, self._lane, allowance)
         if not is_crowded and not self._ctx.ask(digests.has_several_handovers, self._lane):
             return False
 
-        messages = [self._worded(each) for each in self._ctx.ask(digests.foldable, self._lane, held_back)]
+        messages = [self._render(each) for each in self._ctx.ask(digests.foldable, self._lane, held_back)]
         handed_over = [each.alert["alarm_id"] for each in messages if each.context.occasion == "handover"]
-        # With room for only one message, a separate summary would delay new problems by a minute.
-        if len(handed_over) > 1 and room > 1:
+        # If the rate limit allows only one message, a separate summary would delay new problems by a minute.
+        if len(handed_over) > 1 and allowance > 1:
             # The other messages about these alarms go with them, or the digest would overtake the earlier ones.
             alarm_ids = set(handed_over)
             messages = [each for each in messages if each.alert["alarm_id"] in alarm_ids]
@@ -72,16 +72,15 @@ class Digests:
             self._unsent = self._ctx.ask(digests.unsent, self._lane)
         return self._unsent
 
-    def _worded(self, waiting: Waiting) -> Message:
+    def _render(self, waiting: Waiting) -> Message:
         try:
             return self._rules.get(waiting.rule, USUAL).message(waiting.id, waiting.alert)
         except RuleFailure:
-            # One bad template must not hold all the others back.
+            # One broken template must not block the other messages.
             return USUAL.message(waiting.id, waiting.alert)
 
 
 def build_digest(messages: Sequence[Message]) -> Message:
-    """Return one message that stands for several."""
     folded = tuple(
         Folded(
             notification_id=each.id,
@@ -107,7 +106,7 @@ def build_digest(messages: Sequence[Message]) -> Message:
 
 
 def message_of(digest: Claimed) -> Message:
-    """Return the message of a stored digest."""
+    """Rebuild a digest message from its outbox entry."""
     return Message(
         id=digest.id,
         rule="",

@@ -1,8 +1,8 @@
-"""Runs the rounds of the notification pipeline in the sender's beat, and fills the outbox.
+"""Periodically decides which notifications to send, and adds them to the outbox.
 
-It uses no transaction, because MongoDB keeps the locks of a killed process for a minute. A notice is first written
-with its new messages inside, then the outbox, then the notice without them. The inputs are deleted last. Whatever a
-crash leaves unfinished, the next round completes.
+It uses no transaction, because MongoDB keeps the locks of a killed process for a minute. A notice (the notification
+state of an alarm under one rule) is first written with its new messages inside, then the outbox, then the notice
+without them. The inputs are deleted last. The next round completes whatever a crash leaves unfinished.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from canopsis.store.outbox import results
 from canopsis.store.outbox.records import StoredRecords
 
 MAX_INPUTS = 2000
-"""How many changes, timers and delivery results one round takes, of each kind."""
+"""The maximum number of alarm changes, of timers and of delivery results that one round processes."""
 
 
 class Dispatcher:
-    """Runs in the beat's thread. Its state is a cache of the database."""
+    """Turns alarm changes and timers into outbox messages. Runs in the periodic thread, and caches the database."""
 
     def __init__(self, rules: LiveRules[NotificationRule, CompiledRule], declared: LiveDeclared) -> None:
         self._rules = rules
@@ -41,7 +41,7 @@ class Dispatcher:
         self._skips_next_beat = False
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Return the writes of one round. Raises StoreError."""
+        """Process pending alarm changes, timers and delivery results, and return the writes. Raises StoreError."""
         if self._skips_next_beat:
             self._skips_next_beat = False
             return Effects()
@@ -66,7 +66,7 @@ class Dispatcher:
             changes=changes,
             woken={*due, *settled_alarm_ids},
             now=now,
-            # This is read before the alarms, so they are at least as well grouped.
+            # Read this before the alarms, so that their grouping is at least this recent.
             grouped_until=ctx.ask(news.grouped_until),
         )
 
@@ -78,7 +78,7 @@ class Dispatcher:
             }
         )
 
-        # New messages ask for one more beat, which only starts their delivery.
+        # After queuing messages, run once more right away, only to start their delivery.
         has_backlog = max(len(changes), len(due), len(settled_alarm_ids)) >= MAX_INPUTS
         effects.more = has_backlog or notifications.COLLECTION in effects.write
         self._skips_next_beat = effects.more and not has_backlog
@@ -127,7 +127,7 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
 
 
 def _outbox_entries(result: RoundResult, now: float, ctx: Context) -> Iterator[tuple[str, Document]]:
-    """Yield the id of the notice and the outbox entry of each message."""
+    """Yield an outbox document for each new message, paired with the id of the notice that produced it."""
     listed_followers: dict[str, list[Document]] = {}
     for number, message in enumerate(result.messages, 1):
         notice = result.notices[message.notice_id]

@@ -1,4 +1,4 @@
-"""Adds the links to a message just before it is delivered."""
+"""Adds the console link and the acknowledgement link to a message just before it is delivered."""
 
 from __future__ import annotations
 
@@ -18,14 +18,17 @@ from canopsis.store import ack_links, rules
 
 @dataclass(frozen=True, slots=True)
 class LinkBuilder:
-    """Builds the links of the messages that one beat starts. Delivery threads share it."""
+    """Builds the console and acknowledgement links of outgoing messages. Delivery threads share one instance."""
 
     options: SenderOptions
     settings: NotificationSettings
     ctx: Context
 
     def add_links(self, message: Message, destination: str, now: float) -> Message:
-        """Return the message with its links. ``destination`` is empty for a rule with a notifier. Raises StoreError."""
+        """Return the message with its links. Raises StoreError.
+
+        ``destination`` is the receiver's id, or empty if the rule configures its own notifier.
+        """
         console_url = self.settings.console_url or self.options.console_url
         site_url = console_url.rstrip("/").removesuffix("/console")
         if not site_url:
@@ -42,7 +45,7 @@ class LinkBuilder:
         return replace(message, ack_link=f"{site_url}{PATH}/{self._issue_token(message, destination, now)}")
 
     def _find_mail_destination(self, rule_id: str) -> str:
-        """Return where a rule with a notifier sends mail. Other notifiers may feed programs, so they get no link."""
+        """Return the recipient of a rule's own mail notifier. Other notifiers may feed programs, and get no link."""
         stored_rule = self.ctx.ask(rules.get_all, rule.KIND.name, [rule_id]).get(rule_id)
         if stored_rule is None or stored_rule.get("notifier") != mail.NOTIFIER.kind:
             return ""
@@ -67,7 +70,7 @@ def _console_link(site_url: str, **query: str) -> str:
 
 
 def _awaits_acknowledgement(message: Message) -> bool:
-    """Return whether the message is about an active problem that nobody has taken."""
+    """Return whether the message is about an active problem that still needs an acknowledgement."""
     alert = message.alert
     if message.is_test or message.is_end or not alert.get("open", True):
         return False

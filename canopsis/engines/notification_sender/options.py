@@ -10,7 +10,7 @@ from canopsis.runtime.manifest import Options, about, count, seconds
 
 
 class SenderOptions(Options, frozen=True):
-    """How much is sent at once, when a message is given up, and where its links lead."""
+    """Options of the notification sender: concurrency, retry limits, and the console URL for links."""
 
     threads: Annotated[int, count(1, 100, "Receivers that get notifications at the same time.")] = 8
     # Attempts are up to 10 minutes apart, so a day takes about 150. With the defaults, `give_up` ends the retries.
@@ -23,6 +23,6 @@ class SenderOptions(Options, frozen=True):
     ] = ""
 
     def check(self) -> None:
-        """Raise ConfigError for an address that no link can begin with."""
+        """Raise ConfigError if ``console_url`` is not a valid base URL for links."""
         if self.console_url and not CONSOLE_URL.fullmatch(self.console_url):
             raise ConfigError(f"console_url: {self.console_url!r} is refused; allowed: {CONSOLE_URL_HINT}")

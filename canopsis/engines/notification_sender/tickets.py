@@ -1,6 +1,6 @@
-"""The way back of a ticket: later messages of its alarm know it, and the alarm engine announces its number.
+"""Stores the tickets that notifiers create, for later messages about the alarm and for the alarm engine.
 
-The ticket is stored before its notification counts as sent: a kill repeats a step and loses none.
+A ticket is stored before its notification is marked as sent, so a crash may repeat a step but never loses one.
 """
 
 from __future__ import annotations
@@ -20,23 +20,23 @@ from canopsis.store.outbox.tickets import News, Tracked
 
 
 def deliver(message: Message, lane: Lane, notifier: Notifier, settings: Settings, ctx: Context) -> Receipt:
-    """Deliver ``message`` with the ticket of its alarm, and keep a new one. Raises DeliveryError, StoreError."""
+    """Deliver a message with its alarm's ticket attached, and store a new ticket. Raises DeliveryError, StoreError."""
     message = replace(message, destination=f"{lane.field}:{lane.name}")
     known = ctx.ask(tickets.get, message.mark) if notifier.tracks else Tracked()
     if known.ended is not None:
-        # The end by a second rule, or an old message that is tried again: nothing would close its ticket.
+        # A second rule reports the resolution, or an old message is retried. A ticket opened now would never close.
         return "nothing was sent: the receiver already has the end of the alarm"
     if known.told == message.id:
         return "an earlier attempt has delivered it"
-    answer = notifier.deliver(replace(message, ticket=known.ticket), settings)
-    if not isinstance(answer, Ticketed):
-        return answer
+    result = notifier.deliver(replace(message, ticket=known.ticket), settings)
+    if not isinstance(result, Ticketed):
+        return result
     if message.is_end:
         ctx.ask(tickets.end, message.mark, ctx.now)
-    elif answer.ticket is not None:
-        news = None if answer.ticket == known.ticket else _news(message, lane.name, answer.ticket)
+    elif result.ticket is not None:
+        news = None if result.ticket == known.ticket else _news(message, lane.name, result.ticket)
         ctx.ask(tickets.keep, message.mark, message.id, news)
-    return answer.receipt
+    return result.receipt
 
 
 def _news(message: Message, system: str, ticket: Filed) -> News:

@@ -1,4 +1,4 @@
-"""A turn: the deliveries of one lane, one after the other and within the receiver's limit, in a thread."""
+"""Delivers the messages of one outbox lane (a receiver's queue) in order, within the receiver's rate limit."""
 
 from __future__ import annotations
 
@@ -26,25 +26,25 @@ from canopsis.store.outbox import lanes
 from canopsis.store.outbox.lanes import Held
 
 CLAIM_SECONDS = 15.0
-"""A sender that has not renewed its hold on a lane for so long is dead, and what it had in hand is due again."""
+"""Seconds until a sender's lock on a receiver's queue expires. The messages that it had claimed are then due again."""
 
 RENEW_SECONDS = 3.0
 
 TURN_SECONDS = 3.0
-"""No delivery begins later in a turn: the next beat goes on, and a process that ends can end."""
+"""A thread starts deliveries for one receiver for at most this many seconds, so that shutdown is not delayed."""
 
 FIRST_PAUSE, LONGEST_PAUSE = 5.0, 600.0
-"""Seconds before a second attempt; twice as long before each further one, up to the longest."""
+"""Seconds before the first retry, and the maximum. The delay doubles with each attempt."""
 
-LONGEST_REST = 60.0
-"""Seconds that a lane rests whose receiver is away: what else waits for it is not tried meanwhile."""
+MAX_BACKOFF = 60.0
+"""The maximum backoff in seconds for an unavailable receiver. None of its messages are attempted meanwhile."""
 
 _LOG = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class Briefing:
-    """What a beat hands to the turns that begin before the next one: its time, and rules and receivers by id."""
+    """A snapshot of the time, rules and receivers, which the periodic task passes to the delivery threads."""
 
     ctx: Context
     began: float
@@ -56,103 +56,102 @@ class Briefing:
 
     @property
     def age(self) -> float:
-        """Seconds since the beat."""
         return time.monotonic() - self._made
 
     @property
     def now(self) -> float:
-        """Seconds since the epoch."""
+        """The current Unix time, computed from the snapshot's time and age."""
         return self.began + self.age
 
     def receiver(self, name: str) -> Receiver | None:
-        """Return the receiver that an id or a mail address stands for, unless it is gone."""
+        """Return the receiver for an id or a mail address, or None if there is no such receiver."""
         return mailbox(name) if "@" in name else self.receivers.get(name)
 
 
 @dataclass(frozen=True, slots=True)
-class _Way:
-    """How the messages of a lane are sent; ``per_minute`` is None for no limit."""
+class _Channel:
+    """A receiver's notifier, its settings, and its rate limit (None if unlimited)."""
 
     notifier: Notifier
     settings: Settings
     per_minute: int | None
 
 
-class Turn:
-    """Afterwards, the lane is to be left alone until ``rests_until``."""
+class DeliveryTurn:
+    """Delivers one receiver's due messages for a few seconds. The next run must wait until ``resume_at``."""
 
-    def __init__(self, lane: Lane, given: Briefing) -> None:
+    def __init__(self, lane: Lane, snapshot: Briefing) -> None:
         self.lane = lane
-        self.rests_until = 0.0
-        self._briefing = given
-        self._ask = given.ctx.ask
-        self._digests = Digests(lane, given.rules, given.ctx)
+        self.resume_at = 0.0
+        self._snapshot = snapshot
+        self._ask = snapshot.ctx.ask
+        self._digests = Digests(lane, snapshot.rules, snapshot.ctx)
         self._held: Held | None = None
         self._claimed: Claimed | None = None
         self._blocked: set[str] = set()
-        """Alarms of which an earlier notification waits."""
-        self._lone = ""
-        """The alarm of the only message that waits: nothing is to be folded, and nothing to be looked for after it."""
-        self._is_back = False
-        """Whether the receiver has just taken a message after an outage."""
+        """The ids of alarms whose messages must wait for an earlier notification."""
+        self._only_alarm = ""
+        """The alarm id if exactly one message is pending. Digests and further queries are then skipped."""
+        self._has_recovered = False
+        """Whether the receiver has just accepted a message after an outage."""
 
     @property
     def failures(self) -> int:
-        """How often in a row the receiver could not take a message."""
+        """The number of consecutive attempts at which the receiver was unavailable."""
         return self._held.failures if self._held else 0
 
     def run(self) -> None:
-        """Deliver what is due. Raises StoreError, and what notifiers do."""
-        end = self._briefing.age + TURN_SECONDS
+        """Lock the receiver's queue and deliver due messages. Raises StoreError, and a notifier's unexpected errors."""
+        end = self._snapshot.age + TURN_SECONDS
         self._held = held = self._ask(
-            lanes.take, self.lane, self._briefing.ctx.new_id(), self._briefing.now, CLAIM_SECONDS
+            lanes.take, self.lane, self._snapshot.ctx.new_id(), self._snapshot.now, CLAIM_SECONDS
         )
         if held is None:
             return
-        with self._holding(held):
-            way: _Way | DeliveryError
+        with self._keep_locked(held):
+            channel: _Channel | DeliveryError
             try:
-                way = self._way()
+                channel = self._resolve_channel()
             except DeliveryError as error:
-                way = error
-            self._lone = self._ask(notifications.lone_alarm, self.lane)
-            while self._briefing.age < end and self._step(held, way):
+                channel = error
+            self._only_alarm = self._ask(notifications.lone_alarm, self.lane)
+            while self._snapshot.age < end and self._step(held, channel):
                 self._claimed = None
-                if self._lone:
+                if self._only_alarm:
                     return
 
-    def broke(self, error: BaseException) -> None:
-        """Note what ``run`` raised."""
-        self._rest()
+    def handle_error(self, error: BaseException) -> None:
+        """Log an exception that ``run`` raised, back off, and record the failed attempt."""
+        self._back_off()
         if isinstance(error, CanopsisError):
             _LOG.warning("sending for the %s %s stopped: %s", *self.lane, error)
         else:
             _LOG.error("the notifier of the %s %s failed", *self.lane, exc_info=error)
         if self._claimed is not None and not isinstance(error, StoreError):
-            # Its text is for the log alone: nobody knows what is in it.
+            # The exception's text may contain secrets, so it goes only to the log.
             why = f"the notifier failed with {type(error).__name__}; see the log of the process"
-            with suppress(StoreError):  # The claim runs out.
-                self._failed(self._claimed, DeliveryError(why, again=True))
+            with suppress(StoreError):  # The claim expires by itself.
+                self._retry_or_give_up(self._claimed, DeliveryError(why, again=True))
 
     @contextmanager
-    def _holding(self, held: Held) -> Iterator[None]:
-        """Keep the lane however long a receiver takes, and give it back."""
-        over = threading.Event()
+    def _keep_locked(self, held: Held) -> Iterator[None]:
+        """Renew the lock on the receiver's queue in a background thread, and release it on exit."""
+        finished = threading.Event()
 
         def renew() -> None:
-            while not over.wait(RENEW_SECONDS):
-                with suppress(StoreError):  # The next time may do; a lane that is lost costs a repeat.
-                    self._ask(lanes.keep, held, self._briefing.now + CLAIM_SECONDS)
+            while not finished.wait(RENEW_SECONDS):
+                with suppress(StoreError):  # The next renewal may succeed. At worst, a message is repeated.
+                    self._ask(lanes.keep, held, self._snapshot.now + CLAIM_SECONDS)
 
         threading.Thread(target=renew, name="renew", daemon=True).start()
         try:
             yield
         finally:
-            over.set()
+            finished.set()
             self._ask(lanes.release, held)
 
-    def _way(self) -> _Way:
-        """Raise DeliveryError when nothing can be sent."""
+    def _resolve_channel(self) -> _Channel:
+        """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
         receiver = self._receiver()
         # A rule with a notifier sends every change, so its private receiver has no limit.
         per_minute = receiver.per_minute if self.lane.field == "receiver" else None
@@ -162,115 +161,116 @@ class Turn:
         except InputError as error:
             raise DeliveryError(str(error), again=False) from None
         try:
-            return _Way(notifier, settings.completed(self._stored), per_minute)
+            return _Channel(notifier, settings.completed(self._stored), per_minute)
         except InputError as error:
-            # The message is good: it goes out once somebody has set what the site lacks.
+            # The message itself is valid. It is sent once the missing site setting has been added.
             raise DeliveryError(str(error), again=True) from None
 
     def _stored(self, kind: str, name: str) -> Document | None:
         return self._ask(rules.get_all, kind, [name]).get(name)
 
     def _receiver(self) -> Receiver:
-        """Return the lane's receiver, which for a rule with a notifier is its private one. Raises DeliveryError."""
+        """Return the receiver to deliver to. A rule with its own notifier has a private one. Raises DeliveryError."""
         name = self.lane.name
         if self.lane.field == "receiver":
-            if (found := self._briefing.receiver(name)) is None:
+            if (found := self._snapshot.receiver(name)) is None:
                 raise DeliveryError(f"there is no receiver {name}", again=True)
             return found
-        if name not in self._briefing.rules:
+        if name not in self._snapshot.rules:
             raise DeliveryError(f"there is no active rule {name}", again=True)
-        if (private := self._briefing.rules[name].private_receiver) is None:
+        if (private := self._snapshot.rules[name].private_receiver) is None:
             raise DeliveryError(f"the rule {name} has no notifier of its own any more", again=False)
         return private
 
-    def _step(self, held: Held, way: _Way | DeliveryError) -> bool:
-        """Make one attempt; False when the turn is over."""
-        room = None
-        if isinstance(way, _Way) and way.per_minute is not None:
-            room = way.per_minute - held.spent(self._briefing.now)
-            if room <= 0:
-                self.rests_until = held.eases
+    def _step(self, held: Held, channel: _Channel | DeliveryError) -> bool:
+        """Claim and attempt one message. Return whether to continue with the next one."""
+        allowance = None
+        if isinstance(channel, _Channel) and channel.per_minute is not None:
+            allowance = channel.per_minute - held.spent(self._snapshot.now)
+            if allowance <= 0:
+                self.resume_at = held.eases
                 return False
-            # While the receiver is away, single messages try it: all the others become one digest once it is back.
-            room = None if way.notifier.tracks or held.failures else room
-        self._claimed = claimed = self._claim(room)
+            # Probe an unavailable receiver with single messages. The rest become one digest once it recovers.
+            allowance = None if channel.notifier.tracks or held.failures else allowance
+        self._claimed = claimed = self._claim(allowance)
         if claimed is None:
             return False
         try:
-            return self._attempt(claimed, held, way)
+            return self._attempt(claimed, held, channel)
         except DeliveryError as error:
-            self._failed(self._claimed or claimed, error)
+            self._retry_or_give_up(self._claimed or claimed, error)
             if error.again:
-                self._rest(error.after)
+                self._back_off(error.after)
             return not error.again
 
-    def _rest(self, asked: float = 0.0) -> None:
-        """Leave the lane alone for longer with each failure, and for the seconds that its receiver ``asked``."""
-        self.rests_until = self._briefing.now + min(max(2.0 ** min(self.failures, 10), asked), LONGEST_REST)
+    def _back_off(self, retry_after: float = 0.0) -> None:
+        """Back off exponentially with each failure, or for the time that the receiver requested, up to the maximum."""
+        self.resume_at = self._snapshot.now + min(max(2.0 ** min(self.failures, 10), retry_after), MAX_BACKOFF)
 
-    def _claim(self, room: int | None) -> Claimed | None:
-        """Take what goes next; what is more than ``room`` is folded first."""
-        now = self._briefing.now
-        if self._lone:
-            return self._ask(notifications.claim_first, self.lane, self._lone, now, CLAIM_SECONDS)
-        digest = self._digests.claim(inf if self._is_back else now, now + CLAIM_SECONDS)
-        if digest is None and room is not None and self._digests.fold(room, now):
-            digest = self._digests.claim(now, self._briefing.now + CLAIM_SECONDS)
+    def _claim(self, allowance: int | None) -> Claimed | None:
+        """Claim the next message or digest. If more than ``allowance`` messages are pending, create a digest first."""
+        now = self._snapshot.now
+        if self._only_alarm:
+            return self._ask(notifications.claim_first, self.lane, self._only_alarm, now, CLAIM_SECONDS)
+        digest = self._digests.claim(inf if self._has_recovered else now, now + CLAIM_SECONDS)
+        if digest is None and allowance is not None and self._digests.fold(allowance, now):
+            digest = self._digests.claim(now, self._snapshot.now + CLAIM_SECONDS)
         if digest is not None:
             self._blocked.clear()
             return digest
         self._blocked |= self._digests.held_back()
         return self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
 
-    def _attempt(self, claimed: Claimed, held: Held, way: _Way | DeliveryError) -> bool:
-        """Deliver one; False when another sender has the lane by now. Raises DeliveryError."""
-        if claimed.attempts > self._briefing.options.attempts:
+    def _attempt(self, claimed: Claimed, held: Held, channel: _Channel | DeliveryError) -> bool:
+        """Deliver one claimed message. Returns False if another sender has taken the lock. Raises DeliveryError."""
+        if claimed.attempts > self._snapshot.options.attempts:
             raise DeliveryError("the sending process stopped without reporting a result", again=False)
-        if isinstance(way, DeliveryError):
-            held.failures += way.again
-            raise way
-        if claimed.folded and way.notifier.tracks:
-            raise DeliveryError(f"the receiver has the notifier {way.notifier.kind} now: no digests", again=False)
+        if isinstance(channel, DeliveryError):
+            held.failures += channel.again
+            raise channel
+        if claimed.folded and channel.notifier.tracks:
+            raise DeliveryError(f"the receiver has the notifier {channel.notifier.kind} now: no digests", again=False)
         message = self._message(claimed)
         self._claimed = claimed = replace(claimed, subject=message.subject)
-        if way.per_minute is not None and not self._ask(lanes.spend, held, self._briefing.now + CLAIM_SECONDS):
+        if channel.per_minute is not None and not self._ask(lanes.spend, held, self._snapshot.now + CLAIM_SECONDS):
             return False
-        if not self._ask(notifications.sent, claimed, bounded(self._deliver(message, held, way))):
+        if not self._ask(notifications.sent, claimed, bounded(self._deliver(message, held, channel))):
             _LOG.warning("the notification %s took so long that another attempt was made", claimed.id)
         return True
 
-    def _deliver(self, message: Message, held: Held, way: _Way) -> str:
-        is_away = True
+    def _deliver(self, message: Message, held: Held, channel: _Channel) -> str:
+        is_unavailable = True
         try:
-            receipt = tickets.deliver(message, self.lane, way.notifier, way.settings, self._briefing.ctx)
-            is_away = False
+            receipt = tickets.deliver(message, self.lane, channel.notifier, channel.settings, self._snapshot.ctx)
+            is_unavailable = False
         except DeliveryError as error:
-            is_away = error.again
+            is_unavailable = error.again
             raise
         finally:
-            self._is_back |= held.failures > 0 and not is_away
-            held.failures = held.failures + 1 if is_away else 0
-            if way.per_minute is not None:
-                held.count(self._briefing.now)
+            self._has_recovered |= held.failures > 0 and not is_unavailable
+            held.failures = held.failures + 1 if is_unavailable else 0
+            if channel.per_minute is not None:
+                held.count(self._snapshot.now)
         return receipt
 
     def _message(self, claimed: Claimed) -> Message:
-        """Raise DeliveryError where a template cannot be filled in."""
+        """Render an outbox entry into a message with links. Raises DeliveryError if its template fails."""
         if claimed.folded:
             message = message_of(claimed)
         else:
             try:
-                message = self._briefing.rules.get(claimed.rule, USUAL).message(claimed.id, claimed.alert)
+                message = self._snapshot.rules.get(claimed.rule, USUAL).message(claimed.id, claimed.alert)
             except RuleFailure as error:
                 raise DeliveryError(str(error), again=False) from None
         message = replace(message, rule=claimed.rule, reached=claimed.reached)
         destination = self.lane.name if self.lane.field == "receiver" else ""
-        return self._briefing.links.add_links(message, destination, self._briefing.now)
+        return self._snapshot.links.add_links(message, destination, self._snapshot.now)
 
-    def _failed(self, claimed: Claimed, error: DeliveryError) -> None:
-        """Have another attempt made later, or give it up."""
-        reason, options, now = bounded(str(error)), self._briefing.options, self._briefing.now
-        if error.again and claimed.attempts < options.attempts and now - claimed.queued < options.give_up:
+    def _retry_or_give_up(self, claimed: Claimed, error: DeliveryError) -> None:
+        """Schedule a retry of a failed message, or mark it as permanently failed."""
+        reason, options, now = bounded(str(error)), self._snapshot.options, self._snapshot.now
+        is_within_limits = claimed.attempts < options.attempts and now - claimed.queued < options.give_up
+        if error.again and is_within_limits:
             pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), LONGEST_PAUSE)
             self._ask(notifications.again, claimed, reason, now + max(pause, error.after), error.reached)
         else:

@@ -1,1 +1,1 @@
-"""Chats: each gets the text of an alarm as text, which mentions nobody."""
+"""Chat notifiers. They escape an alarm's text, so that it cannot inject markup or mention anyone."""

@@ -15,13 +15,13 @@ from canopsis.notifiers.notifier import Notifier, Receipt, secret_url, setting
 from canopsis.notifiers.texts import UNSEEN, color_of, fit_content, fitted, headline_of, without_mentions
 
 _MAX_POST = 4000
-"""Every server keeps this many characters in one post. It splits a longer one, and with it the code block."""
+"""The post length that every Mattermost server supports. A longer post is split, which breaks its code block."""
 
 _MAX_HEADLINE = 600
 _MAX_LINKS = 1500
 
 _LAYOUT_SIZE = 200
-"""Enough for the Markdown between the parts of a post."""
+"""Characters reserved for the Markdown between the parts of a post."""
 
 _MARKUP = re.compile(r"[\\`*_~\[\]&#$!]")
 _SLACK_LINK_SIGNS = re.compile(r"[<|>]")
@@ -34,7 +34,7 @@ _AMBIGUOUS_ERRORS = frozenset(
 
 
 class MattermostSettings(HttpSettings, frozen=True):
-    """The webhook, and where it posts."""
+    """The Mattermost incoming webhook, and the channel to post to."""
 
     url: Annotated[str, secret_url("The URL of an incoming webhook.")]
     channel: Annotated[
@@ -46,28 +46,26 @@ class MattermostSettings(HttpSettings, frozen=True):
     ] = False
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url)
 
 
 def deliver(message: Message, settings: MattermostSettings) -> Receipt:
-    """Post ``message``. Raises DeliveryError."""
     post: dict[str, Any] = {"text": _format_text(message, settings)}
     if settings.channel:
         post["channel"] = settings.channel
     has_button = settings.ack_button and message.ack_link
-    answer = post_with_fallback(
+    response = post_with_fallback(
         partial(request, settings, "POST", settings.url),
         with_buttons=post | {"attachments": [_ack_attachment(message)]} if has_button else post,
         without_buttons=post,
     )
-    if _may_be_database_failure(answer):
-        raise DeliveryError(answer.receipt, again=True)
-    return answer.confirmed(answer.content.strip() == b"ok", "Mattermost").receipt
+    if _may_be_database_failure(response):
+        raise DeliveryError(response.receipt, again=True)
+    return response.confirmed(response.content.strip() == b"ok", "Mattermost").receipt
 
 
-def _may_be_database_failure(answer: Answer) -> bool:
-    return answer.status in (400, 403) and str(answer.at("id")) in _AMBIGUOUS_ERRORS
+def _may_be_database_failure(response: Answer) -> bool:
+    return response.status in (400, 403) and str(response.at("id")) in _AMBIGUOUS_ERRORS
 
 
 def _ack_attachment(message: Message) -> dict[str, Any]:

@@ -20,24 +20,22 @@ _MAX_FIELDS = 10
 
 
 class SlackSettings(HttpSettings, frozen=True):
-    """The webhook, which belongs to one channel."""
+    """The Slack incoming webhook, which posts to one channel."""
 
     url: Annotated[str, secret_url("The URL of an incoming webhook.")]
     mention: Annotated[str, setting("Whom a problem mentions, such as <!here> or <@U012AB3CD>.", max_length=200)] = ""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url)
 
 
 def deliver(message: Message, settings: SlackSettings) -> Receipt:
-    """Post ``message``. Raises DeliveryError."""
-    answer = post_with_fallback(
+    response = post_with_fallback(
         partial(request, settings, "POST", settings.url),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )
-    return taken(answer).confirmed(answer.content.strip() == b"ok", "Slack").receipt
+    return taken(response).confirmed(response.content.strip() == b"ok", "Slack").receipt
 
 
 def _build_post(message: Message, settings: SlackSettings, *, with_buttons: bool) -> dict[str, Any]:
@@ -61,7 +59,7 @@ def _build_post(message: Message, settings: SlackSettings, *, with_buttons: bool
     if with_buttons and buttons:
         blocks.append({"type": "actions", "elements": [_button(button) for button in buttons]})
 
-    # Beside blocks, the text is what a phone shows in its notification.
+    # When a message has blocks, Slack uses the text for push notifications.
     return {"text": _escaped(without_mentions(headline)), "blocks": blocks, "unfurl_links": False}
 
 

@@ -15,30 +15,28 @@ from canopsis.notifiers.webhook import taken
 
 _MAX_BYTES = 10_000
 _MAX_OUTPUT_LINES = 50
-"""With the subject, the links and the markup of each line, a card stays below the 28 KB that Teams accepts."""
+"""These limits keep a card, with its subject, links and markup, below the 28 KB that Teams accepts."""
 
 _COLORS = {"ok": "Good", "warning": "Warning", "critical": "Attention", "unknown": "Accent", "digest": "Default"}
 
 
 class TeamsSettings(HttpSettings, frozen=True):
-    """The workflow, which posts to one channel or chat."""
+    """The Teams workflow that posts to a channel or chat."""
 
     url: Annotated[str, secret_url("The URL of a workflow that starts when a Teams webhook request is received.")]
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url)
 
 
 def deliver(message: Message, settings: TeamsSettings) -> Receipt:
-    """Post ``message``. Raises DeliveryError."""
-    answer = post_with_fallback(
+    response = post_with_fallback(
         partial(request, settings, "POST", settings.url),
         with_buttons=_build_post(message, with_buttons=True),
         without_buttons=_build_post(message, with_buttons=False),
     )
     # A workflow responds with 202 and no content. A page with the status 200 comes from a proxy.
-    return taken(answer).confirmed(not answer.content.lstrip().startswith(b"<"), "Teams").receipt
+    return taken(response).confirmed(not response.content.lstrip().startswith(b"<"), "Teams").receipt
 
 
 def _build_post(message: Message, *, with_buttons: bool) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Telegram: a message of a bot, by ``sendMessage`` of the Bot API."""
+"""Sends notifications as a Telegram bot, with ``sendMessage`` of the Bot API."""
 
 from __future__ import annotations
 
@@ -15,23 +15,23 @@ from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
 from canopsis.notifiers.texts import fit_content, headline_of, utf16_size, without_mentions
 
 _MAX_TEXT = 4096
-"""The length of a message without its markup."""
+"""Telegram's limit on the length of a message, not counting markup."""
 
 _LAYOUT_SIZE = 150
-"""Enough for the line breaks, colons and dashes between the parts of a message."""
+"""Characters reserved for the line breaks, colons and dashes between the parts of a message."""
 
 _MAX_LINKS = 1500
-"""How much of a message the URLs may take when they cannot be buttons."""
+"""The maximum number of characters for URLs that are written in the text instead of shown as buttons."""
 
 _TOKEN = re.compile(r"[0-9]+:[A-Za-z0-9_-]+")
 _CHAT = re.compile(r"-?[0-9]+|@[A-Za-z0-9_]+")
 
 
 class TelegramSettings(HttpSettings, frozen=True):
-    """The bot, and the chat that it writes to."""
+    """The Telegram bot, and the chat that it writes to."""
 
     token: Annotated[str, secret("The token of the bot, from @BotFather.")]
-    # YAML reads an id as a number; a form asks for a text.
+    # YAML parses a chat id as a number, but forms should show a text field.
     chat: Annotated[
         str | int,
         setting("The id of a chat, such as -1001234567890, or @channel.", extra_json_schema={"type": "string"}),
@@ -40,7 +40,6 @@ class TelegramSettings(HttpSettings, frozen=True):
     url: Annotated[str, setting("The URL of the API.")] = "https://api.telegram.org"
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url)
         if not _TOKEN.fullmatch(self.token):
             raise InputError("token", "", "the token from @BotFather: digits, a colon, then letters and digits")
@@ -49,22 +48,21 @@ class TelegramSettings(HttpSettings, frozen=True):
 
 
 def deliver(message: Message, settings: TelegramSettings) -> Receipt:
-    """Send ``message``. Raises DeliveryError."""
     url = f"{settings.url.rstrip('/')}/bot{settings.token}/sendMessage"
-    answer = post_with_fallback(
-        lambda body: _judged(request(settings, "POST", url, body)),
+    response = post_with_fallback(
+        lambda body: _with_api_status(request(settings, "POST", url, body)),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )
-    answer.confirmed(answer.at("ok") is True, "Telegram")
-    return f"sent as message {answer.at('result', 'message_id')}"
+    response.confirmed(response.at("ok") is True, "Telegram")
+    return f"sent as message {response.at('result', 'message_id')}"
 
 
-def _judged(answer: Answer) -> Answer:
-    """Return the answer with the status and the time to wait that Telegram gives in the body."""
-    code, wait = answer.at("error_code"), answer.at("parameters", "retry_after")
-    status = code if isinstance(code, int) else answer.status
-    return replace(answer, status=status, retry_after=wait if isinstance(wait, int) else answer.retry_after)
+def _with_api_status(response: Answer) -> Answer:
+    """Return the response with the error code and the retry delay that Telegram reports in the JSON body."""
+    code, wait = response.at("error_code"), response.at("parameters", "retry_after")
+    status = code if isinstance(code, int) else response.status
+    return replace(response, status=status, retry_after=wait if isinstance(wait, int) else response.retry_after)
 
 
 def _build_post(message: Message, settings: TelegramSettings, *, with_buttons: bool) -> dict[str, Any]:

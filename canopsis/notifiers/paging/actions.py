@@ -1,4 +1,4 @@
-"""What a message asks of a paging service."""
+"""Maps a notification to the actions of a paging service: open, acknowledge or close."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _ASK_FOR_ATTENTION = frozenset({OPENED, _STATE_UP, ESCALATED, REPEATED})
 
 
 def state_of(message: Message) -> int:
-    """Return the state that decides how urgent the alert is: for a cause, the worst of its group; 0 for a test."""
+    """Return the alarm state that sets the urgency: the worst in its group for a root cause, and 0 for a test."""
     states: tuple[int, int] = message.alert["state"], (message.alert.get("followers") or {}).get("state", 0)
     return 0 if message.is_test else max(states, key=WEIGHTS.__getitem__)
 
@@ -51,9 +51,9 @@ def _turned_critical(message: Message) -> bool:
 
 
 def page(message: Message, act: Callable[[Action], Receipt]) -> Receipt:
-    """Do what ``message`` asks for; each action can be repeated. Raises DeliveryError."""
+    """Call ``act`` for each paging action that the message requires. All are idempotent. Raises DeliveryError."""
     receipts = [f"{action}: {act(action)}" for action in _actions(message)]
-    return "; ".join(receipts) or "nothing to page: the alarm is OK, and its end closes the alert"
+    return "; ".join(receipts) or "nothing to page: the alarm is OK, and the alert closes when it is resolved"
 
 
 def _actions(message: Message) -> list[Action]:
@@ -62,7 +62,7 @@ def _actions(message: Message) -> list[Action]:
     if message.is_test:
         return ["open", "close"]
     acknowledges = _ACK in message.happened and bool(message.alert.get("ack"))
-    # Opening what is open changes nothing; but good news must not open what somebody has closed there.
+    # Opening is idempotent, but a recovery or an acknowledgement must not reopen an alert that was closed there.
     opens = state_of(message) > 0 and not (acknowledges and message.happened == (_ACK,))
     wanted: dict[Action, bool] = {"open": opens, "acknowledge": acknowledges}
     return [action for action, is_wanted in wanted.items() if is_wanted]

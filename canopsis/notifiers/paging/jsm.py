@@ -1,4 +1,4 @@
-"""Jira Service Management, which succeeds Opsgenie: alerts of an API integration, with the alarm's id as alias."""
+"""Manages alerts in Jira Service Management (the successor of Opsgenie). An alert's alias is the alarm id."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from canopsis.notifiers.texts import content_of, fitted, subject_of, utf16_size
 
 _PRIORITIES = ("P5", "P3", "P1", "P2")
 _SOURCE = "Canopsis"
-_MOST_MESSAGE = 130
-_MOST_DESCRIPTION = 15_000
-_MOST_ENTITY = 512
-_MOST_TAGS, _MOST_TAG = 20, 50
+_MAX_MESSAGE = 130
+_MAX_DESCRIPTION = 15_000
+_MAX_ENTITY = 512
+_MAX_TAGS, _MAX_TAG = 20, 50
 
 
 class JsmSettings(HttpSettings, frozen=True):
-    """The integration that gets the alerts; its team is paged."""
+    """The API integration that receives the alerts. Its team is paged."""
 
     key: Annotated[str, secret("The API key of a team's API integration.")]
     url: Annotated[str, setting("The URL of the API; for Opsgenie: https://api.opsgenie.com.")] = (
@@ -32,13 +32,12 @@ class JsmSettings(HttpSettings, frozen=True):
     )
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url)
         check_token(self.key, "key")
 
 
 def deliver(message: Message, settings: JsmSettings) -> Receipt:
-    """Create, raise, acknowledge or close the alert of the alarm. Raises DeliveryError."""
+    """Create, reprioritise, acknowledge or close the alarm's alert in JSM. Raises DeliveryError."""
     return page(message, partial(_act, message, settings))
 
 
@@ -81,26 +80,26 @@ def _call(settings: JsmSettings, method: str, path: str, body: dict[str, Any]) -
 
 def _alert(message: Message) -> dict[str, Any]:
     alert = message.alert
-    # The subject again, since a title holds little.
+    # Repeat the subject, because the title may be truncated.
     text = "\n\n".join(filter(None, (message.subject, message.link, content_of(message))))
     return {
         "alias": alert["alarm_id"],
-        "message": _fitted_html(subject_of(message), _MOST_MESSAGE),
-        "description": _fitted_html(text, _MOST_DESCRIPTION),
-        "entity": fitted(name_of(alert), _MOST_ENTITY, utf16_size),
-        "tags": [fitted(tag, _MOST_TAG, utf16_size) for tag in alert.get("tags", ())[:_MOST_TAGS]],
+        "message": _fitted_html(subject_of(message), _MAX_MESSAGE),
+        "description": _fitted_html(text, _MAX_DESCRIPTION),
+        "entity": fitted(name_of(alert), _MAX_ENTITY, utf16_size),
+        "tags": [fitted(tag, _MAX_TAG, utf16_size) for tag in alert.get("tags", ())[:_MAX_TAGS]],
         "priority": _PRIORITIES[state_of(message)],
         "source": _SOURCE,
     }
 
 
 def _fitted_html(text: str, limit: int) -> str:
-    """Escape ``text``, cut so that the result fits in ``limit`` and does not end inside an entity."""
+    """HTML-escape a text, truncated so that the result fits in ``limit`` and no escape sequence is cut."""
     return _escaped(fitted(text, limit, lambda part: utf16_size(_escaped(part))))
 
 
 def _escaped(text: str) -> str:
-    """Return a title, a description or a note, which are shown as HTML."""
+    """Escape a text for JSM, which renders titles, descriptions and notes as HTML."""
     return escape(text, quote=False)
 
 

@@ -1,4 +1,4 @@
-"""PagerDuty: events of the Events API v2, with the alarm's id as ``dedup_key``."""
+"""Sends events to the PagerDuty Events API v2, with the alarm id as ``dedup_key``."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from canopsis.notifiers.texts import OPEN, content_of, fitted, json_size, subjec
 _ACTIONS = {"open": "trigger", "acknowledge": "acknowledge", "close": "resolve"}
 _SEVERITIES = ("info", "warning", "critical", "error")
 _KEY_LENGTH = 32
-_MOST_SUMMARY = 1024
-_MOST_NAME = 255
-_MOST_TEXT = 100_000
-"""Bytes; a whole event has at most 512 KB."""
+_MAX_SUMMARY = 1024
+_MAX_NAME = 255
+_MAX_TEXT = 100_000
+"""The maximum size of the details, in bytes. PagerDuty limits an event to 512 KB."""
 
 
 class PagerDutySettings(HttpSettings, frozen=True):
-    """The integration that gets the events."""
+    """The PagerDuty integration that receives the events."""
 
     key: Annotated[str, secret("The integration key of an Events API v2 integration.")]
     url: Annotated[str, setting("The URL of the API; in the EU: https://events.eu.pagerduty.com.")] = (
@@ -31,7 +31,6 @@ class PagerDutySettings(HttpSettings, frozen=True):
     )
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url)
         check_token(self.key, "key")
         if len(self.key) != _KEY_LENGTH:
@@ -39,7 +38,7 @@ class PagerDutySettings(HttpSettings, frozen=True):
 
 
 def deliver(message: Message, settings: PagerDutySettings) -> Receipt:
-    """Trigger, acknowledge or resolve the alert of the alarm. Raises DeliveryError."""
+    """Trigger, acknowledge or resolve the alarm's alert in PagerDuty. Raises DeliveryError."""
     return page(message, partial(_enqueue, message, settings))
 
 
@@ -48,18 +47,18 @@ def _enqueue(message: Message, settings: PagerDutySettings, action: Action) -> R
     if action == "open":
         links = [{"href": message.link, "text": OPEN}] if message.link else []
         event |= {"payload": _payload(message), "client": "Canopsis", "links": links}
-    answer = request(settings, "POST", f"{settings.url.rstrip('/')}/v2/enqueue", event)
-    return answer.confirmed(answer.at("status") == "success", "PagerDuty").receipt
+    response = request(settings, "POST", f"{settings.url.rstrip('/')}/v2/enqueue", event)
+    return response.confirmed(response.at("status") == "success", "PagerDuty").receipt
 
 
 def _payload(message: Message) -> dict[str, Any]:
     alert = message.alert
     names = {"source": alert["component"], "component": alert.get("resource"), "group": alert.get("team")}
-    return {name: fitted(value, _MOST_NAME) for name, value in names.items() if value} | {
-        "summary": fitted(subject_of(message), _MOST_SUMMARY, json_size),
+    return {name: fitted(value, _MAX_NAME) for name, value in names.items() if value} | {
+        "summary": fitted(subject_of(message), _MAX_SUMMARY, json_size),
         "severity": _SEVERITIES[state_of(message)],
         "timestamp": datetime.fromtimestamp(alert["created"], UTC).isoformat(timespec="seconds"),
-        "custom_details": {"text": fitted(content_of(message), _MOST_TEXT, json_size), "rule": message.rule},
+        "custom_details": {"text": fitted(content_of(message), _MAX_TEXT, json_size), "rule": message.rule},
     }
 
 

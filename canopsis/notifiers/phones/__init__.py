@@ -1,1 +1,1 @@
-"""Messages straight to a phone."""
+"""Notifiers for phones: push notifications, SMS and voice calls."""

@@ -14,18 +14,18 @@ from canopsis.notifiers.texts import content_of, fitted, headline_of, json_size,
 
 _PRIORITIES = {"ok": 2, "warning": 3, "unknown": 4, "digest": 4, "critical": 5}
 _MAX_UPDATE_PRIORITY = 3
-"""An acknowledgement or a comment should not wake anybody."""
+"""The priority cap for updates: an acknowledgement or a comment should not wake anybody."""
 
 _TOPIC = re.compile(r"[A-Za-z0-9_-]{1,64}")
-_MOST_TITLE = 500
-_MOST_MESSAGE = 3000
-"""Bytes. The server makes an attachment of more than 4,096, and phones get 4,000 with all other fields."""
+_MAX_TITLE = 500
+_MAX_MESSAGE = 3000
+"""The maximum body size in bytes. ntfy turns over 4,096 into an attachment, and a push holds 4,000 in total."""
 
 _MIN_MESSAGE = 500
 
 
 class NtfySettings(HttpSettings, frozen=True):
-    """The server, the topic and the login."""
+    """The ntfy server, the topic and the credentials."""
 
     url: Annotated[str, setting("The URL of the server without the topic, such as https://ntfy.sh.")]
     topic: Annotated[str, secret("The topic. On a public server, whoever knows it can read it.")]
@@ -34,7 +34,6 @@ class NtfySettings(HttpSettings, frozen=True):
     password: Annotated[str, secret("The password of this user.")] = ""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url, credentials="put them in user and password")
         if not _TOPIC.fullmatch(self.topic):
             raise InputError("topic", "", "1 to 64 letters, digits, _ or -")
@@ -45,29 +44,28 @@ class NtfySettings(HttpSettings, frozen=True):
 
 
 def deliver(message: Message, settings: NtfySettings) -> Receipt:
-    """Publish ``message``. Raises DeliveryError."""
     url = f"{settings.url.rstrip('/')}/"
-    answer = post_with_fallback(
+    response = post_with_fallback(
         lambda body: request(settings, "POST", url, body, _login(settings)),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )
-    answer.confirmed(answer.at("event") == "message", "ntfy")
-    return f"published as message {answer.at('id')}"
+    response.confirmed(response.at("event") == "message", "ntfy")
+    return f"published as message {response.at('id')}"
 
 
 def _build_post(message: Message, settings: NtfySettings, *, with_buttons: bool) -> dict[str, Any]:
     actions = _build_actions(message) if with_buttons else []
-    # Of an empty message ntfy makes the word "triggered".
+    # ntfy replaces an empty message with the word "triggered".
     text = content_of(message) or subject_of(message)
     if message.ack_link and not with_buttons:
         text = f"{ACKNOWLEDGE}: {message.ack_link}\n\n{text}"
-    room = max(_MOST_MESSAGE - sum(len(action["url"]) for action in actions), _MIN_MESSAGE)
+    room = max(_MAX_MESSAGE - sum(len(action["url"]) for action in actions), _MIN_MESSAGE)
 
     priority = _PRIORITIES[severity_of(message)]
     post: dict[str, Any] = {
         "topic": settings.topic,
-        "title": fitted(headline_of(message), _MOST_TITLE, json_size),
+        "title": fitted(headline_of(message), _MAX_TITLE, json_size),
         "message": fitted(text, room, json_size),
         "priority": priority if message.needs_attention else min(priority, _MAX_UPDATE_PRIORITY),
     }

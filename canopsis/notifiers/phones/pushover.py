@@ -23,12 +23,10 @@ MAX_URL = 512
 
 _KEY = re.compile(r"[A-Za-z0-9]{30}")
 _MUTES = {"ack": "ack", "snooze": "snooze", "cancel": "cancel", ENTER: "maintenance"}
-"""Each change that mutes an alarm, with the field of the alert that is set while it lasts."""
+"""Maps each action that mutes an alarm to the alarm field that is set while it is muted."""
 
 
 class Priority(IntEnum):
-    """The priorities of Pushover that we use."""
-
     QUIET = -1
     NORMAL = 0
     EMERGENCY = 2
@@ -48,7 +46,6 @@ class PushoverSettings(HttpSettings, frozen=True):
     url: Annotated[str, setting("The URL of the Pushover API.")] = "https://api.pushover.net"
 
     def check(self) -> None:
-        """Validate the URL and the keys. Raises InputError."""
         check_url(self.url)
         for name, key in (("token", self.token), ("user_key", self.user_key)):
             if not _KEY.fullmatch(key):
@@ -56,7 +53,7 @@ class PushoverSettings(HttpSettings, frozen=True):
 
 
 def deliver(message: Message, settings: PushoverSettings) -> Receipt:
-    """Push ``message``, and stop the repeats of an earlier page if it calls for that. Raises DeliveryError."""
+    """Push the message, and cancel the repeats of an earlier page if they are obsolete. Raises DeliveryError."""
     priority = _priority_of(message)
     if priority is Priority.EMERGENCY:
         if REPEATED in message.happened:
@@ -129,7 +126,7 @@ def _stop_repeats(message: Message, settings: PushoverSettings) -> str:
 
 
 def _tag(message: Message) -> str:
-    """Return the tag that one alarm's pages to one receiver share."""
+    """Return the Pushover tag of an alarm's pages to one receiver, by which they can be cancelled together."""
     return message.mark.replace("-", "")
 
 

@@ -1,4 +1,4 @@
-"""SMS: one HTTP request to a gateway for each number, with the fields that the gateway wants."""
+"""Sends SMS through an HTTP gateway, with one request per phone number and configurable fields."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ from canopsis.notifiers.notifier import Notifier, Receipt, secret, secret_url, s
 from canopsis.notifiers.texts import fitted, subject_of
 
 PATIENCE = 20.0
-"""Seconds after which an attempt leaves the remaining numbers to the next one."""
+"""Seconds after which a delivery stops, and leaves the remaining phone numbers to the next attempt."""
 
 _MIN_SUBJECT = 50
-"""A link may shorten the subject to this length, but no further."""
+"""The text may be truncated to make room for a link, but not below this length."""
 
 _GSM_EXTENSION = frozenset("^{}\\[~]|€")
-"""The characters that take two places in the GSM 7-bit alphabet."""
+"""The characters that count double in the GSM 7-bit alphabet."""
 
 _NUMBER = re.compile(r"\+?[0-9]{3,20}")
 _SAMPLE = {"to": "+15555550100", "id": "0" * 32}
-_PLACES = "{{ to }}, {{ text }} and {{ id }}"
+_PLACEHOLDERS = "{{ to }}, {{ text }} and {{ id }}"
 
 
 class SmsSettings(HttpSettings, frozen=True):
-    """The numbers, and how the gateway is asked."""
+    """The phone numbers, and the format of the request to the SMS gateway."""
 
     to: Annotated[list[str], setting("The phone numbers, one per line.", min_length=1, max_length=50)]
     url: Annotated[str, secret_url("The URL of the gateway.")]
@@ -54,7 +54,6 @@ class SmsSettings(HttpSettings, frozen=True):
     length: Annotated[int, setting("The most characters of a message.", ge=20, le=1600)] = 160
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url, credentials="put them in user and password")
         check_headers(self.headers)
         for place, number in enumerate(self.to):
@@ -69,15 +68,15 @@ class SmsSettings(HttpSettings, frozen=True):
             if self.format == "form" and (isinstance(value, bool) or not isinstance(value, (str, int))):
                 raise InputError(f"fields.{name}", value, "a text or a whole number; other values need format: json")
         try:
-            one, other = (_filled(self.fields, _SAMPLE | {"text": text}, "fields") for text in ("one", "other"))
+            one, other = (_render(self.fields, _SAMPLE | {"text": text}, "fields") for text in ("one", "other"))
         except RuleFailure as error:
-            raise InputError("fields", self.fields, f"templates with {_PLACES} ({error})") from None
+            raise InputError("fields", self.fields, f"templates with {_PLACEHOLDERS} ({error})") from None
         if one == other:
-            raise InputError("fields", self.fields, "fields of which one has {{ text }}")
+            raise InputError("fields", self.fields, "at least one field that contains {{ text }}")
 
 
 def deliver(message: Message, settings: SmsSettings) -> Receipt:
-    """Send ``message`` to the numbers that do not have it yet. Raises DeliveryError."""
+    """Send an SMS to each phone number that an earlier attempt has not reached. Raises DeliveryError."""
     values = {"text": _text(message, settings.length), "id": message.id}
     pending = [number for number in dict.fromkeys(settings.to) if number not in message.reached]
     sent: dict[str, Receipt] = {}
@@ -93,21 +92,21 @@ def deliver(message: Message, settings: SmsSettings) -> Receipt:
     return _outcome(sent, failed, len(pending) - len(sent) - len(failed), bool(sent or message.reached))
 
 
-def _outcome(sent: Mapping[str, Receipt], failed: Mapping[str, DeliveryError], left: int, anybody: bool) -> Receipt:
-    """Return the receipt once no number is worth another attempt, if ``anybody`` has it. Raises DeliveryError."""
+def _outcome(sent: Mapping[str, Receipt], failed: Mapping[str, DeliveryError], left: int, any_reached: bool) -> Receipt:
+    """Summarise the results per phone number. Raises DeliveryError if some need a retry, or if none was reached."""
     parts = [f"not for {number}: {error}" for number, error in failed.items()]
     parts += [f"{number}: {receipt}" for number, receipt in sent.items()]
-    said = bounded("; ".join([*parts, f"{left} not tried yet"] if left else parts)) or "every number has it"
+    summary = bounded("; ".join([*parts, f"{left} not tried yet"] if left else parts)) or "already sent to every number"
     if left or any(error.again for error in failed.values()):
         after = max((error.after for error in failed.values()), default=0.0)
-        raise DeliveryError(said, again=True, after=after, reached=sorted(sent))
-    if not anybody:
-        raise DeliveryError(said, again=False)
-    return said
+        raise DeliveryError(summary, again=True, after=after, reached=sorted(sent))
+    if not any_reached:
+        raise DeliveryError(summary, again=False)
+    return summary
 
 
 def _text(message: Message, length: int) -> str:
-    """Return one line: the rule's body, or else the subject, as many details as fit, and a link if that fits."""
+    """Return the SMS text: the output of the rule's template, or else the subject, details and a link, if they fit."""
     if message.body:
         return fitted(" ".join(message.body.split()), length, _gsm_size)
 
@@ -132,20 +131,20 @@ def _gsm_size(text: str) -> int:
 
 def _send(settings: SmsSettings, values: Mapping[str, str]) -> Receipt:
     try:
-        fields = _filled(settings.fields, values, "fields") | settings.secret_fields
+        fields = _render(settings.fields, values, "fields") | settings.secret_fields
     except RuleFailure as error:
         raise DeliveryError(str(error), again=False) from None
     url, body, headers = _encoded(settings, fields)
     login = basic(settings.user, settings.password) if settings.user else {}
-    answer = request(settings, settings.method, url, body, headers | login | settings.headers).accepted()
-    if settings.expect.encode() not in answer.content:
-        # Not again: if expect is wrong, each attempt would send an SMS.
-        raise DeliveryError(f"{answer.receipt} (the answer lacks {settings.expect})", again=False)
-    return answer.receipt
+    response = request(settings, settings.method, url, body, headers | login | settings.headers).accepted()
+    if settings.expect.encode() not in response.content:
+        # Do not retry: if the ``expect`` setting is wrong, each attempt would send another SMS.
+        raise DeliveryError(f"{response.receipt} (the answer lacks {settings.expect})", again=False)
+    return response.receipt
 
 
 def _encoded(settings: SmsSettings, fields: Mapping[str, Any]) -> tuple[str, object, dict[str, str]]:
-    """Return the URL, the body and the headers that carry ``fields``."""
+    """Encode the fields for the SMS gateway. Returns the URL, body and headers of the request."""
     if settings.format == "json":
         return settings.url, fields, {}
     form = urlencode(fields, quote_via=quote)
@@ -155,12 +154,12 @@ def _encoded(settings: SmsSettings, fields: Mapping[str, Any]) -> tuple[str, obj
     return parts._replace(query="&".join(filter(None, (parts.query, form)))).geturl(), None, {}
 
 
-def _filled(value: object, values: Mapping[str, str], path: str) -> Any:  # noqa: ANN401 - JSON is anything
-    """Return ``value`` with each text in it filled in. Raises InputError, RuleFailure."""
+def _render(value: object, values: Mapping[str, str], path: str) -> Any:  # noqa: ANN401 - JSON is anything
+    """Render every string in a JSON value as a template, recursively. Raises InputError, RuleFailure."""
     if isinstance(value, dict):
-        return {name: _filled(inner, values, f"{path}.{name}") for name, inner in value.items()}
+        return {name: _render(inner, values, f"{path}.{name}") for name, inner in value.items()}
     if isinstance(value, list):
-        return [_filled(inner, values, f"{path}[{place}]") for place, inner in enumerate(value)]
+        return [_render(inner, values, f"{path}[{place}]") for place, inner in enumerate(value)]
     return Template(value, path).render(values) if isinstance(value, str) else value
 
 

@@ -21,12 +21,12 @@ from canopsis.notifiers.phones import twiml
 from canopsis.notifiers.texts import fitted, subject_of
 
 MAX_WAIT = 55.0
-"""Seconds from the start of a delivery until it stops waiting for an answer. A notifier may take a minute."""
+"""The longest wait, in seconds, for somebody to answer the call. A notifier must return within a minute."""
 
 POLL_INTERVAL = 2.0
 
 _MAX_SPOKEN_LENGTH = 300
-"""Characters. Even if all of them need escaping, the TwiML stays below Twilio's limit of 4,000."""
+"""The maximum number of characters to speak. Even fully escaped, the TwiML stays below Twilio's limit of 4,000."""
 
 _PAGING_WORDS = frozenset({OPENED, MOVES["state", True], FLAPS, NO_EVENTS, ESCALATED, REPEATED})
 _UNANSWERED_STATUSES = frozenset({"busy", "no-answer", "failed", "canceled"})
@@ -51,7 +51,6 @@ class TwilioVoiceSettings(HttpSettings, frozen=True):
     url: Annotated[str, setting("The URL of Twilio's API.")] = "https://api.twilio.com"
 
     def check(self) -> None:
-        """Validate the constraints that the type annotations cannot express."""
         for field, number in (("to", self.to), ("caller", self.caller)):
             if not _PHONE_NUMBER.fullmatch(number):
                 raise InputError(field, number, "a number with its country code and no spaces, such as +33612345678")
@@ -70,7 +69,7 @@ class PhoneCall(msgspec.Struct, frozen=True):
 
 
 def deliver(message: Message, settings: TwilioVoiceSettings) -> Receipt:
-    """Call about a page, and wait until somebody answers. Raises DeliveryError if nobody does."""
+    """Place a call if the message is a page, and wait until somebody answers. Raises DeliveryError if nobody does."""
     if not _deserves_call(message):
         return "no call was made: this receiver calls only for pages"
     deadline = time.monotonic() + MAX_WAIT

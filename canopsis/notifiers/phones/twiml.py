@@ -17,7 +17,7 @@ _KEY_WAIT_SECONDS = 10
 
 
 def speak(text: str, language: Language, *, repeat: bool = False) -> str:
-    """Return a document that speaks ``text`` and hangs up."""
+    """Return TwiML that speaks the text and hangs up."""
     response = Element("Response")
     _add_speech(response, text, language, _REPETITIONS if repeat else 1)
     return tostring(response, encoding="unicode")

@@ -1,1 +1,1 @@
-"""Ticket systems: the first message of an alarm makes a ticket, later ones comment, and its end closes it."""
+"""Ticket notifiers: an alarm's first message creates a ticket, later ones comment, and its resolution closes it."""

@@ -1,4 +1,4 @@
-"""The life of a ticket, the same in every system that can be searched for our mark."""
+"""The ticket lifecycle for systems in which a ticket can be found by a marker that identifies its alarm."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from canopsis.notifiers.texts import content_of
 
 
 class Desk(Protocol):
-    """A ticket system. Every method but ``filed`` raises DeliveryError."""
+    """The interface of a ticket system. Every method except ``filed`` raises DeliveryError."""
 
     def filed(self, number: str, handle: str = "") -> Filed:
-        """Return a ticket with its address in this system."""
+        """Build a reference to a ticket, including its URL, without making a request."""
         ...
 
     def find(self, mark: str) -> Filed | None:
-        """Return the ticket that was made with ``mark``, open or not."""
+        """Search for the ticket, open or closed, that carries an alarm's marker (``Message.mark``)."""
         ...
 
     def create(self, message: Message) -> Filed:
-        """Make a ticket that has the mark of ``message``."""
+        """Create a ticket that carries ``message.mark``, so that ``find`` can locate it later."""
         ...
 
     def is_open(self, ticket: Filed) -> bool:
-        """Tell whether a ticket is neither solved nor closed."""
+        """Return whether the ticket is neither solved nor closed."""
         ...
 
     def comment(self, ticket: Filed, message: Message) -> None:
-        """Add ``message`` to an open ticket."""
+        """Add the message to an open ticket as a comment."""
         ...
 
     def close(self, ticket: Filed, message: Message) -> None:
@@ -41,33 +41,30 @@ class Desk(Protocol):
 
 @runtime_checkable
 class PrioritizingDesk(Protocol):
-    """A ``Desk`` that can also make a ticket more urgent. This is optional."""
+    """An optional interface for ticket systems that can raise the priority of a ticket."""
 
     def raise_priority(self, ticket: Filed, state: int) -> bool:
-        """Make an open ticket at least as urgent as an alarm in ``state``. Return whether that changed it.
-
-        Raises DeliveryError.
-        """
+        """Raise a ticket's priority to match an alarm state. Return whether it changed. Raises DeliveryError."""
         ...
 
 
 def track(desk: Desk, message: Message) -> Ticketed:
-    """Do what ``message`` means for the ticket of its alarm. Raises DeliveryError."""
+    """Create, comment on or close the alarm's ticket, as the message requires. Raises DeliveryError."""
     known = message.ticket
-    # Once the receiver has another address, the same number may be a stranger's ticket.
+    # If the receiver's URL has changed, the stored number may belong to an unrelated ticket.
     is_here = known is not None and known == desk.filed(known.number, known.handle)
     ticket = known if is_here else desk.find(message.mark)
     if message.is_test:
-        return Ticketed(_tested(desk, ticket or desk.create(message), message), None)
+        return Ticketed(_close_test_ticket(desk, ticket or desk.create(message), message), None)
     if ticket is not None:
-        return Ticketed(_continued(desk, ticket, message), ticket)
+        return Ticketed(_update_ticket(desk, ticket, message), ticket)
     if message.is_end:
         return Ticketed("the alarm has no ticket to close", None)
     made = desk.create(message)
     return Ticketed(f"made {made.number}: {made.url}", made)
 
 
-def _continued(desk: Desk, ticket: Filed, message: Message) -> Receipt:
+def _update_ticket(desk: Desk, ticket: Filed, message: Message) -> Receipt:
     if not desk.is_open(ticket):
         return f"{ticket.number} is closed already: nothing was added"
     if message.is_end:
@@ -93,7 +90,7 @@ def _raise_priority(desk: Desk, ticket: Filed, message: Message) -> str:
     return " and raised its priority" if is_raised else ""
 
 
-def _tested(desk: Desk, ticket: Filed, message: Message) -> Receipt:
+def _close_test_ticket(desk: Desk, ticket: Filed, message: Message) -> Receipt:
     try:
         if desk.is_open(ticket):
             desk.close(ticket, message)
@@ -104,5 +101,5 @@ def _tested(desk: Desk, ticket: Filed, message: Message) -> Receipt:
 
 
 def text_of(message: Message) -> str:
-    """Return a description or a comment, without the link; the subject comes first, since titles are cut."""
+    """Return the text of a ticket or comment, without the link. It repeats the subject, which a title may truncate."""
     return "\n\n".join(filter(None, (message.subject, content_of(message)))) or message.rule

@@ -1,4 +1,4 @@
-"""GLPI, by its REST API ``apirest.php``: a ticket for each alarm, with our mark at the end of its title."""
+"""Creates a GLPI ticket for each alarm, through ``apirest.php``. A marker in the title identifies the alarm."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ from canopsis.notifiers.texts import OPEN, fitted, subject_of
 from canopsis.notifiers.tickets.desk import text_of, track
 
 _URGENCIES = (1, 3, 5, 3)
-"""By state; 5 is very high."""
+"""The GLPI urgency for each alarm state. 5 is very high."""
 
 _INCIDENT = 1
 _SOLVED, _CLOSED = 5, 6
-_MOST_TITLE = 220
-"""A title has 255 characters, with the mark."""
+_MAX_TITLE = 220
+"""GLPI limits a title to 255 characters, which must include the alarm's marker."""
 
-_MOST_TEXT = 30_000
+_MAX_TEXT = 30_000
 
 
 class GlpiSettings(HttpSettings, frozen=True):
-    """The server and the account."""
+    """The GLPI server and its API credentials."""
 
     url: Annotated[str, setting("The URL of GLPI, without /apirest.php.")]
     user_token: Annotated[str, secret("The API token in the settings of a GLPI user.")]
@@ -40,7 +40,6 @@ class GlpiSettings(HttpSettings, frozen=True):
     )
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url, credentials="put them in user_token")
         check_token(self.user_token, "user_token")
         if self.app_token:
@@ -67,16 +66,16 @@ class _Glpi:
 
     def find(self, mark: str) -> Filed | None:
         query = urlencode({"searchText[name]": mark, "range": "0-0", "get_hateoas": "false"})
-        found = self.ask("GET", f"Ticket?{query}").read(list[_Found], "GLPI")
+        found = self.call("GET", f"Ticket?{query}").read(list[_Found], "GLPI")
         return next((self.filed(str(each.id)) for each in found if mark in each.name), None)
 
     def create(self, message: Message) -> Filed:
-        usual = {"type": _INCIDENT, "urgency": _URGENCIES[state_of(message)], "content": _html(message)}
-        title = f"{fitted(subject_of(message), _MOST_TITLE, _stored_size)} [{message.mark}]"
-        return self.filed(str(self._add("Ticket", usual | self.settings.fields | {"name": title})))
+        defaults = {"type": _INCIDENT, "urgency": _URGENCIES[state_of(message)], "content": _html(message)}
+        title = f"{fitted(subject_of(message), _MAX_TITLE, _stored_size)} [{message.mark}]"
+        return self.filed(str(self._add("Ticket", defaults | self.settings.fields | {"name": title})))
 
     def is_open(self, ticket: Filed) -> bool:
-        return self.ask("GET", f"Ticket/{ticket.number}").read(int, "GLPI", "status") not in (_SOLVED, _CLOSED)
+        return self.call("GET", f"Ticket/{ticket.number}").read(int, "GLPI", "status") not in (_SOLVED, _CLOSED)
 
     def comment(self, ticket: Filed, message: Message) -> None:
         self._add("ITILFollowup", _about(ticket, message))
@@ -85,20 +84,20 @@ class _Glpi:
         if "urgency" in self.settings.fields:
             return False
         path = f"Ticket/{ticket.number}"
-        current = self.ask("GET", path).read(_Rating, "GLPI")
+        current = self.call("GET", path).read(_Rating, "GLPI")
         if current.urgency >= _URGENCIES[state]:
             return False
         # Older versions compute the new priority only if the request has both the urgency and the impact.
-        self.ask("PUT", path, {"input": {"urgency": _URGENCIES[state], "impact": current.impact}}).accepted()
+        self.call("PUT", path, {"input": {"urgency": _URGENCIES[state], "impact": current.impact}}).accepted()
         return True
 
     def close(self, ticket: Filed, message: Message) -> None:
         self._add("ITILSolution", _about(ticket, message))
 
     def _add(self, kind: str, fields: dict[str, Any]) -> int:
-        return self.ask("POST", kind, {"input": fields}).read(int, "GLPI", "id")
+        return self.call("POST", kind, {"input": fields}).read(int, "GLPI", "id")
 
-    def ask(self, method: str, path: str, body: object = None) -> Answer:
+    def call(self, method: str, path: str, body: object = None) -> Answer:
         settings = self.settings
         client = {"App-Token": settings.app_token} if settings.app_token else {}
         headers = {"Content-Type": "application/json", **client, **self.login}
@@ -106,7 +105,7 @@ class _Glpi:
 
 
 def _stored_size(text: str) -> int:
-    """GLPI 10 stores each of ``<``, ``>`` and ``&`` as five characters, and cuts a title afterwards."""
+    """Return a title's length as GLPI 10 counts it: ``<``, ``>`` and ``&`` are stored as five characters each."""
     return len(text) + 4 * sum(map(text.count, "<>&"))
 
 
@@ -115,22 +114,22 @@ def _about(ticket: Filed, message: Message) -> dict[str, Any]:
 
 
 def _html(message: Message) -> str:
-    lines = escape(fitted(text_of(message), _MOST_TEXT)).splitlines()
+    lines = escape(fitted(text_of(message), _MAX_TEXT)).splitlines()
     link = f'<p><a href="{escape(message.link)}">{OPEN}</a></p>' if message.link else ""
     return f"<p>{'<br>'.join(lines)}</p>{link}"
 
 
 def deliver(message: Message, settings: GlpiSettings) -> Ticketed:
-    """Make, follow up or solve the ticket of the alarm, in a session of its own. Raises DeliveryError."""
-    begun = _Glpi(settings, {"Authorization": f"user_token {settings.user_token}"}).ask("GET", "initSession")
-    token = begun.read(str, "GLPI", "session_token")
-    begun.confirmed(token.isascii() and token.isprintable(), "GLPI")
+    """Create, follow up or solve the alarm's GLPI ticket, in a new API session. Raises DeliveryError."""
+    session = _Glpi(settings, {"Authorization": f"user_token {settings.user_token}"}).call("GET", "initSession")
+    token = session.read(str, "GLPI", "session_token")
+    session.confirmed(token.isascii() and token.isprintable(), "GLPI")
     glpi = _Glpi(settings, {"Session-Token": token})
     try:
         return track(glpi, message)
     finally:
         with suppress(DeliveryError):  # The session expires by itself.
-            glpi.ask("GET", "killSession")
+            glpi.call("GET", "killSession")
 
 
 NOTIFIER = Notifier("glpi", "Tickets in GLPI.", GlpiSettings, deliver, tracks=True)

@@ -1,4 +1,4 @@
-"""Jira Cloud (REST API 3) and Data Center (REST API 2): an issue for each alarm, with our mark as a label."""
+"""Creates an issue for each alarm in Jira Cloud (REST API 3) or Data Center (API 2). A label identifies the alarm."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from canopsis.notifiers.texts import OPEN, UNSEEN, fitted, json_size, subject_of
 from canopsis.notifiers.tickets.desk import text_of, track
 
 INDEXED_IN = 30.0
-"""Seconds that a creation without an answer waits for its next attempt: Jira's search lags behind its issues."""
+"""Seconds before a failed creation is retried. The issue may exist already, and Jira's search index lags behind."""
 
-_MOST_SUMMARY = 255
-_MOST_TEXT = 30_000
-"""Jira takes 32,767 characters, with the markup."""
+_MAX_SUMMARY = 255
+_MAX_TEXT = 30_000
+"""Jira accepts 32,767 characters, including markup."""
 
-_GOOD_ENDS = ("done", "resolved", "fixed", "completed", "closed")
-"""Names of statuses and resolutions, the best first: "Cancelled" and "Won't Do" also count as done."""
+_PREFERRED_DONE_NAMES = ("done", "resolved", "fixed", "completed", "closed")
+"""Preferred statuses and resolutions for closing, best first. Jira also counts "Cancelled" and "Won't Do" as done."""
 
 _FAILED_LOGINS = ("AUTHENTICATED_FAILED", "AUTHENTICATION_DENIED")
 
@@ -35,7 +35,7 @@ _NOFORMAT = re.compile(r"\{(?=noformat)", re.IGNORECASE)
 
 
 class JiraSettings(HttpSettings, frozen=True):
-    """The site, the account and the project."""
+    """The Jira site, the account, and the project in which issues are created."""
 
     url: Annotated[str, setting("The URL of Jira, such as https://example.atlassian.net.")]
     project: Annotated[str, setting("The key of the project, such as OPS.", min_length=1, max_length=255)]
@@ -55,7 +55,6 @@ class JiraSettings(HttpSettings, frozen=True):
     site_url: Annotated[str, setting("The URL for links, if url is a gateway such as api.atlassian.com.")] = ""
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url, credentials="put them in user and token")
         check_url(self.site_url or self.url, "site_url")
         check_token(self.token)
@@ -110,18 +109,18 @@ class _Jira:
         return Filed(number, f"{site.rstrip('/')}/browse/{quote(number, safe='')}", handle)
 
     def find(self, mark: str) -> Filed | None:
-        asked = {"jql": f'labels = "{mark}" ORDER BY created ASC', "fields": ["labels"], "maxResults": 1}
-        answer = self._ask("POST", "search/jql" if self._is_cloud else "search", asked)
-        if not answer.read(list[Any], "Jira", "issues"):
+        query = {"jql": f'labels = "{mark}" ORDER BY created ASC', "fields": ["labels"], "maxResults": 1}
+        response = self._call("POST", "search/jql" if self._is_cloud else "search", query)
+        if not response.read(list[Any], "Jira", "issues"):
             return None
-        return self.filed(answer.read(str, "Jira", "issues", 0, "key"))
+        return self.filed(response.read(str, "Jira", "issues", 0, "key"))
 
     def create(self, message: Message) -> Filed:
         settings = self.settings
         fields = {
             "project": {"key": settings.project},
             "issuetype": {"name": settings.issue_type},
-            "summary": fitted(subject_of(message), _MOST_SUMMARY, utf16_size),
+            "summary": fitted(subject_of(message), _MAX_SUMMARY, utf16_size),
             "description": self._rich(message),
             **settings.fields,
             "labels": [*settings.fields.get("labels", ()), message.mark],
@@ -129,37 +128,38 @@ class _Jira:
         if priority := settings.priorities.get(STATES[state_of(message)]):
             fields["priority"] = {"name": priority}
         try:
-            return self.filed(self._ask("POST", "issue", {"fields": fields}).read(str, "Jira", "key"))
+            return self.filed(self._call("POST", "issue", {"fields": fields}).read(str, "Jira", "key"))
         except DeliveryError as error:
             raise DeliveryError(str(error), again=error.again, after=max(error.after, INDEXED_IN)) from None
 
     def is_open(self, ticket: Filed) -> bool:
-        answer = self._ask("GET", f"{_path(ticket)}?fields=status")
-        return not answer.read(_Status, "Jira", "fields", "status").is_done
+        response = self._call("GET", f"{_path(ticket)}?fields=status")
+        return not response.read(_Status, "Jira", "fields", "status").is_done
 
     def comment(self, ticket: Filed, message: Message) -> None:
-        self._ask("POST", f"{_path(ticket)}/comment", {"body": self._rich(message)}).read(str, "Jira", "id")
+        self._call("POST", f"{_path(ticket)}/comment", {"body": self._rich(message)}).read(str, "Jira", "id")
 
     def raise_priority(self, ticket: Filed, state: int) -> bool:
         priorities = self.settings.priorities
         wanted = priorities.get(STATES[state])
         if not wanted:
             return False
-        current = self._ask("GET", f"{_path(ticket)}?fields=priority").accepted().at("fields", "priority", "name")
+        current = self._call("GET", f"{_path(ticket)}?fields=priority").accepted().at("fields", "priority", "name")
         # Each site orders its priorities itself. We know only the order of those that the settings name.
         milder = [name for other, name in priorities.items() if WEIGHTS[STATES.index(other)] < WEIGHTS[state]]
         is_too_low = current != wanted and (state == CRITICAL or current in milder)
         if is_too_low:
-            self._ask("PUT", _path(ticket), {"fields": {"priority": {"name": wanted}}}).accepted()
+            self._call("PUT", _path(ticket), {"fields": {"priority": {"name": wanted}}}).accepted()
         return is_too_low
 
     def close(self, ticket: Filed, message: Message) -> None:
         path = f"{_path(ticket)}/transitions"
-        offered = self._ask("GET", f"{path}?expand=transitions.fields").read(list[_Transition], "Jira", "transitions")
-        # Apart and before: a transition without a screen drops its comment, and a closed issue may take none.
+        offered = self._call("GET", f"{path}?expand=transitions.fields").read(list[_Transition], "Jira", "transitions")
+        # Comment first, and separately: a transition without a screen drops its comment, and a closed issue may not
+        # accept one.
         self.comment(ticket, message)
         chosen = self._closing(ticket, offered)
-        response = self._ask("POST", path, {"transition": {"id": chosen.id}, **self._resolved(chosen.fields)})
+        response = self._call("POST", path, {"transition": {"id": chosen.id}, **self._resolved(chosen.fields)})
         if response.status == HTTPStatus.CONFLICT:
             # Something else, such as an automation rule, is changing the issue at this moment.
             raise DeliveryError(response.receipt, again=True)
@@ -176,7 +176,7 @@ class _Jira:
         return min(found, key=lambda each: _rank(each.to))
 
     def _resolved(self, screen: _Screen) -> dict[str, Any]:
-        """Return the fields of a transition: Jira refuses a resolution that its screen does not have."""
+        """Return the resolution to send with a transition. Jira rejects one if the transition's screen lacks it."""
         if screen.resolution is None:
             return {}
         best = min(screen.resolution.allowed_values, key=_rank, default=_Named(name="Done"))
@@ -187,11 +187,11 @@ class _Jira:
         return self.settings.edition == "cloud"
 
     def _rich(self, message: Message) -> object:
-        """Return the text as a block in which nothing is markup, and the link."""
-        text = fitted(text_of(message), _MOST_TEXT, json_size)
+        """Format the message as a preformatted block and a link, in the markup of this Jira edition."""
+        text = fitted(text_of(message), _MAX_TEXT, json_size)
         return _document(text, message.link) if self._is_cloud else _wiki(text, message.link)
 
-    def _ask(self, method: str, path: str, body: object = None) -> Answer:
+    def _call(self, method: str, path: str, body: object = None) -> Answer:
         settings = self.settings
         login = basic(settings.user, settings.token) if settings.user else {"Authorization": f"Bearer {settings.token}"}
         url = f"{settings.url.rstrip('/')}/rest/api/{3 if self._is_cloud else 2}/{path}"
@@ -210,11 +210,11 @@ def _path(ticket: Filed) -> str:
 
 def _rank(named: _Named) -> int:
     name = named.name.casefold()
-    return _GOOD_ENDS.index(name) if name in _GOOD_ENDS else len(_GOOD_ENDS)
+    return _PREFERRED_DONE_NAMES.index(name) if name in _PREFERRED_DONE_NAMES else len(_PREFERRED_DONE_NAMES)
 
 
 def _document(text: str, link: str) -> dict[str, Any]:
-    """Return the Atlassian Document Format."""
+    """Return a code block and a link in the Atlassian Document Format."""
     content: list[dict[str, Any]] = [{"type": "codeBlock", "content": [{"type": "text", "text": text}]}]
     if link:
         linked = {"type": "text", "text": OPEN, "marks": [{"type": "link", "attrs": {"href": link}}]}
@@ -228,7 +228,7 @@ def _wiki(text: str, link: str) -> str:
 
 
 def deliver(message: Message, settings: JiraSettings) -> Ticketed:
-    """Make, comment on or close the issue of the alarm. Raises DeliveryError."""
+    """Create, comment on or close the alarm's Jira issue. Raises DeliveryError."""
     return track(_Jira(settings), message)
 
 

@@ -1,4 +1,4 @@
-"""ServiceNow, by its Table API: an incident for each alarm, with our mark as its correlation ID."""
+"""Creates a ServiceNow incident for each alarm, through the Table API. The correlation ID identifies the alarm."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ _BASIC_AUTH_HINT = (
     "check the password; the user must also be marked Web service access only, "
     "or have the role snc_basic_auth_api_access"
 )
-_MOST_TITLE = 160
-_MOST_TEXT = 4000
+_MAX_TITLE = 160
+_MAX_TEXT = 4000
 _CODE = re.compile(r"\[(?=/?code\])", re.IGNORECASE)
-"""Between these tags, a work note is HTML."""
+"""ServiceNow renders the text between ``[code]`` tags in a work note as HTML."""
 
 
 class ServiceNowSettings(HttpSettings, frozen=True):
-    """The instance, and either a user with a password or an API key."""
+    """The ServiceNow instance, and either a user with a password or an API key."""
 
     url: Annotated[str, setting("The URL of the instance, such as https://example.service-now.com.")]
     user: Annotated[str, setting("A web service user with the role itil; empty with an API key.")] = ""
@@ -51,7 +51,6 @@ class ServiceNowSettings(HttpSettings, frozen=True):
     ] = msgspec.field(default_factory=dict)
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         check_url(self.url, credentials="put them in user and password")
         if self.api_key:
             check_token(self.api_key, "api_key")
@@ -80,21 +79,21 @@ class _ServiceNow:
         return Filed(number, f"{self.settings.url.rstrip('/')}/{page}", handle)
 
     def find(self, mark: str) -> Filed | None:
-        answer = self._ask("GET", sysparm_query=f"correlation_id={mark}", sysparm_limit="1")
-        # A condition on a field that the table lacks is ignored, and finds everything.
-        ours = (each for each in answer.read(list[_Record], _NAME, "result") if each.correlation_id == mark)
+        response = self._call("GET", sysparm_query=f"correlation_id={mark}", sysparm_limit="1")
+        # ServiceNow ignores a condition on a field that the table lacks, and returns every record.
+        ours = (each for each in response.read(list[_Record], _NAME, "result") if each.correlation_id == mark)
         return next((self.filed(each.number, each.sys_id) for each in ours), None)
 
     def create(self, message: Message) -> Filed:
         fields = {
-            "short_description": fitted(subject_of(message), _MOST_TITLE, utf16_size),
+            "short_description": fitted(subject_of(message), _MAX_TITLE, utf16_size),
             "description": _text(message),
             **self._ratings(state_of(message)),
             "correlation_display": "Canopsis",
             **self.settings.fields,
             "correlation_id": message.mark,
         }
-        made = self._ask("POST", body=fields).read(_Record, _NAME, "result")
+        made = self._call("POST", body=fields).read(_Record, _NAME, "result")
         return self.filed(made.number, made.sys_id)
 
     def is_open(self, ticket: Filed) -> bool:
@@ -114,17 +113,17 @@ class _ServiceNow:
 
     def close(self, ticket: Filed, message: Message) -> None:
         after = self._record("PATCH", ticket, {"close_notes": _text(message), **self._closing})
-        # What the user may not write is left out without a word.
+        # ServiceNow silently ignores fields that the user may not write.
         if self._is_open(after):
             reason = f"{ticket.number} stays in state {after.state}: check close_fields and the roles of the user"
             raise DeliveryError(reason, again=False)
 
     def _ratings(self, state: int) -> dict[str, str]:
-        """Return the ratings of an alarm in ``state``, except those that the receiver's ``fields`` fix."""
+        """Return the urgency and impact for an alarm state, except those that the ``fields`` setting overrides."""
         return {name: values[state] for name, values in _RATINGS.items() if name not in self.settings.fields}
 
     def _missing_ratings(self, record: _Record, state: int) -> dict[str, str]:
-        """Return the ratings of an alarm in ``state`` that are higher than those of ``record``."""
+        """Return the urgency and impact values to raise, so that the incident matches the alarm's state."""
         missing = {}
         for name, wanted in self._ratings(state).items():
             current = getattr(record, name)
@@ -138,17 +137,17 @@ class _ServiceNow:
         return _RESOLVED | self.settings.close_fields
 
     def _is_open(self, record: _Record) -> bool:
-        """A resolved incident is still active."""
+        """Return whether an incident is unresolved. ServiceNow keeps ``active`` set on resolved incidents."""
         return record.active == "true" and record.state != self._closing["state"]
 
     def _record(self, method: str, ticket: Filed, body: object = None) -> _Record:
-        return self._ask(method, f"/{quote(ticket.handle, safe='')}", body).read(_Record, _NAME, "result")
+        return self._call(method, f"/{quote(ticket.handle, safe='')}", body).read(_Record, _NAME, "result")
 
-    def _ask(self, method: str, path: str = "", body: object = None, **query: str) -> Answer:
+    def _call(self, method: str, path: str = "", body: object = None, **query: str) -> Answer:
         settings = self.settings
         login = {"x-sn-apikey": settings.api_key} if settings.api_key else basic(settings.user, settings.password)
-        asked = urlencode({**query, "sysparm_fields": ",".join(_Record.__struct_fields__)})
-        url = f"{settings.url.rstrip('/')}/api/now/table/{settings.table}{path}?{asked}"
+        query_string = urlencode({**query, "sysparm_fields": ",".join(_Record.__struct_fields__)})
+        url = f"{settings.url.rstrip('/')}/api/now/table/{settings.table}{path}?{query_string}"
         response = request(settings, method, url, body, {"Accept": "application/json", **login})
         if response.status == HTTPStatus.UNAUTHORIZED and not settings.api_key:
             raise DeliveryError(f"{response.receipt} ({_BASIC_AUTH_HINT})", again=False)
@@ -157,11 +156,11 @@ class _ServiceNow:
 
 def _text(message: Message) -> str:
     link = message.link and f"\n\n{message.link}"
-    return fitted(_CODE.sub(f"[{UNSEEN}", text_of(message)), _MOST_TEXT - len(link), utf16_size) + link
+    return fitted(_CODE.sub(f"[{UNSEEN}", text_of(message)), _MAX_TEXT - len(link), utf16_size) + link
 
 
 def deliver(message: Message, settings: ServiceNowSettings) -> Ticketed:
-    """Make, annotate or resolve the incident of the alarm. Raises DeliveryError."""
+    """Create, annotate or resolve the alarm's ServiceNow incident. Raises DeliveryError."""
     return track(_ServiceNow(settings), message)
 
 

@@ -1,4 +1,4 @@
-"""Any other ticket system, behind a webhook that answers with the number. It finds repeats itself, by our mark."""
+"""Connects any ticket system through a webhook that returns the ticket number, and deduplicates by ``mark``."""
 
 from __future__ import annotations
 
@@ -12,18 +12,17 @@ from canopsis.notifiers.http_call import Answer, check_url, request
 from canopsis.notifiers.notifier import Notifier, Ticketed, setting
 from canopsis.notifiers.webhook import WebhookSettings, taken, webhook_subject_of
 
-_MOST_NUMBER, _MOST_URL = 255, 1024
-"""What an ``assocticket`` event takes."""
+_MAX_NUMBER, _MAX_URL = 255, 1024
+"""The length limits of an ``assocticket`` event for the ticket's number and URL."""
 
 
 class TicketWebhookSettings(WebhookSettings, frozen=True):
-    """The webhook, and where its answer has the ticket."""
+    """The webhook, and the JSON paths of the ticket's number and URL in its response."""
 
     number_path: Annotated[str, setting("Where the JSON answer has the number of the ticket.")] = "$.number"
     url_path: Annotated[str, setting("Where the JSON answer has the URL of the ticket, if it has one.")] = "$.url"
 
     def check(self) -> None:
-        """Raise InputError for what the types do not tell."""
         super().check()
         Path(self.number_path, "number_path")
         Path(self.url_path, "url_path")
@@ -32,15 +31,15 @@ class TicketWebhookSettings(WebhookSettings, frozen=True):
 def deliver(message: Message, settings: TicketWebhookSettings) -> Ticketed:
     """Ask the webhook to open, comment on or close the ticket of the alarm. Raises DeliveryError."""
     ticket = message.ticket
-    # An end goes out without a number too: the answer to the creation may have been lost.
+    # Send "close" even without a ticket number, because the response to "open" may have been lost.
     if ticket is not None or message.is_end:
         return Ticketed(_post("close" if message.is_end else "comment", ticket, message, settings).receipt, ticket)
-    answer = _post("open", None, message, settings)
-    made = _ticket_in(answer, settings)
+    response = _post("open", None, message, settings)
+    made = _ticket_in(response, settings)
     if message.is_test:
         _post("close", made, message, settings)
     if made is None:
-        reason = f"{answer.receipt} (no ticket number at {settings.number_path}: set number_path)"
+        reason = f"{response.receipt} (no ticket number at {settings.number_path}: set number_path)"
         raise DeliveryError(reason, again=False)
     if message.is_test:
         return Ticketed(f"made and closed {made.number}", None)
@@ -64,19 +63,19 @@ def _post(
     return taken(request(settings, "POST", settings.url, body, headers))
 
 
-def _ticket_in(answer: Answer, settings: TicketWebhookSettings) -> Filed | None:
-    said = answer.json
-    number, url = (Path(each, "path").find(said, said) for each in (settings.number_path, settings.url_path))
+def _ticket_in(response: Answer, settings: TicketWebhookSettings) -> Filed | None:
+    document = response.json
+    number, url = (Path(each, "path").find(document, document) for each in (settings.number_path, settings.url_path))
     text = str(number).strip() if type(number) in (str, int) else ""
-    if not text or len(text) > _MOST_NUMBER or not text.isprintable():
+    if not text or len(text) > _MAX_NUMBER or not text.isprintable():
         return None
     return Filed(text, _link(url))
 
 
 def _link(url: object) -> str:
-    """Return ``url`` if it is a web address without credentials: everybody who sees the alarm gets it."""
+    """Return ``url`` if it is an HTTP(S) URL without credentials, else an empty string. Every user can see it."""
     with suppress(InputError):
-        if isinstance(url, str) and len(url) <= _MOST_URL:
+        if isinstance(url, str) and len(url) <= _MAX_URL:
             check_url(url)
             return url
     return ""

@@ -1,6 +1,6 @@
-"""Batches events by partition under load; events that may change an alarm do not wait.
+"""Decides how long to buffer events under load. Events that may change an alarm are sent early.
 
-Broker, worker and database pay by message and by batch, and most checks only repeat the state before them.
+The broker, the worker and the database have a cost per message and per batch, and most checks change nothing.
 """
 
 from __future__ import annotations
@@ -14,18 +14,18 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 
 LONGEST = 0.25
-"""Seconds from one whole batch to the next, from ``BUSY`` messages a second on; fewer wait in proportion."""
+"""The longest time to buffer events, in seconds. It applies at a high message rate, and shrinks with the rate."""
 
 BUSY = 500.0
 
 _URGENT_PART = 0.04
-"""Of that time, between two sendings of urgent events: in a storm all are urgent."""
+"""The minimum gap between urgent flushes, as a fraction of the buffer time. In an alarm storm, all are urgent."""
 
-_MOST_PROBLEMS = 200_000
+_MAX_PROBLEMS = 200_000
 
 
 class Batcher:
-    """Says when what is held must go on. It only guesses what is urgent: a wrong guess costs ``LONGEST``, no more."""
+    """Decides when to flush buffered events. It guesses which are urgent; a wrong guess only causes a short delay."""
 
     def __init__(self, clock: Callable[[], float] = monotonic) -> None:
         self._clock = clock
@@ -35,10 +35,10 @@ class Batcher:
         self._urgent: set[str] = set()
 
     def see(self, messages: int, events: Iterable[Event]) -> None:
-        """Take note of events that are held from now on, and of how many messages brought them."""
+        """Record newly buffered events: update the message rate, and flag those that may change an alarm."""
         now, problems = self._clock(), self._problems
         self._rate, self._counted = self._rate * exp(self._counted - now) + messages, now
-        if len(problems) > _MOST_PROBLEMS:
+        if len(problems) > _MAX_PROBLEMS:
             problems.clear()
         for event in events:
             if type(event) is not Check:
@@ -49,21 +49,19 @@ class Batcher:
                 self._urgent.add(event.entity_id)
 
     def seconds_left(self) -> float:
-        """Return how long it is until something is due."""
         due = min(self._all_due(), self._urgent_due())
         return max(0.0, due - self._clock())
 
     def is_all_due(self) -> bool:
-        """Tell whether all that is held must go; say ``all_sent`` when it has."""
+        """Return whether all buffered events must be flushed now. Call ``all_sent`` after flushing."""
         return self._clock() >= self._all_due()
 
     def all_sent(self) -> None:
-        """Note that nothing is held."""
         self._all_sent = self._clock()
         self._urgent.clear()
 
     def take_urgent(self) -> set[str]:
-        """Return the entities whose partitions must go now."""
+        """Return the ids of the entities whose partitions must be flushed now, and clear their urgent flag."""
         if self._clock() < self._urgent_due():
             return set()
         urgent, self._urgent, self._urgent_sent = self._urgent, set(), self._clock()

@@ -1,6 +1,6 @@
-"""Builds dead letters: the message, its origin and the reason for the failure.
+"""Builds dead letter documents: the message, its origin and the reason for the failure.
 
-Each function here gives an answer whatever it is given: what makes a letter must not fail on it.
+These functions must not raise, however malformed the message is.
 """
 
 from __future__ import annotations
@@ -21,41 +21,40 @@ from canopsis.store.dead_letters import COLLECTION
 from canopsis.store.mongo.operations import Document, Insert, Operation, Upsert, Writes
 
 KEPT_BYTES = 12 << 20
-"""Bytes of a body that are kept; a document of MongoDB holds 16 MiB."""
+"""A longer message body is truncated, because a MongoDB document is limited to 16 MiB."""
 
 _REASON_LENGTH = 4096
 _NAME_LENGTH = 1024
-_READ_BYTES = 1 << 20
-_LOOKED_AT = 4096
-_WHO = ("connector", "connector_name", "event_type", "component", "resource")
+_MAX_PARSED_BYTES = 1 << 20
+_PREFIX_BYTES = 4096
+_SOURCE_FIELDS = ("connector", "connector_name", "event_type", "component", "resource")
 _NUMBER = re.compile(r"(?<![\w/.-])[-+]?[0-9][0-9.,:TZ+-]*")
 _FIRST_MOMENT, _LAST_MOMENT = 0.0, 253_402_300_799.0
 
 
 def letters(dead: Iterable[tuple[str, Dead]], now: float) -> Writes:
-    """Return the writes of dead letters, each with the engine that refused it.
+    """Return the writes that store dead letters, given as pairs of engine name and dead letter.
 
-    What a sender is to blame for (it names a field) is counted where an equal letter is there
-    already: same engine, same field, same reason but for its numbers, same source. What we failed
-    on is kept each by itself; the same message again changes nothing then.
+    Validation errors (those that name a field) are merged into one counted document if they have the same engine,
+    field, source and reason, ignoring numbers. Internal failures get one document each, unchanged by a redelivery.
     """
-    equal: dict[str, Upsert] = {}
+    merged: dict[str, Upsert] = {}
     single: dict[str, Insert] = {}
-    for engine, letter in dead:
-        document = _document(engine, letter, now)
+    for engine, dead_letter in dead:
+        document = _document(engine, dead_letter, now)
         key = document["_id"]
-        if letter.field:
-            equal[key] = _counted(document, equal.get(key))
+        if dead_letter.field:
+            merged[key] = _counted(document, merged.get(key))
         else:
             single[key] = Insert(document)
-    operations: list[Operation] = [*equal.values(), *single.values()]
+    operations: list[Operation] = [*merged.values(), *single.values()]
     return {COLLECTION: operations} if operations else {}
 
 
 def minimal(engine: str, body: bytes, reason: str, now: float, origin: tuple[str, str] = ("", "")) -> Insert:
-    """Return a letter of the least there is to say: for when the whole one cannot be made or written.
+    """Return the insert of a minimal dead letter, for when the complete one cannot be built or written.
 
-    ``origin`` is the exchange that the message came by, and its key.
+    ``origin`` is the message's exchange and routing key.
     """
     facts = {"engine": engine, "reason": reason, "exchange": origin[0], "routing_key": origin[1]}
     document: Document = {name: _text(value, _REASON_LENGTH) for name, value in facts.items()}
@@ -63,7 +62,7 @@ def minimal(engine: str, body: bytes, reason: str, now: float, origin: tuple[str
 
 
 def reduced(operation: Operation, problem: str, now: float) -> Insert:
-    """Return the least of a letter that the database would not take, with the ``problem``."""
+    """Convert a dead letter that the database rejected into a minimal one, and add ``problem`` to its reason."""
     document: Document = {}
     if isinstance(operation, Insert):
         document = operation.document
@@ -77,7 +76,7 @@ def reduced(operation: Operation, problem: str, now: float) -> Insert:
 def _document(engine: str, dead: Dead, now: float) -> Document:
     origin = dead.origin
     document: Document = {
-        "_id": _equal_id(engine, dead) if dead.field else _own_id(engine, dead),
+        "_id": _merged_id(engine, dead) if dead.field else _own_id(engine, dead),
         "engine": engine,
         "reason": _text(dead.reason, _REASON_LENGTH),
         "field": _text(dead.field),
@@ -91,7 +90,7 @@ def _document(engine: str, dead: Dead, now: float) -> Document:
 
 
 def _times(moment: float) -> Document:
-    # A comparison with what is no number is false: such a time is the first one.
+    # Comparisons with NaN are false, so NaN falls back to the epoch too.
     date = datetime.fromtimestamp(moment if _FIRST_MOMENT < moment < _LAST_MOMENT else _FIRST_MOMENT, UTC)
     return {"received": date, "count": 1, "first": date, "last": date}
 
@@ -101,7 +100,7 @@ def _body(body: bytes) -> Document:
 
 
 def _counted(document: Document, before: Upsert | None) -> Upsert:
-    """Return the write that makes ``document`` or counts it; ``before`` is the one of those that came with it."""
+    """Return an upsert that inserts or counts a dead letter. ``before`` is this batch's upsert for the same id."""
     change = (
         {"$inc": {"count": 1}, "$min": {"first": document["first"]}, "$max": {}} if before is None else before.change
     )
@@ -109,14 +108,14 @@ def _counted(document: Document, before: Upsert | None) -> Upsert:
     change["$min"]["first"] = min(change["$min"]["first"], document["first"])
     last = max(change["$max"].get("last", document["last"]), document["last"])
     change["$max"] = {"last": last, "received": last}
-    kept = {name: value for name, value in document.items() if name not in {"_id", *_MOVING}}
+    kept = {name: value for name, value in document.items() if name not in {"_id", *_UPDATED_FIELDS}}
     change.setdefault("$setOnInsert", kept)
-    # It came again: what somebody did about it has not helped.
+    # The error happened again, so an earlier replay or discard did not solve it.
     change["$unset"] = {"replayed": "", "discarded": ""}
     return Upsert(document["_id"], change)
 
 
-_MOVING = ("count", "first", "last", "received")
+_UPDATED_FIELDS = ("count", "first", "last", "received")
 
 
 def _own_id(engine: str, dead: Dead) -> str:
@@ -127,8 +126,8 @@ def _own_id(engine: str, dead: Dead) -> str:
     )
 
 
-def _equal_id(engine: str, dead: Dead) -> str:
-    parts = (engine, dead.field, shape(dead.reason), dead.origin.exchange, source_of(dead.body))
+def _merged_id(engine: str, dead: Dead) -> str:
+    parts = (engine, dead.field, mask_numbers(dead.reason), dead.origin.exchange, source_of(dead.body))
     return _digest(*(part.encode(errors="backslashreplace") for part in parts))
 
 
@@ -139,26 +138,26 @@ def _digest(*parts: bytes) -> str:
     return digest.hexdigest()
 
 
-def shape(text: str) -> str:
-    """Return ``text`` without the numbers that stand alone: times and values differ, names stay."""
+def mask_numbers(text: str) -> str:
+    """Replace standalone numbers with ``#``, so that texts which differ only in times or values compare equal."""
     return _NUMBER.sub("#", text)
 
 
 def source_of(body: bytes) -> str:
-    """Return who sent ``body``, as far as it says; else its beginning but for the numbers."""
+    """Identify a message's source from its JSON fields. Falls back to the start of the body, with numbers masked."""
     found: object = None
-    if len(body) <= _READ_BYTES:
+    if len(body) <= _MAX_PARSED_BYTES:
         try:
             found = msgspec.json.decode(body)
         except (msgspec.MsgspecError, ValueError, RecursionError):
             found = None
-    if isinstance(found, dict) and any(name in found for name in _WHO):
-        return repr([shorten(found.get(name), 256) for name in _WHO])
-    return shape(body[:_LOOKED_AT].decode("utf-8", "backslashreplace"))
+    if isinstance(found, dict) and any(name in found for name in _SOURCE_FIELDS):
+        return repr([shorten(found.get(name), 256) for name in _SOURCE_FIELDS])
+    return mask_numbers(body[:_PREFIX_BYTES].decode("utf-8", "backslashreplace"))
 
 
 def plain(headers: Mapping[str, object]) -> Document:
-    """Return ``headers`` with whatever MongoDB cannot hold put as text."""
+    """Return the message headers, with values that MongoDB cannot store converted to text."""
     return {
         _text(name).replace("\0", "\\0"): value if _fits(value) else shorten(value, _NAME_LENGTH)
         for name, value in headers.items()

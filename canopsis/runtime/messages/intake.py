@@ -1,4 +1,4 @@
-"""The input of a process: its queues, their engines and their batch sizes."""
+"""The input side of an engine process: subscribes to its queues, and groups messages into batches."""
 
 from __future__ import annotations
 
@@ -22,29 +22,28 @@ BATCH_EVENTS = 2000
 BATCH_MESSAGES = 500
 RAW_PREFETCH = 2 * BATCH_MESSAGES
 PARTITION_PREFETCH = 64
-"""Messages of one partition under way; each holds many events."""
+"""The prefetch count of a partition queue. It is low because each message holds many events."""
 
 
 @dataclass(slots=True)
 class Pace:
-    """How many messages make a batch of about ``BATCH_EVENTS`` events, learnt from those before.
+    """Estimates from earlier batches how many messages add up to about ``BATCH_EVENTS`` events.
 
-    ``part`` of it is taken after a batch that failed as a whole.
+    ``part`` is a factor that shrinks the batch size after a failed batch.
     """
 
     events_per_message: float = 1.0
     part: float = 1.0
 
     def messages(self) -> int:
-        """Return how many messages to take next."""
         return max(1, int(self.part * min(BATCH_MESSAGES, BATCH_EVENTS / self.events_per_message)))
 
     def halve(self) -> None:
-        """Take half as many next: what was too much for the database would be so again."""
+        """Halve the batch size after a failure, because the batch may have been too large for the database."""
         self.part = max(self.part / 2, 1 / BATCH_MESSAGES)
 
     def learn(self, messages: int, events: int) -> None:
-        """Take note of a batch that is done."""
+        """Update the estimate of events per message after a successful batch."""
         self.part = min(1.0, 2 * self.part)
         if messages:
             self.events_per_message = max(1.0, (self.events_per_message + events / messages) / 2)
@@ -52,9 +51,12 @@ class Pace:
 
 @dataclass(slots=True)
 class Taken:
-    """A gathered batch by engine; ``refused`` are bodies that are not events, with their engine.
+    """The messages of one read from the broker, decoded and grouped by engine.
 
-    ``partitions`` are those of the queues that it came from; ``marks`` are ids, each with its queue.
+    Attributes:
+        refused: Messages that could not be decoded, each with its engine's name.
+        oldest: When each engine's oldest message was queued.
+        marks: The id and queue of each marker, an empty message that tracks a queue's progress.
     """
 
     batches: dict[str, Batch] = field(default_factory=dict)
@@ -64,23 +66,23 @@ class Taken:
     marks: list[tuple[str, str]] = field(default_factory=list)
 
     def count_in(self, outcome: Outcome) -> None:
-        """Add to ``outcome`` the refused bodies: no engine saw them."""
+        """Add the undecodable messages to ``outcome`` as dead letters. They never reached an engine."""
         outcome.dead += self.refused
         for engine, _ in self.refused:
             outcome.tallies.setdefault(engine, Tally()).add(Tally(1, 0, 0, 1))
 
     def time_in(self, outcome: Outcome, now: float) -> None:
-        """Add to ``outcome`` how long the oldest message of each engine took, up to ``now``."""
+        """Record each engine's latency in ``outcome``: the age of its oldest message."""
         for engine, received in self.oldest.items():
             outcome.tallies.setdefault(engine, Tally()).latency = max(0.0, now - received)
 
     def incoming(self, outcome: Outcome) -> int:
-        """Return how many events the batch turned out to have."""
+        """Return the number of events that the batch's messages contained."""
         return sum(tally.incoming for name, tally in outcome.tallies.items() if name in self.oldest)
 
 
 class Intake:
-    """The queues of one process, and the engines behind them."""
+    """Subscribes to the queues of one process, and maps their messages to its engines."""
 
     def __init__(self, chain: ChainSettings, process: str, registry: Registry) -> None:
         self._partitions = chain.partitions
@@ -99,17 +101,16 @@ class Intake:
         return self._partitions if self._partitioned else 0
 
     def engine_of(self, queue: str) -> str:
-        """Return the engine that reads ``queue``."""
         return self._engine_of.get(queue, queue)
 
     def queues(self, engine: str, partitions: Iterable[int]) -> list[str]:
-        """Return the queues of ``engine`` that a holder of ``partitions`` reads."""
+        """Return the names of the engine's queues for an instance that owns the given partitions."""
         if engine in self._raw:
             return [queue_name(engine)]
         return [queue_name(engine, number) for number in sorted(partitions)] if engine in self._partitioned else []
 
     def subscribe(self, consumer: Consumer, partitions: frozenset[int]) -> None:
-        """Read the queues that need no partition, and those of ``partitions``. Raises TransportError."""
+        """Consume the unpartitioned queues, and the queues of the given partitions. Raises TransportError."""
         for name in self._raw:
             consumer.add(queue_name(name), RAW_PREFETCH)
         for name in self._partitioned:
@@ -117,18 +118,18 @@ class Intake:
                 consumer.add(queue_name(name, number), PARTITION_PREFETCH)
 
     def unsubscribe(self, consumer: Consumer, partitions: frozenset[int]) -> None:
-        """Read ``partitions`` no more. Raises TransportError."""
         for name in self._partitioned:
             for number in sorted(partitions):
                 consumer.remove(queue_name(name, number))
 
     def take(self, deliveries: Sequence[Delivery]) -> Taken:
-        """Sort ``deliveries`` by engine and decode what other engines encoded."""
-        of = self._partition_of
-        taken = Taken(partitions=frozenset(of[each.queue] for each in deliveries if each.queue in of))
+        """Group broker messages by engine, and decode those that contain events from another engine."""
+        partition_of = self._partition_of
+        partitions = frozenset(partition_of[each.queue] for each in deliveries if each.queue in partition_of)
+        taken = Taken(partitions=partitions)
         groups: dict[str, list[Delivery]] = {}
         for delivery in deliveries:
-            # What comes from outside has come through an exchange.
+            # External messages always come through an exchange, so they cannot be mistaken for a marker.
             if not delivery.exchange and delivery.body == marks.BODY:
                 taken.marks.append((delivery.message_id, delivery.queue))
             else:

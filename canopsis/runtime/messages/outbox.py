@@ -1,4 +1,4 @@
-"""The output of a process: events for other engines and messages for exchanges."""
+"""The output side of an engine process: publishes events to other engines, and messages to exchanges."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ DEFAULT_EXCHANGE = ""
 
 
 class Outbox:
-    """Publishes outcomes. ``registry`` says what the engines of other processes take.
+    """Publishes the results of batches to the broker.
 
-    One that ``holds`` keeps events for partitions until ``release``: nothing may be acknowledged before that.
+    With ``holds``, events for partition queues are buffered. Call ``release`` before acknowledging their input.
     """
 
     def __init__(
@@ -35,9 +35,9 @@ class Outbox:
         self._held_bytes = 0
 
     def publish(self, outcome: Outcome) -> list[tuple[str, Dead]]:
-        """Publish what is not held of ``outcome`` and wait until the broker has it. Raises TransportError.
+        """Publish a batch's output, except buffered events, and wait for the confirms. Raises TransportError.
 
-        Returns what cannot travel, as dead letters: a key or a body that is too long.
+        Returns dead letters for the messages whose routing key or body is too long.
         """
         dead, messages = [], [*outcome.publish, *self._hops(outcome)]
         for message in messages:
@@ -51,14 +51,14 @@ class Outbox:
         return dead
 
     def hurry(self, entities: Iterable[str]) -> None:
-        """Send what is held for the partitions of ``entities``, without waiting. Raises TransportError."""
+        """Flush the partitions of the given entities, without waiting for confirms. Raises TransportError."""
         urgent = {partition_of(entity, self._partitions) for entity in entities}
         for message in self._take([key for key in self._held if key[1] in urgent]):
             self._send(message)
         self._publisher.push()
 
     def release(self) -> None:
-        """Send all that is held, and wait until the broker has all that was sent. Raises TransportError."""
+        """Flush all buffered events, and wait for all outstanding confirms. Raises TransportError."""
         for message in self._take([*self._held]):
             self._send(message)
         self._publisher.flush()
@@ -76,7 +76,7 @@ class Outbox:
                 if bodies:
                     self._held.setdefault((name, partition), []).extend(bodies)
                     self._held_bytes += sum(map(len, bodies))
-        # What may be too long to travel goes now, while it can still become a dead letter.
+        # Flush a large buffer now, while an oversized event can still become a dead letter.
         if not self.holds or self._held_bytes > BATCH_BYTES:
             yield from self._take([*self._held])
 
@@ -89,7 +89,7 @@ class Outbox:
 
 
 def by_partition(events: Sequence[Event], envelope: Envelope, partitions: int) -> list[list[bytes]]:
-    """Return the encoded events of each partition, in their order."""
+    """Encode the events and group them by partition, preserving their order."""
     parts: list[list[bytes]] = [[] for _ in range(partitions)]
     for event in events:
         parts[partition_of(event.entity_id, partitions)].append(envelope.seal(event))

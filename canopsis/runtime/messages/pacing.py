@@ -5,40 +5,42 @@ from __future__ import annotations
 from pathlib import Path
 
 SHORTEST = 0.004
-"""Seconds from the beginning of a batch to that of the next one, while the host has CPU time left."""
+"""Seconds between the starts of two batches on a host with spare CPU time."""
 
 LONGEST = 0.025
-"""The same on a host that has none left."""
+"""Seconds between the starts of two batches on a host whose CPUs are saturated."""
 
-_USUAL_WAIT = 0.002
-"""Seconds that a batch waits for a CPU on a host that others use as well."""
+_NORMAL_WAIT = 0.002
+"""The normal time, in seconds, that a batch waits for a CPU on a shared host."""
 
 _STRETCH = 5.0
-"""Seconds of rest for each second that a batch waited longer. Measured: a fifth more posts at 16 connections, and
-alarms of a steady 1,500 events a second are seen as soon as without it."""
+"""Seconds of extra pause for each second of CPU wait above normal.
+
+Measured: 20% more posts at 16 connections, and no added alarm latency at a steady 1,500 events a second.
+"""
 
 _SCHEDULER = Path("/proc/thread-self/schedstat")
 
 
 class Pacing:
-    """The pauses of the thread that creates it."""
+    """Lengthens the pause between batches under CPU contention. Use it only in the thread that created it."""
 
     def __init__(self) -> None:
         self._waited = waited_for_cpu()
 
     def seconds(self) -> float:
-        """Return how long after the beginning of the batch that has just ended the next one may begin."""
+        """Return the minimum seconds from the start of the last batch to the start of the next."""
         before, self._waited = self._waited, waited_for_cpu()
         return between(self._waited - before)
 
 
 def between(waited: float) -> float:
-    """Return the seconds from the beginning of a batch to that of the next; ``waited`` are those without a CPU."""
-    return min(LONGEST, SHORTEST + _STRETCH * max(0.0, waited - _USUAL_WAIT))
+    """Return the seconds between the starts of two batches, given how long the last one waited for a CPU."""
+    return min(LONGEST, SHORTEST + _STRETCH * max(0.0, waited - _NORMAL_WAIT))
 
 
 def waited_for_cpu() -> float:
-    """Return for how many seconds in all this thread was ready and had no CPU; 0 where the kernel does not tell."""
+    """Return the total seconds that this thread has waited for a CPU, or 0 if the kernel does not report it."""
     try:
         return int(_SCHEDULER.read_bytes().split()[1]) / 1e9
     except OSError:

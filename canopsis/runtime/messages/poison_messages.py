@@ -1,7 +1,7 @@
-"""Handles messages that may have killed a process: one at a time, with limited attempts.
+"""Isolates messages that may have crashed a process, so that they are retried alone and a limited number of times.
 
-What makes an engine raise is caught and put aside at once. What ends the process itself (memory, a
-fault in a library) leaves nothing but the broker's count of deliveries.
+A message that raises an exception becomes a dead letter at once. One that kills the process (out of memory, a segfault)
+leaves no trace except the broker's delivery count.
 """
 
 from __future__ import annotations
@@ -16,25 +16,25 @@ from canopsis.store.mongo.client import Store
 from canopsis.transport.consumer import Delivery
 
 RETURNED = 2
-"""A message that came back so often is suspected: once happens to every message under way at a restart."""
+"""A message is suspect after this many redeliveries. One redelivery is normal after a restart."""
 
 MOST_DEATHS = 2
-"""Processes that may end with a message alone in their hands. One may have been killed by somebody just then."""
+"""A message becomes a dead letter after crashing this many processes. A single crash could be a coincidence."""
 
 _LOG = logging.getLogger(__name__)
 
 
 def is_suspect(delivery: Delivery) -> bool:
-    """Tell whether ``delivery`` came back more often than restarts explain."""
+    """Return whether a message was redelivered more often than a restart explains."""
     if not delivery.redelivered:
         return False
     returned = delivery.deliveries
-    # A classic queue only says that it came back.
+    # A classic queue has only the redelivered flag, and no count.
     return returned is None or returned >= RETURNED
 
 
 def groups(deliveries: Sequence[Delivery]) -> Iterator[list[Delivery]]:
-    """Yield ``deliveries`` in order: each suspect alone, what stands between them together."""
+    """Split messages into groups, in order, so that each suspected poison message is in a group of its own."""
     group: list[Delivery] = []
     for delivery in deliveries:
         if not is_suspect(delivery):
@@ -49,15 +49,15 @@ def groups(deliveries: Sequence[Delivery]) -> Iterator[list[Delivery]]:
 
 
 def key_of(delivery: Delivery) -> str:
-    """Return what tells a message from others over redeliveries. Equal messages are one."""
+    """Return a hash that identifies a message across redeliveries. Identical messages share it."""
     digest = blake2b(digest_size=16)
     for part in (delivery.queue.encode(), delivery.message_id.encode(), delivery.body):
         digest.update(len(part).to_bytes(8, "big") + part)
     return digest.hexdigest()
 
 
-def end_all(db: Store, keys: Iterable[str]) -> None:
-    """Take the marks of ``keys`` away; never raises: one that stays is forgotten a day later."""
+def clear_markers(db: Store, keys: Iterable[str]) -> None:
+    """Remove the in-progress markers of suspected poison messages. Never raises: a marker expires after a day."""
     try:
         for key in keys:
             poison_messages.end(db, key)

@@ -12,10 +12,11 @@ from canopsis.store.rule_counts import RuleCounts
 
 @dataclass(slots=True)
 class Tally:
-    """Events of one engine since the process began; ``incoming = forwarded + dropped + dead``.
+    """The event counts of one engine, where ``incoming = forwarded + dropped + dead``.
 
-    ``seconds`` is time spent in the engine; ``latency`` is the longest time, in seconds, that a
-    message had waited since the broker took it, since the latency was last asked for.
+    Attributes:
+        seconds: The time spent in the engine.
+        latency: The longest time from broker receipt to acknowledgement since the last reading, in seconds.
     """
 
     incoming: int = 0
@@ -26,7 +27,6 @@ class Tally:
     latency: float = 0.0
 
     def add(self, other: Tally) -> None:
-        """Count ``other`` in."""
         self.incoming += other.incoming
         self.forwarded += other.forwarded
         self.dropped += other.dropped
@@ -35,7 +35,7 @@ class Tally:
         self.latency = max(self.latency, other.latency)
 
     def document(self) -> dict[str, float]:
-        """Return the tally as the database and the API show it."""
+        """Return the counts in the format of the database and the API."""
         return {
             "in": self.incoming,
             "forwarded": self.forwarded,
@@ -46,10 +46,7 @@ class Tally:
 
 
 class Counters:
-    """The tallies of a process. Any thread may read; a reader always sees them balanced.
-
-    ``sources`` are its counts by source, ``rules`` what its rules did.
-    """
+    """The statistics of a process, by engine, source and rule. Thread-safe; readers see consistent totals."""
 
     def __init__(self, names: tuple[str, ...]) -> None:
         self._lock = threading.Lock()
@@ -58,13 +55,12 @@ class Counters:
         self._tallies = {name: Tally() for name in names}
 
     def add(self, tallies: Mapping[str, Tally]) -> None:
-        """Count a batch in, once it is acknowledged."""
         with self._lock:
             for name, tally in tallies.items():
                 self._tallies[name].add(tally)
 
     def read(self, name: str) -> Tally:
-        """Return a copy of an engine's tally, and begin a new search for its longest latency."""
+        """Return a copy of an engine's counts, and reset its maximum latency."""
         with self._lock:
             tally = self._tallies[name]
             copy = Tally()
@@ -73,6 +69,6 @@ class Counters:
             return copy
 
     def documents(self) -> dict[str, dict[str, float]]:
-        """Return all tallies, by engine, as the database shows them."""
+        """Return the counts of every engine by name, in the format of the database."""
         with self._lock:
             return {name: tally.document() for name, tally in self._tallies.items()}

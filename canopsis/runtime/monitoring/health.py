@@ -8,18 +8,18 @@ import threading
 _LOG = logging.getLogger(__name__)
 
 _LENGTH = 300
-"""pymongo says the whole topology with each error."""
+"""The state text is truncated, because pymongo's errors include the entire cluster topology."""
 
 
 class Health:
-    """The state of a process in a few words; any thread may read it."""
+    """Holds a short description of the process's state, such as "running". Thread-safe."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self.state = "starting"
 
     def say(self, state: str) -> bool:
-        """Note ``state``; when its beginning (before a colon) differs from the one before, log it and return True."""
+        """Set the process state. If the part before the colon has changed, log the state and return True."""
         with self._lock:
             changed = state.partition(":")[0] != self.state.partition(":")[0]
             self.state = state[:_LENGTH]

@@ -30,20 +30,20 @@ _UNITS: dict[Metric, str] = {"cps_evt_per_sec": "evt/s", "cps_sec_per_evt": "s",
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """An engine's tally at a moment (seconds, monotonic)."""
+    """A snapshot of an engine's event counts, with its time on the monotonic clock."""
 
     at: float
     tally: Tally
 
 
 def perf_event(engine: str, host: str, instance: int, now: float, values: dict[Metric, float]) -> Perf:
-    """Return the event that carries ``values`` of ``engine`` on ``host``."""
+    """Return a ``perf`` event with the metrics of one engine instance."""
     items = [PerfData(metric=name, value=value, unit=_UNITS.get(name)) for name, value in values.items()]
     return _event(f"Engine_{engine}", host, instance, now, items)
 
 
 def source_event(source: str, host: str, instance: int, now: float, counts: Mapping[CounterName, int]) -> Perf:
-    """Return the event that carries what was counted of ``source`` by a process on ``host`` since it began."""
+    """Return a ``perf`` event with one source's counts, such as late events, since this process started."""
     items = [PerfData(metric=f"cps_{kind}", value=float(number)) for kind, number in counts.items()]
     return _event(f"source {source}", host, instance, now, items)
 
@@ -61,7 +61,7 @@ def _event(resource: str, host: str, instance: int, now: float, items: list[Perf
 
 
 def measured(before: Reading, after: Reading, depth: int) -> dict[Metric, float]:
-    """Return every metric of the time between two readings; counters are since the process began."""
+    """Compute an engine's metrics. Rates cover the time between two snapshots; counts are totals since startup."""
     events = after.tally.incoming - before.tally.incoming
     spent = after.tally.seconds - before.tally.seconds
     elapsed = after.at - before.at

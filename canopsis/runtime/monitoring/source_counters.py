@@ -1,6 +1,6 @@
-"""Counts refused, late and repeated events, and warnings, by source.
+"""Counts rejected, late and duplicate events, and warnings, for each source.
 
-A source that sends badly is found by it: ``connector/connector_name``. How many are told apart is bounded.
+The counts help to find a misbehaving source. Its name is ``connector/connector_name``.
 """
 
 from __future__ import annotations
@@ -14,31 +14,31 @@ from canopsis.core.text import name_of
 from canopsis.store.mongo.operations import Document
 
 CounterName = Literal["warnings", "refused", "late", "repeated"]
-"""What is counted, in events. ``warnings``: something of it was left out or mended."""
+"""The per-source counters. ``warnings`` counts events of which a part was dropped or corrected."""
 
 Counts = dict[tuple[str, CounterName], int]
 
 MOST_SOURCES = 1000
 OTHER = "other"
-"""All sources after the first thousand."""
+"""The name under which all sources beyond the first thousand are counted together."""
 
 UNKNOWN = "unknown"
-"""The source of an event that does not say it in a way that can be read."""
+"""The source name for events whose connector fields are missing or invalid."""
 
 SHOWN = 50
-"""Sources in the document of an instance, those with most counts first: it is written every two seconds."""
+"""Only this many top sources go into an instance's status document, because it is written every two seconds."""
 
 _MAX_BYTES = 120
-"""Of a source's name: it becomes a part of a routing key."""
+"""The maximum length of a source name, which becomes part of a routing key."""
 
 
 def source_of(event: Event) -> str:
-    """Return the name under which the source of ``event`` is counted."""
+    """Return the source name of an event, as ``connector/connector_name``."""
     return _cut(f"{event.connector}/{event.connector_name}")
 
 
 def source_of_raw(raw: Mapping[str, Any]) -> str:
-    """Return the name under which the source of a refused event is counted."""
+    """Return the source name for an event that failed validation, from its raw JSON fields."""
     connector, name = _readable(raw.get("connector")), _readable(raw.get("connector_name"))
     return _cut(f"{connector}/{name}") if connector and name else UNKNOWN
 
@@ -53,21 +53,19 @@ def _cut(name: str) -> str:
 
 
 def add(counts: Counts, more: Mapping[tuple[str, CounterName], int]) -> None:
-    """Add ``more`` to ``counts``."""
     for key, number in more.items():
         counts[key] = counts.get(key, 0) + number
 
 
 class SourceCounts:
-    """The counts of a process since it began. Any thread may use it."""
+    """The per-source event counts of a process since it started. Thread-safe."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._counts: dict[str, dict[CounterName, int]] = {}
-        self._told: dict[str, dict[CounterName, int]] = {}
+        self._published: dict[str, dict[CounterName, int]] = {}
 
     def add(self, counts: Mapping[tuple[str, CounterName], int]) -> None:
-        """Count a batch in, once it is acknowledged."""
         with self._lock:
             for (source, kind), number in counts.items():
                 known = source in self._counts or len(self._counts) < MOST_SOURCES
@@ -76,19 +74,19 @@ class SourceCounts:
                 own[kind] = own.get(kind, 0) + number
 
     def untold(self) -> dict[str, dict[CounterName, int]]:
-        """Return the counts of each source that differ from those that were told."""
+        """Return the counts of the sources that have changed since they were last published."""
         with self._lock:
-            return {name: dict(counts) for name, counts in self._counts.items() if self._told.get(name) != counts}
+            return {name: dict(counts) for name, counts in self._counts.items() if self._published.get(name) != counts}
 
     def tell(self, counts: Mapping[str, dict[CounterName, int]]) -> None:
-        """Note that ``counts``, as ``untold`` returned them, are published."""
+        """Record that these counts were published as metrics."""
         with self._lock:
-            self._told |= counts
+            self._published |= counts
 
     def documents(self) -> list[Document]:
-        """Return the counts as the database and the API show them: ``{source, <kind>: n}``, the most first."""
+        """Return the top sources in the format of the database and the API: ``{source, <kind>: n}``."""
         with self._lock:
-            most = sorted(self._counts.items(), key=lambda item: (-sum(item[1].values()), item[0]))
+            ranked = sorted(self._counts.items(), key=lambda item: (-sum(item[1].values()), item[0]))
             return [
-                {"source": name} | {str(kind): number for kind, number in own.items()} for name, own in most[:SHOWN]
+                {"source": name} | {str(kind): number for kind, number in own.items()} for name, own in ranked[:SHOWN]
             ]

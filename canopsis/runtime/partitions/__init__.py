@@ -1,1 +1,1 @@
-"""Ownership of partitions."""
+"""Decides which process instance owns each partition of the event queues."""

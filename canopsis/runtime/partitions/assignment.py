@@ -1,7 +1,7 @@
 """Assigns partitions to live instances, with leases and rendezvous hashing.
 
-The lease only balances. That a partition has one reader at a time is the broker's doing (single
-active consumer); that nobody writes from a stale memory is the fence's (guarded writes).
+Leases only balance the load. RabbitMQ's single active consumer ensures that a partition has one reader at a time, and
+fencing prevents writes that are based on a stale cache.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ _LOG = logging.getLogger(__name__)
 
 ANNOUNCE_SECONDS = 2.0
 LIFE_SECONDS = 10.0
-"""An instance that was not seen for so long is taken for dead."""
+"""An instance that has not renewed its lease for this many seconds is considered dead."""
 
 _FORGET_SECONDS = 30 * 86400.0
-"""A host that is away is missed until somebody says that it will not come back, or for so long."""
+"""Seconds for which a dead instance is reported as missing, unless an operator removes its host earlier."""
 
 
 def share(partitions: int, instances: Sequence[str], own: str) -> frozenset[int]:
-    """Return the partitions of ``own`` among ``instances``: even to one, and few move when one comes or goes."""
-    room = {name: -(-partitions // len(instances)) for name in instances}
+    """Return the partitions of instance ``own``. The split is even, and few move when an instance joins or leaves."""
+    capacity = {name: -(-partitions // len(instances)) for name in instances}
     mine = set()
     for partition in range(partitions):
-        ranked = sorted((name for name in instances if room[name]), key=lambda name: _weight(name, partition))
-        room[ranked[0]] -= 1
+        ranked = sorted((name for name in instances if capacity[name]), key=lambda name: _weight(name, partition))
+        capacity[ranked[0]] -= 1
         if ranked[0] == own:
             mine.add(partition)
     return frozenset(mine)
@@ -45,7 +45,7 @@ def _weight(name: str, partition: int) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """One process of a site: ``number`` counts from 1 on each host."""
+    """Identifies one running engine process. Instances are numbered from 1 on each host."""
 
     process: str
     host: str
@@ -53,12 +53,11 @@ class Instance:
 
     @property
     def id(self) -> str:
-        """The id of its lease."""
         return leases.instance_id(self.process, self.host, self.number)
 
 
 class Lease:
-    """The lease of one instance, kept alive by a thread of its own. ``partitions`` 0 means it shares none."""
+    """Renews an instance's lease in a background thread, and computes which partitions the instance should own."""
 
     def __init__(self, db: Store, instance: Instance, partitions: int, facts: Callable[[], Document]) -> None:
         self._db = db
@@ -70,29 +69,28 @@ class Lease:
         self._stop = threading.Event()
         self._begun = False
         self._failure = ""
-        self._thread = threading.Thread(target=self._keep, name="lease", daemon=True)
+        self._thread = threading.Thread(target=self._loop, name="lease", daemon=True)
 
     def start(self) -> None:
-        """Begin to announce this instance."""
         self._thread.start()
 
     def announce(self) -> None:
-        """Say that this instance lives, and see which partitions are its. Raises StoreError."""
-        who = self._instance
+        """Renew the lease, and recompute this instance's partitions. Raises StoreError."""
+        instance = self._instance
         if not self._begun:
-            leases.begin(self._db, who.process, who.host, who.number)
+            leases.begin(self._db, instance.process, instance.host, instance.number)
             self._begun = True
-        leases.announce(self._db, who.process, who.host, who.number, self._facts())
+        leases.announce(self._db, instance.process, instance.host, instance.number, self._facts())
         if self._partitions:
-            living = [found["_id"] for found in leases.instances(self._db, LIFE_SECONDS, who.process)]
-            self.wanted = share(self._partitions, living, who.id) if who.id in living else self.wanted
+            alive = [found["_id"] for found in leases.instances(self._db, LIFE_SECONDS, instance.process)]
+            self.wanted = share(self._partitions, alive, instance.id) if instance.id in alive else self.wanted
 
     def hurry(self) -> None:
-        """Announce now: what this instance holds has changed."""
+        """Renew the lease immediately, to publish a change in this instance's state."""
         self._changed.set()
 
     def end(self, failure: str = "") -> None:
-        """Withdraw, so that the others take over at once; never raises. With a ``failure`` that stays to be seen."""
+        """Release the lease so that others take over at once. A ``failure`` stays in the status. Never raises."""
         self._failure = failure
         self._stop.set()
         self._changed.set()
@@ -102,24 +100,24 @@ class Lease:
             self._withdraw()
 
     def _withdraw(self) -> None:
-        who = self._instance
+        instance = self._instance
         try:
             if self._failure:
-                leases.fail(self._db, who.process, who.host, who.number, self._failure)
+                leases.fail(self._db, instance.process, instance.host, instance.number, self._failure)
             else:
-                leases.withdraw(self._db, who.process, who.host, who.number)
+                leases.withdraw(self._db, instance.process, instance.host, instance.number)
         except StoreError as error:
             _LOG.warning("cannot release the lease; it will expire: %s", error)
 
-    def _keep(self) -> None:
+    def _loop(self) -> None:
         while not self._stop.is_set():
             try:
                 self.announce()
                 leases.forget_dead(self._db, _FORGET_SECONDS)
             except StoreError as error:
-                # What is held stays held: whoever cannot write here cannot write elsewhere either.
+                # Keep the current partitions. If this write fails, all other writes fail too.
                 _LOG.debug("announcing: %s", error)
             self._changed.wait(ANNOUNCE_SECONDS)
             self._changed.clear()
-        # Here, not at the end alone: an announcement that the end did not wait for puts the lease back.
+        # Withdraw here too: if ``end`` stopped waiting, the last renewal may have recreated the lease.
         self._withdraw()

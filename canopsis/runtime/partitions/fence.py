@@ -12,7 +12,7 @@ from canopsis.store.mongo.client import Store
 
 
 class Fence:
-    """Takes the fence of a partition before anything of it is remembered. For one thread."""
+    """Acquires a partition's fencing token before any of its state is cached. Not thread-safe."""
 
     def __init__(self, db: Store, process: str) -> None:
         self._db = db
@@ -24,7 +24,7 @@ class Fence:
         return fences.new_holder(self._db)
 
     def claim(self, partitions: Collection[int]) -> Claim:
-        """Return the claim for a batch of ``partitions``; takes those that are not taken yet. Raises StoreError."""
+        """Return the fencing claim for a batch, and acquire partitions that are not held yet. Raises StoreError."""
         names = fences.names_of(self._process, partitions)
         new = tuple(name for name in names if name not in self._taken)
         if new:
@@ -33,8 +33,8 @@ class Fence:
         return replace(self._me, names=names)
 
     def lose(self, partitions: Collection[int] | None = None) -> None:
-        """Take those of ``partitions`` (None: all) anew before the next batch of them.
+        """Mark partitions (all if None) as not held, so that their next batch acquires the fence again.
 
-        Only where all that is remembered of them is forgotten too: another instance may have had them meanwhile.
+        The caller must also clear their cached state, because another instance may own them in the meantime.
         """
         self._taken -= set(self._taken if partitions is None else fences.names_of(self._process, partitions))

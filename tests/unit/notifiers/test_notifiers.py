@@ -95,7 +95,7 @@ class TestSecrets:
         ("sms", SMS | {"to": ["06 12"]}, "settings.to[0]", "without spaces"),
         ("sms", SMS | {"method": "GET", "format": "json"}, "settings.format", "json needs POST"),
         ("sms", SMS | {"fields": {"to": ["{{ to }}"]}}, "settings.fields.to", "need format: json"),
-        ("sms", SMS | {"fields": {"to": "{{ to }}"}}, "settings.fields", "one has {{ text }}"),
+        ("sms", SMS | {"fields": {"to": "{{ to }}"}}, "settings.fields", "field that contains {{ text }}"),
         ("sms", SMS | {"fields": {"text": "{{ output }}"}}, "settings.fields", "templates with {{ to }}"),
         ("sms", SMS | {"fields": {"text": "{{ text"}}, "settings.fields.text", "a template"),
         ("mail", MAIL | {"to": ["b"]}, "settings.to[0]", "such as ops@example.org"),
