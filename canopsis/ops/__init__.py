@@ -1,1 +1,1 @@
-"""Operates a site: its files, its configuration, supervisord and the API client."""
+"""Tools for operating an installation: configuration, services, backups, diagnostics and the API client."""

@@ -12,34 +12,33 @@ from canopsis.core.health import Problem
 from canopsis.ops.prefix import Prefix
 
 FULL = 200 << 20
-"""Free bytes below which servers begin to refuse: MongoDB writes no journal, RabbitMQ takes no messages."""
+"""A disk with fewer free bytes counts as full: MongoDB cannot write its journal, and RabbitMQ blocks publishers."""
 
-_WRITTEN = ("var/lib/mongodb", "var/lib/rabbitmq", "var/log", "var/run")
+_DATA_FOLDERS = ("var/lib/mongodb", "var/lib/rabbitmq", "var/log", "var/run")
 _DATA_PATH = re.compile(r"^\s*dbPath:\s*(/.*\S)", re.MULTILINE)
 
 
 def disks(prefix: Prefix) -> Iterator[tuple[Path, int]]:
-    """Yield each disk once: a folder of the site on it, and its free bytes."""
+    """Yield a folder and the number of free bytes for each disk that Canopsis writes to."""
     seen = set()
-    for path in (*(prefix.path / folder for folder in _WRITTEN), *_moved(prefix)):
+    for path in (*(prefix.path / folder for folder in _DATA_FOLDERS), *_database_paths(prefix)):
         try:
             disk, free = path.stat().st_dev, shutil.disk_usage(path).free
         except OSError:
-            continue  # a host without this server
+            continue  # This host does not run that server.
         if disk not in seen:
             yield path, free
         seen.add(disk)
 
 
-def _moved(prefix: Prefix) -> list[Path]:
-    """Return where the database keeps its data, which may be outside the prefix."""
+def _database_paths(prefix: Prefix) -> list[Path]:
+    """Return the ``dbPath`` from mongodb.conf, which may be outside the installation directory."""
     with suppress(OSError):
         return [Path(each) for each in _DATA_PATH.findall(prefix.etc("mongodb.conf").read_text(errors="replace"))]
     return []
 
 
 def problems(prefix: Prefix) -> Iterator[Problem]:
-    """Yield which disks are full, each once."""
     for path, free in disks(prefix):
         if free < FULL:
             what = f"is full, {free >> 20} MB are free: servers that write there stop"

@@ -1,4 +1,4 @@
-"""Finds a site's problems from this host's programs and the API's status."""
+"""Builds a health report from the state of local programs and the API's status endpoint."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from canopsis.ops.host.services import State
 Facts = Mapping[str, Any]
 
 EXIT_CODES = {"well": 0, "starting": 1, "degraded": 1, "down": 3}
-"""2 is wrong usage or configuration, as with every command."""
+"""Exit code by health state. As in every command, 2 is reserved for usage and configuration errors."""
 
 _UP = ("RUNNING", "STARTING")
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The state of a site. ``api`` is what ``GET /status`` answered, None when it was not asked or did not answer."""
+    """The health of a site. ``api`` is the response of ``GET /status``, or None if it is unavailable."""
 
     programs: Sequence[State]
     api: Facts | None = None
@@ -34,26 +34,24 @@ class Report:
 
     @property
     def ahead(self) -> list[Problem]:
-        """The limits that are near, the soonest first. They are not among the problems, which stop deployments."""
+        """Warnings about resources that will run out, soonest first. Unlike ``problems``, they never fail a deploy."""
         return [each.problem() for each in self.forecasts if each.state != "ok"]
 
     @property
     def healthy(self) -> bool:
-        """Whether the site is well; it may have warnings."""
+        """Whether the site has no problems other than warnings."""
         return not any(each.is_fault for each in self.problems)
 
     @property
     def state(self) -> str:
-        """The state in one word: well, starting, degraded, down."""
+        """The overall state: "well", "starting", "degraded" or "down"."""
         return worst(self.problems)
 
     @property
     def exit_code(self) -> int:
-        """The exit code that says so."""
         return EXIT_CODES[self.state]
 
     def facts(self) -> dict[str, object]:
-        """Return the report as plain data."""
         return {
             "healthy": self.healthy,
             "state": self.state,
@@ -67,28 +65,27 @@ class Report:
 
 
 def of_programs(programs: Sequence[State], wanted: Sequence[str]) -> Iterator[Problem]:
-    """Yield what is wrong with the programs of this host; ``wanted`` are the services it shall run."""
-    bad = [each for each in programs if not each.ok and _service(each) in wanted]
-    down = [each for each in bad if each.state not in _UP]
+    """Yield a problem for the ``wanted`` services that are not running on this host."""
+    not_running = [each for each in programs if not each.ok and _service(each) in wanted]
+    down = [each for each in not_running if each.state not in _UP]
     several = len({_service(each) for each in down}) > 1
     if several:
         names = ", ".join(each.program for each in down)
         why = dict.fromkeys(f"{each.state} ({each.description})" if each.description else each.state for each in down)
         yield Problem("degraded", "this host", f"{names}: {', '.join(why)}", "do: hypcontrol start")
-    for each in bad:
-        why_not = f"is {each.state}" + (f" ({each.description})" if each.description else "")
+    for each in not_running:
+        description = f"is {each.state}" + (f" ({each.description})" if each.description else "")
         if each.state in _UP:
-            yield Problem("starting", each.program, why_not)
+            yield Problem("starting", each.program, description)
         elif not several:
-            yield Problem("degraded", each.program, why_not, f"do: service {_service(each)} start")
-    there = services(each.program for each in programs)
+            yield Problem("degraded", each.program, description, f"do: service {_service(each)} start")
+    installed = services(each.program for each in programs)
     for name in wanted:
-        if name not in there:
+        if name not in installed:
             yield Problem("degraded", name, "has no program file", "site.yml writes it")
 
 
 def of_site(status: Facts) -> list[Problem]:
-    """Return what is wrong according to ``GET /status``."""
     return [
         Problem(_severity(each), str(each.get("where")), str(each.get("what")), str(each.get("todo", "")))
         for each in status.get("problems", ())
@@ -96,9 +93,9 @@ def of_site(status: Facts) -> list[Problem]:
 
 
 def of_stuck(queues: Sequence[Facts]) -> Iterator[Problem]:
-    """Yield which queues hold messages that are neither ready nor under way, as ``rabbitmqctl list_queues`` shows them.
+    """Yield a problem for each RabbitMQ queue with messages that are neither ready nor unacknowledged.
 
-    Their dead-lettering has stopped: they are kept for ever, and so is the queue's log.
+    This means that dead-lettering has stalled, so those messages and the queue's log are kept forever.
     """
     for queue in queues:
         ready, unacknowledged = _number(queue, "messages_ready"), _number(queue, "messages_unacknowledged")
@@ -110,21 +107,21 @@ def of_stuck(queues: Sequence[Facts]) -> Iterator[Problem]:
 
 
 def programs_in_doubt(programs: Sequence[State], status: Facts | None, host: str) -> list[str]:
-    """Return the programs of this host whose log says more: those that are down, and engines that do not work."""
+    """Return the names of local programs that have exited, and of engine processes that run but are unhealthy."""
     names = [each.program for each in programs if each.state in ("BACKOFF", "FATAL", "EXITED")]
     if status is None:
         return names
     working = {
         _program(each["process"], int(each.get("n", 1)))
         for each in status.get("engines", ())
-        if each.get("host") == host and each.get("alive") and each.get("state") == "running" and not _dies(each)
+        if each.get("host") == host and each.get("alive") and each.get("state") == "running" and not _has_error(each)
     }
     return names + [
         each.program for each in programs if each.ok and _service(each) == ENGINES and each.program not in working
     ]
 
 
-def _dies(instance: Facts) -> bool:
+def _has_error(instance: Facts) -> bool:
     return bool(instance.get("error"))
 
 

@@ -1,6 +1,6 @@
-"""Runs a monitoring plugin with a timeout and a limit on its output.
+"""Runs a Nagios-style monitoring plugin with a timeout and a limit on its output.
 
-What it leaves behind (a connection that is shared, a server that it started) goes on: the plugin has ended.
+Background processes that outlive the plugin, such as a shared SSH connection, are left running.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _GRACE = 0.5
 
 @dataclass(frozen=True, slots=True)
 class Ran:
-    """What a plugin did. ``state`` is 0..3; ``note`` says why it is 3 when the plugin did not say so itself."""
+    """The result of a monitoring plugin: its Nagios state (0 to 3), its output, and a note if it misbehaved."""
 
     state: int
     output: str
@@ -30,9 +30,9 @@ class Ran:
 
 
 def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> Ran:
-    """Run ``command`` for at most ``timeout`` seconds and return what it did; never raises for what it does.
+    """Run a monitoring plugin for at most ``timeout`` seconds. A failure is returned as a result, not raised.
 
-    ``broken`` is the state of one that a signal ended, or that ends with another exit code than a plugin's.
+    ``broken`` is the state to report if the plugin is killed by a signal or exits with a code above 3.
     """
     try:
         process = subprocess.Popen(
@@ -44,20 +44,20 @@ def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> Ran:
     deadline = time.monotonic() + timeout
     with process:
         output, errors, note = _read(process, deadline, timeout)
-        note = note or _await(process, deadline, timeout)
+        note = note or _wait_for_exit(process, deadline, timeout)
         if note:
             _kill(process)
-    spoken = output.decode(errors="replace").strip() or errors.decode(errors="replace").strip()
-    return Ran(UNKNOWN, spoken, note) if note else _by_exit_code(process.returncode, spoken, broken)
+    text = output.decode(errors="replace").strip() or errors.decode(errors="replace").strip()
+    return Ran(UNKNOWN, text, note) if note else _by_exit_code(process.returncode, text, broken)
 
 
 def _read(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> tuple[bytes, bytes, str]:
-    """Read both streams until the plugin ends, or both do; the note tells why that was given up."""
+    """Read until the plugin exits or closes its output. Return stdout, stderr and the reason for aborting, if any."""
     with selectors.DefaultSelector() as selector, os.fdopen(os.pidfd_open(process.pid), "rb", 0) as end:
         selector.register(end, selectors.EVENT_READ)
-        heard: dict[object, bytearray] = {}
+        buffers: dict[object, bytearray] = {}
         for stream in (process.stdout, process.stderr):
-            heard[stream] = bytearray()
+            buffers[stream] = bytearray()
             selector.register(stream, selectors.EVENT_READ)  # type: ignore[arg-type] # both are pipes
         note = ""
         while len(selector.get_map()) > 1 and not note:
@@ -69,15 +69,15 @@ def _read(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> 
                 if key.fileobj is end:
                     continue
                 part = os.read(key.fd, _CHUNK)
-                heard[key.fileobj] += part
+                buffers[key.fileobj] += part
                 if not part:
                     selector.unregister(key.fileobj)
-                elif len(heard[key.fileobj]) > MAX_OUTPUT:
+                elif len(buffers[key.fileobj]) > MAX_OUTPUT:
                     note = f"it printed more than {MAX_OUTPUT} bytes"
-    return bytes(heard[process.stdout][:MAX_OUTPUT]), bytes(heard[process.stderr][:MAX_OUTPUT]), note
+    return bytes(buffers[process.stdout][:MAX_OUTPUT]), bytes(buffers[process.stderr][:MAX_OUTPUT]), note
 
 
-def _await(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> str:
+def _wait_for_exit(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> str:
     try:
         process.wait(max(_GRACE, deadline - time.monotonic()))
     except subprocess.TimeoutExpired:
@@ -86,7 +86,6 @@ def _await(process: subprocess.Popen[bytes], deadline: float, timeout: float) ->
 
 
 def _kill(process: subprocess.Popen[bytes]) -> None:
-    """Kill the plugin and whatever it started: all of it is one process group."""
     try:
         os.killpg(process.pid, signal.SIGKILL)
     except (ProcessLookupError, PermissionError):

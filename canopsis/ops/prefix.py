@@ -1,4 +1,4 @@
-"""The prefix: the folder of a site, and the paths in it."""
+"""The installation directory (the prefix), the paths inside it, and the user who owns it."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ VARIABLE = "CANOPSIS_PREFIX"
 
 @dataclass(frozen=True, slots=True)
 class Prefix:
-    """A site on this host. ``path`` is absolute."""
+    """The absolute path of a Canopsis installation on this host."""
 
     path: Path
 
     @classmethod
     def find(cls, environ: Mapping[str, str] = os.environ) -> Prefix:
-        """Return the prefix named by ``CANOPSIS_PREFIX`` (the commands in its ``bin/`` set it).
+        """Return the installation named by ``CANOPSIS_PREFIX``, which the scripts in its ``bin/`` set.
 
-        Raises SiteError when the variable is missing or names no folder.
+        Raises SiteError if the variable is unset or is not a directory.
         """
         name = environ.get(VARIABLE, "")
         if not name:
@@ -38,17 +38,15 @@ class Prefix:
         return self.path / "etc" / name
 
     def shown(self, path: Path) -> str:
-        """Return ``path`` as an operator reads it: relative when it is inside the prefix."""
+        """Format ``path`` for messages: relative to the installation directory if it is inside it."""
         return str(path.relative_to(self.path)) if path.is_relative_to(self.path) else str(path)
 
     @property
     def supervisord_conf(self) -> Path:
-        """The configuration of supervisord."""
         return self.path / "supervisord.conf"
 
     @property
     def run(self) -> Path:
-        """Where pid files, sockets and locks are."""
         return self.path / "var" / "run"
 
     @property
@@ -58,24 +56,21 @@ class Prefix:
 
     @property
     def pid_file(self) -> Path:
-        """The pid file of supervisord."""
         return self.run / "supervisord.pid"
 
     @property
     def log(self) -> Path:
-        """Where log files are."""
         return self.path / "var" / "log"
 
     @property
     def owner(self) -> int:
-        """The user id of whoever owns the site."""
         return self.path.stat().st_uid
 
 
 def become_owner(prefix: Prefix) -> None:
-    """Run on as the owner of ``prefix``: root gives its rights up for good.
+    """If running as root, switch permanently to the user who owns the installation directory.
 
-    Nothing of a site runs as root unless root owns it. Raises SiteError for any other user.
+    Raises SiteError if the current user is neither root nor that owner.
     """
     owner, me = prefix.owner, os.geteuid()
     if me == owner:
@@ -88,7 +83,7 @@ def become_owner(prefix: Prefix) -> None:
 
 
 def drop_to(uid: int) -> None:
-    """Become user ``uid`` with its groups and home. Raises SiteError when it has no account."""
+    """Switch to user ``uid``, including its groups and home. Raises SiteError if the user does not exist."""
     try:
         found = pwd.getpwuid(uid)
     except KeyError:
@@ -100,7 +95,7 @@ def drop_to(uid: int) -> None:
 
 
 def account(uid: int, prefix: Prefix) -> dict[str, str]:
-    """Return the variables that name user ``uid`` and its home; of one without an account the home is the prefix."""
+    """Return HOME, USER and LOGNAME for ``uid``. An unknown user gets only HOME, set to the installation directory."""
     try:
         found = pwd.getpwuid(uid)
     except KeyError:
@@ -109,7 +104,6 @@ def account(uid: int, prefix: Prefix) -> dict[str, str]:
 
 
 def current_user() -> str:
-    """Return the name of the user that this process runs as."""
     return user_name(os.geteuid())
 
 

@@ -1,4 +1,4 @@
-"""Runs rabbitmqctl on a broker's host for facts that AMQP does not give."""
+"""Wraps the local ``rabbitmqctl`` command, for operations that AMQP does not offer."""
 
 from __future__ import annotations
 
@@ -15,80 +15,79 @@ from canopsis.ops.configuration.model import AMQP
 from canopsis.ops.prefix import Prefix
 
 _TIMEOUT = 20.0
-_PATIENT = 120.0
+_LONG_TIMEOUT = 120.0
 _COLUMNS = ("name", "messages", "messages_ready", "messages_unacknowledged")
 
 
 def is_here(prefix: Prefix) -> bool:
-    """Tell whether this host has a broker of our packages."""
+    """Return whether the bundled RabbitMQ is installed on this host."""
     return _command(prefix).exists()
 
 
 def virtual_host(prefix: Prefix) -> str:
-    """Return the virtual host of the site."""
     return str(files.look(prefix, AMQP).sections.get("master", {}).get("virtual_host", "canopsis"))
 
 
-def list_queues(prefix: Prefix, *, patient: bool = False) -> list[dict[str, Any]]:
-    """Return the queues of the site with their counts; none where the broker is not of our packages.
+def list_queues(prefix: Prefix, *, long_timeout: bool = False) -> list[dict[str, Any]]:
+    """Return the site's queues with their message counts, or an empty list without the bundled RabbitMQ.
 
-    Raises SiteError when the broker does not answer its command.
+    Raises SiteError if ``rabbitmqctl`` fails or times out.
     """
     if not is_here(prefix):
         return []
     arguments = ("list_queues", "-p", virtual_host(prefix), *_COLUMNS, "--formatter", "json")
-    found = _ask(prefix, "list the queues", arguments, _PATIENT if patient else _TIMEOUT)
+    found = _query(prefix, "list the queues", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT)
     return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
 
 
 def export_definitions(prefix: Prefix) -> dict[str, Any]:
     """Return the broker's users, permissions, exchanges, queues, bindings and policies. Raises SiteError."""
-    return dict(_ask(prefix, "export the definitions", ("export_definitions", "-"), _PATIENT))
+    return dict(_query(prefix, "export the definitions", ("export_definitions", "-"), _LONG_TIMEOUT))
 
 
 def import_definitions(prefix: Prefix, definitions: Mapping[str, Any]) -> None:
-    """Hand definitions to the broker, which may go on with them afterwards. Raises SiteError."""
-    # By a private file: the command of RabbitMQ 4.0 waits for ever on its standard input.
+    """Import users, queues and other definitions. RabbitMQ may finish asynchronously. Raises SiteError."""
+    # Use a private file, because rabbitmqctl 4.0 hangs when it reads standard input.
     with tempfile.NamedTemporaryFile("w", suffix=".json", dir=prefix.run) as file:
         json.dump(definitions, file)
         file.flush()
-        _run(prefix, "import the definitions", ("import_definitions", file.name), _PATIENT)
+        _run(prefix, "import the definitions", ("import_definitions", file.name), _LONG_TIMEOUT)
 
 
 def delete_user(prefix: Prefix, name: str) -> None:
-    """Delete a user, which ends its connections. Raises SiteError."""
-    _run(prefix, f"delete the user {name}", ("delete_user", "--", name), _PATIENT)
+    """Delete a RabbitMQ user, which closes its connections. Raises SiteError."""
+    _run(prefix, f"delete the user {name}", ("delete_user", "--", name), _LONG_TIMEOUT)
 
 
 def cluster_status(prefix: Prefix) -> dict[str, Any]:
     """Return the nodes with their versions, alarms, partitions and feature flags. Raises SiteError."""
-    return dict(_ask(prefix, "tell the cluster's status", ("cluster_status", "--formatter", "json"), _PATIENT))
+    return dict(_query(prefix, "read the cluster's status", ("cluster_status", "--formatter", "json"), _LONG_TIMEOUT))
 
 
 def own_queues(prefix: Prefix) -> list[dict[str, Any]]:
-    """Return the durable queues that this host's broker leads, of all virtual hosts. Raises SiteError."""
+    """Return the durable queues of all virtual hosts whose leader is the local node. Raises SiteError."""
     listed = ("--formatter", "json")
     columns = ("name", "type", "durable", "exclusive", "messages")
     return [
         queue
-        for vhost in _ask(prefix, "list the virtual hosts", ("list_vhosts", *listed), _PATIENT)
-        for queue in _ask(
-            prefix, "list the queues", ("list_queues", "-p", vhost["name"], "--local", *columns, *listed), _PATIENT
+        for vhost in _query(prefix, "list the virtual hosts", ("list_vhosts", *listed), _LONG_TIMEOUT)
+        for queue in _query(
+            prefix, "list the queues", ("list_queues", "-p", vhost["name"], "--local", *columns, *listed), _LONG_TIMEOUT
         )
         if queue["durable"] and queue["exclusive"] is not True
     ]
 
 
 def enable_feature_flag(prefix: Prefix, name: str) -> None:
-    """Enable a feature flag on all nodes, for good. Raises SiteError."""
-    _run(prefix, f"enable the feature flag {name}", ("enable_feature_flag", name), _PATIENT)
+    """Enable a RabbitMQ feature flag on all nodes. This is irreversible. Raises SiteError."""
+    _run(prefix, f"enable the feature flag {name}", ("enable_feature_flag", name), _LONG_TIMEOUT)
 
 
 def _command(prefix: Prefix) -> Path:
     return prefix.path / "bin" / "rabbitmqctl"
 
 
-def _ask(prefix: Prefix, what: str, arguments: Sequence[str], timeout: float) -> Any:  # noqa: ANN401 - JSON
+def _query(prefix: Prefix, what: str, arguments: Sequence[str], timeout: float) -> Any:  # noqa: ANN401 - JSON
     try:
         return json.loads(_run(prefix, what, arguments, timeout))
     except ValueError:

@@ -29,53 +29,57 @@ from canopsis.transport.settings import AmqpSettings
 
 
 def amqp(prefix: Prefix, service: str) -> AmqpSettings:
-    """Return the brokers as ``service`` (``engines``, ``webserver``) uses them. Raises ConfigError."""
+    """Return the RabbitMQ settings with the account of ``service`` (engines or webserver). Raises ConfigError."""
     return AmqpSettings(**fields_of(AmqpSettings, _with_user(prefix, AMQP, service)))
 
 
 def storage(prefix: Prefix, service: str) -> StoreSettings:
-    """Return the database as ``service`` (``engines``, ``webserver``) uses it. Raises ConfigError."""
+    """Return the MongoDB settings with the account of ``service`` (engines or webserver). Raises ConfigError."""
     return StoreSettings(**fields_of(StoreSettings, _with_user(prefix, STORAGE, service)))
 
 
 def retention(prefix: Prefix) -> Retention:
-    """Return how long documents are kept. Raises ConfigError."""
+    """Return the data retention periods from storage.conf. Raises ConfigError."""
     kept = load(prefix, STORAGE).sections["retention"]
     seconds = {name: int(value) for name, value in fields_of(Retention, kept).items()}
-    # Events hold the values of metrics until their hour is compacted.
+    # Keep events for at least three hours: they hold the metric values until each hour is compacted.
     return Retention(**seconds | {"events": max(seconds["events"], 3 * 3600)})
 
 
 def proxy(prefix: Prefix) -> ProxySettings:
-    """Return the outbound proxy. Raises ConfigError."""
+    """Return the outbound HTTP proxy settings. Raises ConfigError."""
     if not prefix.etc(PROXY.name).exists():
         return NO_PROXY
     return ProxySettings(**fields_of(ProxySettings, load(prefix, PROXY).sections["proxy"]))
 
 
 def chain(prefix: Prefix) -> ChainSettings:
-    """Return the chain. Raises ConfigError."""
+    """Load the settings of the event-processing pipeline from amqp2engines.conf. Raises ConfigError."""
     values = load(prefix, CHAIN)
     return chain_of(values)
 
 
 def chain_of(values: Values) -> ChainSettings:
-    """Return the chain of ``amqp2engines.conf`` in the order of the file, but sections without a right place."""
-    found = {name: keys for name, keys in values.sections.items() if name.startswith(ENGINE) and keys.keys() >= _PLACE}
+    """Build the pipeline settings from a parsed amqp2engines.conf, in file order. Skip invalid engine sections."""
+    found = {
+        name: keys
+        for name, keys in values.sections.items()
+        if name.startswith(ENGINE) and keys.keys() >= _REQUIRED_ENGINE_KEYS
+    }
     engines = tuple(_engine(name.removeprefix(ENGINE), keys) for name, keys in found.items())
     return ChainSettings(engines, values.sections.get("chain", {}).get("partitions", 1))
 
 
-_PLACE = {"next", "process", "instances"}
+_REQUIRED_ENGINE_KEYS = {"next", "process", "instances"}
 
 
 def process(prefix: Prefix, name: str, instance: int) -> ProcessSettings:
-    """Return everything the engine process ``name`` is told. Raises ConfigError."""
+    """Return all settings that the engine process ``name`` needs. Raises ConfigError."""
     return ProcessSettings(name, chain(prefix), amqp(prefix, "engines"), storage(prefix, "engines"), instance)
 
 
 def webserver(prefix: Prefix) -> WebSettings:
-    """Return the web application. Raises ConfigError."""
+    """Return the web server's settings. Raises ConfigError."""
     found = load(prefix, WEBSERVER)
     problems = list(of_logins(found, prefix.shown(prefix.etc(WEBSERVER.name))))
     if problems:
@@ -93,7 +97,7 @@ def webserver(prefix: Prefix) -> WebSettings:
 
 
 def of_logins(values: Values, shown: str) -> Iterator[Problem]:
-    """Yield what the enabled login methods lack in ``webserver.conf``, which people know as ``shown``."""
+    """Yield a problem for each missing setting of an enabled login method. ``shown`` is the file name to report."""
     auth, server = values.sections.get("auth", {}), values.sections.get("server", {})
     for name in auth.get("providers", ()):
         section = f"{AUTH}{name}"

@@ -10,7 +10,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 _FIRST_PAUSE = 0.02
-_LONGEST_PAUSE = 0.25
+_MAX_PAUSE = 0.25
 
 
 def until(
@@ -20,18 +20,18 @@ def until(
     tick: Callable[[float], None] | None = None,
     stop: threading.Event | None = None,
 ) -> T:
-    """Call ``probe`` until it returns something true or ``timeout`` seconds are over; return its last answer.
+    """Poll ``probe`` until it returns a truthy value or ``timeout`` seconds pass, and return its last result.
 
-    The pause between two calls grows from 0.02 to 0.25 s. ``tick`` gets the seconds waited so far
-    after each vain call; a set ``stop`` ends the waiting at once.
+    The interval grows from 0.02 to 0.25 s. After each unsuccessful call, ``tick`` receives the elapsed seconds. Setting
+    ``stop`` ends the wait immediately.
     """
     pause, event, begin = _FIRST_PAUSE, stop or threading.Event(), time.monotonic()
     while True:
-        answer = probe()
+        result = probe()
         waited = time.monotonic() - begin
-        if answer or waited >= timeout or event.is_set():
-            return answer
+        if result or waited >= timeout or event.is_set():
+            return result
         if tick is not None:
             tick(waited)
         event.wait(max(0.0, min(pause, timeout - waited)))
-        pause = min(pause * 1.5, _LONGEST_PAUSE)
+        pause = min(pause * 1.5, _MAX_PAUSE)

@@ -1,1 +1,1 @@
-"""Commands that run and inspect the site."""
+"""Commands that run and inspect a Canopsis installation."""

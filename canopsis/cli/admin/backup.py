@@ -34,13 +34,12 @@ canopsis backup copy ARCHIVE --to DIR --keep 30  write a checked copy to another
 canopsis backup schedule                         back up as often as etc/backup.conf says (supervisord does this)
 """
 
-_LOOK_SECONDS = 60.0
-_OF_ONE = ("verify", "unpack", "copy")
+_POLL_SECONDS = 60.0
+_VERBS_WITH_ARCHIVE = ("verify", "unpack", "copy")
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis backup``; return its exit code."""
     args = _parse(argv)
     verbs = {"list": _list, "verify": _verify, "unpack": _unpack, "copy": _copy, "schedule": _schedule}
     verbs.get(args.verb, _take)(args)
@@ -49,8 +48,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis backup", "Back up the running site, or work with a backup.", EXAMPLES)
-    parse.add_argument("verb", nargs="?", choices=("list", *_OF_ONE, "schedule"), help="default: back up")
-    parse.add_argument("archive", nargs="?", metavar="ARCHIVE", help="a file or an address; for list, their place")
+    parse.add_argument("verb", nargs="?", choices=("list", *_VERBS_WITH_ARCHIVE, "schedule"), help="default: back up")
+    parse.add_argument("archive", nargs="?", metavar="ARCHIVE", help="a file or URL; for list, a folder or URL")
     parse.add_argument("--to", metavar="DIR", help="a folder, sftp://USER@HOST/FOLDER or s3://BUCKET/PREFIX")
     parse.add_argument("--keep", type=int, metavar="N", help="keep only the site's N newest archives there; 0: all")
     add_secrets(parse)
@@ -58,7 +57,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--controller", type=Path, metavar="DIR", help="copy: add the site's folder on the controller")
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_intermixed_args(argv)
-    if args.verb != "list" and (args.archive is None) == (args.verb in _OF_ONE):
+    has_archive, needs_archive = args.archive is not None, args.verb in _VERBS_WITH_ARCHIVE
+    if args.verb != "list" and has_archive != needs_archive:
         parse.error("verify, unpack and copy take one ARCHIVE")
     if not args.to and (args.verb in ("unpack", "copy") or args.plain):
         parse.error("unpack, copy and --plain need --to DIR")
@@ -72,23 +72,25 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def add_secrets(parse: argparse.ArgumentParser) -> None:
-    """Add the options that name files with secrets."""
     parse.add_argument("--passphrase-file", type=Path, metavar="FILE", help="its first line is the passphrase")
     parse.add_argument("--credentials-file", type=Path, metavar="FILE", help="the keys for sftp:// and s3://")
 
 
 def passphrase(args: argparse.Namespace) -> bytes | None:
-    """Return the passphrase that was given. Raises InputError."""
+    """Read the passphrase from ``--passphrase-file``, or return None without that option. Raises InputError."""
     return cipher.read_passphrase(args.passphrase_file) if args.passphrase_file else None
 
 
-def _given(args: argparse.Namespace) -> Access:
-    """Return only what the options say: these verbs need no site. /tmp is often small, or in memory."""
+def _access_from_options(args: argparse.Namespace) -> Access:
+    """Build the archive credentials from the command line alone, so that no installation is needed.
+
+    Temporary files default to /var/tmp, because /tmp is often small or in memory.
+    """
     return Access(passphrase(args) or b"", args.credentials_file, Path(os.environ.get("TMPDIR") or "/var/tmp"))  # noqa: S108
 
 
 def _take(args: argparse.Namespace) -> None:
-    given = passphrase(args)  # while root can still read it
+    given = passphrase(args)  # Read it before own_prefix() drops root privileges.
     prefix = own_prefix()
     if args.to:
         access = take.own_access(prefix, b"" if args.plain else given, args.credentials_file)
@@ -100,7 +102,7 @@ def _take(args: argparse.Namespace) -> None:
 
 def _list(args: argparse.Namespace) -> None:
     if args.archive:
-        found = storage.listed(args.archive, _given(args))
+        found = storage.listed(args.archive, _access_from_options(args))
     else:
         prefix = own_prefix()
         found = storage.listed(take.own_address(prefix), take.own_access(prefix, b"", args.credentials_file))
@@ -111,17 +113,17 @@ def _list(args: argparse.Namespace) -> None:
 
 
 def _verify(args: argparse.Namespace) -> None:
-    with storage.opened(args.archive, _given(args)) as found:
+    with storage.opened(args.archive, _access_from_options(args)) as found:
         manifest = found.manifest
     if args.json:
-        show_json(_facts(args.archive, manifest))
+        show_json(_as_dict(args.archive, manifest))
     else:
         say(table(("COLLECTION", "DOCUMENTS"), sorted(manifest.documents().items())))
         say(f"\n{args.archive} is whole\n{described(manifest)}")
 
 
 def _unpack(args: argparse.Namespace) -> None:
-    with storage.opened(args.archive, _given(args)) as found:
+    with storage.opened(args.archive, _access_from_options(args)) as found:
         unpacked = found.files()
     site_files.unpack(unpacked, Path(args.to))
     if args.json:
@@ -131,36 +133,36 @@ def _unpack(args: argparse.Namespace) -> None:
 
 
 def _copy(args: argparse.Namespace) -> None:
-    given = _given(args)
+    given = _access_from_options(args)
     with storage.opened(args.archive, given) as found:
         access = replace(given, passphrase=b"") if args.plain else given
         _show(take.copy(found, args.to, args.keep or 0, access, args.controller), as_json=args.json)
 
 
 def _schedule(_args: argparse.Namespace) -> None:
-    """Back up whenever it is due, until a signal ends the process."""
+    """Take backups at the configured interval until a signal ends the process."""
     prefix, pause = own_prefix(), threading.Event()
     every = files.backup(prefix).every
     if not every:
         raise ConfigError("etc/backup.conf [backup] every: not set; set engines_backup_every and deploy")
-    tried = Record()  # the file may be on the disk that is full
+    last_attempt = Record()  # Also kept in memory, because a full disk prevents saving it.
     while True:
-        if left := max(last.due_in(every, time.time()) for last in (record.read(prefix), tried)):
-            pause.wait(min(left, _LOOK_SECONDS))
+        if left := max(last.due_in(every, time.time()) for last in (record.read(prefix), last_attempt)):
+            pause.wait(min(left, _POLL_SECONDS))
             continue
         say(f"{datetime.now(UTC):%FT%TZ} backing up")
         began = time.time()
         try:
             _show(take.take_as_configured(prefix), as_json=False)
-            tried = Record(at=began)
+            last_attempt = Record(at=began)
         except CanopsisError as error:
             say(f"failed: {error}")
-            tried = Record(failure=str(error), failed_at=time.time())
+            last_attempt = Record(failure=str(error), failed_at=time.time())
 
 
 def _show(written: Written, *, as_json: bool) -> None:
     if as_json:
-        show_json(_facts(written.address, written.manifest) | {"deleted": written.deleted})
+        show_json(_as_dict(written.address, written.manifest) | {"deleted": written.deleted})
         return
     say(f"wrote and verified {written.address} ({written.size / 1e6:.1f} MB)")
     say(described(written.manifest))
@@ -168,12 +170,12 @@ def _show(written: Written, *, as_json: bool) -> None:
         say(f"deleted {address}")
 
 
-def _facts(address: str, manifest: Manifest) -> dict[str, object]:
+def _as_dict(address: str, manifest: Manifest) -> dict[str, object]:
     return {"archive": address, **msgspec.to_builtins(manifest.origin), "documents": manifest.documents()}
 
 
 def described(manifest: Manifest) -> str:
-    """Return what a backup holds and what it lacks."""
+    """Return a summary of a backup for the terminal: its origin, and any data that may be missing."""
     origin = manifest.origin
     lines = [
         f"site {origin.site[:8]} at {origin.moment:%F %T} UTC, taken on {origin.host} by Canopsis {origin.release} "

@@ -21,13 +21,12 @@ canopsis config explain resolve_delay     also: SECTION.KEY, a section, a file
 canopsis config sample amqp2engines.conf  a sample file with every key
 canopsis config export site/              rules, windows, roles and shared views as YAML, a file for each kind
 canopsis config plan site/ --exit-code    what would change; exit code 3 if anything would
-canopsis config apply site/ --prune       make the site match the files, and delete what they lack
+canopsis config apply site/ --prune       make the site match the files, and delete items that are not in them
 """
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis config``; return its exit code."""
     args = _parse(argv)
     run: Callable[[argparse.Namespace], int] = args.run
     return run(args)
@@ -87,12 +86,12 @@ def _explain(args: argparse.Namespace) -> int:
     if args.json:
         show_json([entry.facts() for entry in entries])
         return DONE
-    say("\n\n".join(explain.explain(entry) + _in_effect(entry) for entry in entries))
+    say("\n\n".join(explain.explain(entry) + _current_value_line(entry) for entry in entries))
     return DONE
 
 
-def _in_effect(entry: explain.Entry) -> str:
-    """Return what this site says to ``entry``, where there is a site that says something."""
+def _current_value_line(entry: explain.Entry) -> str:
+    """Return a line with the setting's current value on this host, or an empty string if it has none."""
     try:
         prefix = Prefix.find()
     except SiteError:

@@ -1,4 +1,4 @@
-"""``canopsis config export``, ``plan`` and ``apply``: rules, windows, roles and shared views as files."""
+"""``canopsis config export``, ``plan`` and ``apply``: manage rules, time windows, roles and views as files."""
 
 from __future__ import annotations
 
@@ -18,28 +18,28 @@ from canopsis.ops.formats.config_files import SUFFIXES, items_in, with_secrets
 from canopsis.ops.prefix import Prefix
 
 DRIFT = 3
-"""The exit code of ``plan --exit-code`` when the site differs."""
+"""The exit code of ``plan --exit-code`` when the live configuration differs from the files."""
 
 
 def add_verbs(add: Callable[..., argparse.ArgumentParser]) -> None:
-    """Add the three verbs with ``add``, the ``add_parser`` of the command."""
+    """Register the export, plan and apply subcommands. ``add`` is argparse's ``add_parser``."""
     export = add("export", help="write rules, windows, roles and shared views as YAML")
     export.add_argument("to", nargs="?", default="-", metavar="FILE|FOLDER", help="default: standard output")
     export.add_argument("--secrets", action="store_true", help="include secrets (administrators only; audited)")
     export.add_argument("--ended", action="store_true", help="include the windows that have ended")
     plan = add("plan", help="show what applying files would change")
     plan.add_argument("--exit-code", action="store_true", help=f"exit with {DRIFT} if anything would change")
-    apply = add("apply", help="make the site match files; one refused item stops all")
+    apply = add("apply", help="make the site match files; one invalid item cancels all changes")
     apply.add_argument("--expect", default="", metavar="FINGERPRINT", help="apply only the plan with this fingerprint")
     for verb in (plan, apply):
         verb.add_argument("files", nargs="+", metavar="FILE", help="a YAML, JSON or CSV file, a folder of them, or -")
         verb.add_argument("--prune", action="store_true", help="delete the other items of the kinds in the files")
         verb.add_argument("--prune-windows", action="store_true", help="with --prune: also windows that others made")
         verb.add_argument("--ended", action="store_true", help="with --prune: also windows that have ended")
-    for verb, run in ((export, _export), (plan, _send), (apply, _send)):
+    for verb, run in ((export, _export), (plan, _plan_or_apply), (apply, _plan_or_apply)):
         verb.set_defaults(run=run)
-        told = f"only this kind, may be repeated: {', '.join(kind_names())}"
-        verb.add_argument("--kind", action="append", default=[], choices=kind_names(), metavar="KIND", help=told)
+        kind_help = f"only this kind, may be repeated: {', '.join(kind_names())}"
+        verb.add_argument("--kind", action="append", default=[], choices=kind_names(), metavar="KIND", help=kind_help)
         verb.add_argument("--json", action="store_true", help="print JSON")
 
 
@@ -56,15 +56,15 @@ def _export(args: argparse.Namespace) -> int:
             murmur(f"{each['kind']} is left out: {each['left_out']}")
     kinds = [each for each in found if "left_out" not in each]
     if args.to == "-":
-        # YAML is UTF-8, whatever the terminal has.
-        write_export(_joined(kinds, is_json).encode())
+        # Write bytes: YAML must be UTF-8 regardless of the terminal's encoding.
+        write_export(_join_exports(kinds, is_json).encode())
         return DONE
-    _save(_by_file(path, kinds) if is_folder else {path: _joined(kinds, is_json)}, private=args.secrets)
+    _save(_by_file(path, kinds) if is_folder else {path: _join_exports(kinds, is_json)}, private=args.secrets)
     say(f"{sum(each['count'] for each in kinds)} items written to {args.to}")
     return DONE
 
 
-def _joined(kinds: Sequence[Mapping[str, Any]], is_json: bool) -> str:
+def _join_exports(kinds: Sequence[Mapping[str, Any]], is_json: bool) -> str:
     if is_json:
         return (
             msgspec.json.format(msgspec.json.encode([item for each in kinds for item in each["items"]])).decode() + "\n"
@@ -73,14 +73,14 @@ def _joined(kinds: Sequence[Mapping[str, Any]], is_json: bool) -> str:
 
 
 def _by_file(folder: Path, kinds: Sequence[Mapping[str, Any]]) -> dict[Path, str]:
-    """Return the files of a folder. A kind without items gets none, but the file of an earlier export is emptied."""
+    """Map each export file's path to its content. Empty exports are skipped, unless they replace an old file."""
     return {
         folder / each["name"]: each["content"] for each in kinds if each["count"] or (folder / each["name"]).exists()
     }
 
 
 def _save(files: Mapping[Path, str], *, private: bool) -> None:
-    """Write files; ``private`` ones only their owner may read. Raises SiteError."""
+    """Write the files, with mode 0600 if ``private`` is set. Raises SiteError."""
     for path, text in files.items():
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -92,7 +92,7 @@ def _save(files: Mapping[Path, str], *, private: bool) -> None:
             raise SiteError(f"{path} cannot be written: {error.strerror or error}") from None
 
 
-def _send(args: argparse.Namespace) -> int:
+def _plan_or_apply(args: argparse.Namespace) -> int:
     for flag, given in (("--prune-windows", args.prune_windows), ("--ended", args.ended)):
         if given and not args.prune:
             raise InputError(flag, given, "", f"{flag} needs --prune")
@@ -104,8 +104,8 @@ def _send(args: argparse.Namespace) -> int:
     if args.json:
         show_json(msgspec.to_builtins(plan))
     elif plan.fingerprint:
-        named = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
-        say("\n".join([*plan.lines(), plan.summary(), *named]))
+        footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
+        say("\n".join([*plan.lines(), plan.summary(), *footer]))
     for line in config.refusals(plan, found):
         complain(line)
     if plan.refused:

@@ -1,4 +1,4 @@
-"""``canopsis doctor``: what is wrong with the site, the most important first, and what mends it."""
+"""``canopsis doctor``: list the installation's problems, most important first, with a fix for each."""
 
 from __future__ import annotations
 
@@ -26,8 +26,7 @@ canopsis doctor --json
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis doctor``; return its exit code."""
-    parse = parser("canopsis doctor", "Say what is wrong with the site and what mends it. Changes nothing.", EXAMPLES)
+    parse = parser("canopsis doctor", "List the site's problems and how to fix them. Changes nothing.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
     found, _ = examine(own_prefix())
@@ -39,13 +38,13 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def examine(prefix: Prefix) -> tuple[dict[str, Any], Report]:
-    """Return the diagnosis as plain data, and the status that it builds on. No broken part makes it fail."""
+    """Run all checks, even if components are down. Return the diagnosis as a dict, and the status report."""
     first, host = [*free_disk.problems(prefix), *checks.of_configuration(prefix)], socket.gethostname()
     report = _status(prefix)
-    others = [*checks.of_supervisord(prefix), *(each for each in report.problems if not _repeats(each, first))]
+    others = [*checks.of_supervisord(prefix), *(each for each in report.problems if not _is_duplicate(each, first))]
     servers = checks.of_servers(prefix)
     if report.api is None:
-        # Before the API's own failure, which they explain.
+        # List unreachable servers first, because they explain why the API failed.
         others = [*servers.unreachable, *others]
     if not servers.affect("mongodb") and not servers.unfinished_restore:
         others += deliveries.problems(prefix, time.time())
@@ -63,8 +62,8 @@ def _status(prefix: Prefix) -> Report:
         return Report((), None, [Problem("degraded", "the status", f"is unknown: {error}")])
 
 
-def _repeats(problem: Problem, first: Sequence[Problem]) -> bool:
-    """Whether the status only says again that a disk is full, or that a file is broken."""
+def _is_duplicate(problem: Problem, first: Sequence[Problem]) -> bool:
+    """Return whether ``problem`` duplicates a full-disk or configuration fault that is already listed."""
     return any(
         each.is_fault and (each.where == problem.where or f"{each.where}: {each.what}" in problem.what)
         for each in first
@@ -72,7 +71,6 @@ def _repeats(problem: Problem, first: Sequence[Problem]) -> bool:
 
 
 def render(found: Mapping[str, Any]) -> str:
-    """Return the diagnosis as people read it."""
     if not found["findings"]:
         return "all is well"
     parts = ("\n".join(_lines(number, each)) for number, each in enumerate(found["findings"], 1))

@@ -1,4 +1,4 @@
-"""``canopsis engine``: run an engine process under supervisord, or forget a removed host."""
+"""``canopsis engine``: run an event-processing worker under supervisord, or deregister a removed host."""
 
 from __future__ import annotations
 
@@ -25,7 +25,6 @@ canopsis engine forget host3     stop reporting the engines of a removed host as
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis engine``; return the exit code of the process."""
     parse = parser("canopsis engine", "Run the engines of one process until SIGTERM, or forget a host.", EXAMPLES)
     parse.add_argument("verb", choices=("run", "forget"), metavar="run|forget")
     parse.add_argument("name", metavar="PROCESS|HOST", help="run: a process= of etc/amqp2engines.conf; forget: a host")
@@ -35,15 +34,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = parse.parse_args(argv)
     if args.verb == "forget":
         return _forget(own_prefix(), args.name)
-    told = settings.process(own_prefix(), args.name, args.instance)
-    known = told.chain.processes()
+    process_settings = settings.process(own_prefix(), args.name, args.instance)
+    known = process_settings.chain.processes()
     if args.name not in known:
         hint = nearest(args.name, known, what="processes")
         raise ConfigError(f"etc/amqp2engines.conf: no engine has process={args.name}; {hint}")
     set_site_proxy(settings.proxy(own_prefix()))
     found = registry.found()
     with catching_up(own_prefix()):
-        return process.main(told, found.things, found.broken)
+        return process.main(process_settings, found.things, found.broken)
 
 
 def _forget(prefix: Prefix, host: str) -> int:

@@ -1,4 +1,4 @@
-"""``canopsis forecast``: show when disks, memory, queues and certificates run out."""
+"""``canopsis forecast``: predict when disks, memory and queues fill up and when certificates expire."""
 
 from __future__ import annotations
 
@@ -13,15 +13,14 @@ from canopsis.ops.limits import watch
 EXAMPLES = """
 canopsis forecast             this host as it is now, and the others as they last reported
 canopsis forecast --json
-canopsis forecast --record    measure now, tell the site, open and end alarms; the keeper does this every ten minutes
+canopsis forecast --record    save a measurement and update the forecast alarms (runs every ten minutes by itself)
 """
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis forecast``; return its exit code."""
     parse = parser("canopsis forecast", "Show when disks, memory, queues and certificates run out.", EXAMPLES)
-    parse.add_argument("--record", action="store_true", help="keep this measurement and report it to the site")
+    parse.add_argument("--record", action="store_true", help="save this measurement and report it to the site")
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
     prefix = own_prefix()

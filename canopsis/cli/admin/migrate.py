@@ -27,12 +27,11 @@ canopsis migrate --shorten-retention    also apply a retention that is shorter t
 
 _LOG = logging.getLogger(__name__)
 _RETRY_SECONDS = 2.0
-_HOW_TO_CONSENT = "to accept that, run: canopsis migrate --shorten-retention"
+_HOW_TO_ACCEPT = "to accept that, run: canopsis migrate --shorten-retention"
 
 
 @command_that_goes_on
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis migrate``; return its exit code."""
     parse = parser("canopsis migrate", "Update the database for this release.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     parse.add_argument("--shorten-retention", action="store_true", help="delete what a shorter retention excludes")
@@ -43,7 +42,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         cuts = expiry.pending_cuts(db, settings.retention(prefix))
         if not args.json:
             for cut in cuts:
-                say(str(cut) if args.shorten_retention else f"not applied: {cut}; {_HOW_TO_CONSENT}")
+                say(str(cut) if args.shorten_retention else f"not applied: {cut}; {_HOW_TO_ACCEPT}")
         changes = migrate(db, prefix, author, shorten_retention=args.shorten_retention)
         older = leases.hosts_before(db, migrations.VERSION, leases.ALIVE_SECONDS)
     if args.json:
@@ -66,25 +65,26 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def migrate(db: client.Store, prefix: Prefix, author: str, *, shorten_retention: bool = False) -> list[str]:
-    """Update the database, and note that in the audit trail; return the changes."""
+    """Migrate the database, record that in the audit trail, and return the list of changes."""
     changes = migrations.ensure(db, settings.retention(prefix), shorten_retention=shorten_retention)
     if changes:
-        done = entry(author, "database:update")
-        done.status, done.after = int(HTTPStatus.OK), changes
-        audit.add(db, done)
+        audit_entry = entry(author, "database:update")
+        audit_entry.status, audit_entry.after = int(HTTPStatus.OK), changes
+        audit.add(db, audit_entry)
     return changes
 
 
 @contextmanager
 def catching_up(prefix: Prefix) -> Iterator[None]:
-    """Migrate the database of an earlier release in the background, as soon as it answers.
+    """Migrate an outdated database in a background thread, as soon as the database is reachable.
 
-    An update may be interrupted between its switch and its migration; the engines would then wait for ever.
+    An upgrade can be interrupted after installing the new code but before migrating. The engines would then wait
+    forever.
     """
     stop = threading.Event()
-    # A thread inherits the mask: SIGTERM must reach the engines, which finish their batch.
+    # The thread inherits this signal mask, so SIGTERM goes to the engines, which then finish their batch.
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGTERM, signal.SIGINT))
-    threading.Thread(target=_catch_up, args=(prefix, stop), name="migration", daemon=True).start()
+    threading.Thread(target=_migrate_when_reachable, args=(prefix, stop), name="migration", daemon=True).start()
     signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     try:
         yield
@@ -92,18 +92,18 @@ def catching_up(prefix: Prefix) -> Iterator[None]:
         stop.set()
 
 
-def _catch_up(prefix: Prefix, stop: threading.Event) -> None:
+def _migrate_when_reachable(prefix: Prefix, stop: threading.Event) -> None:
     while not stop.wait(_RETRY_SECONDS):
-        behind = False
+        is_outdated = False
         try:
             with client.opened(settings.storage(prefix, "engines")) as db:
-                if behind := 0 < migrations.version(db) < migrations.VERSION:
+                if is_outdated := 0 < migrations.version(db) < migrations.VERSION:
                     migrate(db, prefix, operator())
                     for cut in expiry.pending_cuts(db, settings.retention(prefix)):
-                        _LOG.warning("not applied: %s; %s", cut, _HOW_TO_CONSENT)
+                        _LOG.warning("not applied: %s; %s", cut, _HOW_TO_ACCEPT)
         except StoreError as error:
-            # The engines say it themselves when the database is away.
-            if behind:
+            # The engines already log an unreachable database.
+            if is_outdated:
                 _LOG.warning("the migration failed, retrying: %s", error)
         else:
             return

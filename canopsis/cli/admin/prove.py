@@ -35,26 +35,26 @@ canopsis prove --yes --json --seed 7 >proof.json        the same plan each time
 EVERYTHING = ",".join((*outages.KINDS, outages.FREEZE))
 
 _TIMEOUT = 10.0
-"""Seconds that a request may take: what is frozen is asked again soon."""
+"""Request timeout in seconds. It is short so that a request to a frozen server is retried soon."""
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis prove``; return 0: proved, 1: something is wrong, 2: it could not be tried."""
+    """Run ``canopsis prove``. Return 0 if all checks passed, 1 if any failed, and 2 if the test could not run."""
     args = _parse(argv)
     show = murmur if args.json else say
     try:
         prefix = Prefix.find() if args.command_strike else own_prefix()
         options, site, found = _options(args), _site(prefix, args), _strikes(prefix, args)
-        _refuse_unless_well(site)
+        _require_healthy(site)
         show(intent(options, found, settings_of(prefix, args.url)))
-        _ask(args.yes)
+        _confirm(args.yes)
     except CanopsisError as error:
         complain(str(error))
         return USAGE
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    return prove(Proof(site, found, options, murmur if sys.stderr.isatty() else _silence), options, args.json)
+    return prove(Proof(site, found, options, murmur if sys.stderr.isatty() else _discard), options, args.json)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -108,15 +108,15 @@ def _seconds(text: str) -> float:
 
 def _options(args: argparse.Namespace) -> Options:
     if args.events > args.entities * plan.MOST_TURNS:
-        most = f"at most {plan.MOST_TURNS} for each of {args.entities} entities"
-        raise InputError("--events", args.events, most)
+        allowed = f"at most {plan.MOST_TURNS} for each of {args.entities} entities"
+        raise InputError("--events", args.events, allowed)
     names = ("rounds", "events", "entities", "rate", "freeze", "patience", "keep")
     seed = SystemRandom().randrange(1_000_000) if args.seed is None else args.seed
     return Options(name=f"prove-{uuid.uuid4().hex[:8]}", seed=seed, **{name: getattr(args, name) for name in names})
 
 
 def settings_of(prefix: Prefix, urls: Sequence[str]) -> list[ClientSettings]:
-    """Return how to reach the API at each of ``urls``, else at the site's own."""
+    """Return client settings for each API URL in ``urls``, or the configured settings if there are no URLs."""
     own = replace(files.client(prefix), timeout=_TIMEOUT)
     return [replace(own, urls=(url.rstrip("/"),)) for url in urls] or [own]
 
@@ -131,9 +131,9 @@ def _site(prefix: Prefix, args: argparse.Namespace) -> Site:
 
 
 def delays_of(prefix: Prefix, patience: float) -> Delays:
-    """Return the delays of the chain, none on a host that does not know it.
+    """Read the alarm engine's timer delays from its configuration, or use the defaults if this host has none.
 
-    An alarm comes back from its snooze by the beat after it, once what is broken has recovered.
+    An expired snooze must end on the engine's next periodic run, once the site has recovered from the fault.
     """
     try:
         engines = {engine.name: engine for engine in settings.chain(prefix).engines}
@@ -160,14 +160,14 @@ def _strikes(prefix: Prefix, args: argparse.Namespace) -> list[Strike]:
     return found
 
 
-def _refuse_unless_well(site: Site) -> None:
+def _require_healthy(site: Site) -> None:
     problems = site.problems()
     if problems:
         raise SiteError("\n  ".join(("the site is not healthy, nothing was done:", *problems)))
 
 
 def intent(options: Options, found: Sequence[Strike], apis: Sequence[ClientSettings]) -> str:
-    """Return what will be done, for whoever has to say yes."""
+    """Describe the planned fault-injection run, for the confirmation prompt."""
     left = "left as they are" if options.keep else "brought back to OK: the site resolves them after its delay"
     return "\n".join(
         (
@@ -181,7 +181,7 @@ def intent(options: Options, found: Sequence[Strike], apis: Sequence[ClientSetti
     )
 
 
-def _ask(yes: bool) -> None:
+def _confirm(yes: bool) -> None:
     if yes:
         return
     if not sys.stdin.isatty():
@@ -190,12 +190,12 @@ def _ask(yes: bool) -> None:
         raise SiteError("nothing was done")
 
 
-def _silence(_line: str) -> None:
+def _discard(_line: str) -> None:
     return
 
 
 def prove(proof: Proof, options: Options, as_json: bool) -> int:
-    """Run ``proof``, show what it finds; return the exit code."""
+    """Run the fault-injection test, print its results and return the exit code."""
     show = murmur if as_json else say
     rounds: list[Round] = []
     show(report.HEADER)

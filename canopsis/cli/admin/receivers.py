@@ -1,4 +1,4 @@
-"""``canopsis receivers``: list and change receivers, and send one a test message."""
+"""``canopsis receivers``: list and change notification receivers, and send test messages to them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ canopsis receivers delete ops-chat
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis receivers``; return its exit code."""
     parse = parser("canopsis receivers", "List, change or test receivers.", EXAMPLES)
     test = rules.add_verbs(parse, KIND.name).add_parser("test", help="send a test message and wait for the result")
     test.set_defaults(run=_test)
@@ -39,11 +38,11 @@ def _test(api: Api, args: argparse.Namespace) -> int:
     path = f"{PREFIX}/notifications/{queued['notification_id']}"
     found: dict[str, Any] = {}
 
-    def is_tried() -> bool:
+    def was_attempted() -> bool:
         found.update(*api.data("GET", path))
         return found["state"] != "waiting" or bool(found.get("reason"))
 
-    until(is_tried, args.wait)
+    until(was_attempted, args.wait)
     is_sent = found["state"] == "sent"
     if args.json:
         show_json(found)

@@ -26,8 +26,8 @@ from canopsis.store.mongo.client import Store
 EXAMPLES = """
 canopsis restore ARCHIVE --replace                 take this site back to the time of the backup
 canopsis restore ARCHIVE --replace --other-site    put the backup on a newly built site
-canopsis restore ARCHIVE --replace --check         change nothing; tell whether it would be refused
-canopsis restore ARCHIVE --replace --until 2027-01-04T09:30:00Z    take it to a time after the backup
+canopsis restore ARCHIVE --replace --check         only check that the backup can be restored
+canopsis restore ARCHIVE --replace --until 2027-01-04T09:30:00Z    restore to a time after the backup
 """
 
 _DEPLOY_AGAIN = """Next, apply the restored variables, packages and secrets with the command that built this site:
@@ -37,9 +37,8 @@ _DEPLOY_AGAIN = """Next, apply the restored variables, packages and secrets with
 
 @command_that_goes_on
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis restore``; return its exit code."""
     args = _parse(argv)
-    author, given, until = operator(), passphrase(args), _time(args.until)
+    author, given, until = operator(), passphrase(args), _parse_until(args.until)
     prefix = own_prefix()
     access = take.own_access(prefix, given, args.credentials_file)
     with ExitStack() as stack:
@@ -50,7 +49,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if until:
             saved = restore.save_changes(prefix, db, origin, until, access.passphrase)
             changes = stack.enter_context(archive.opened(saved, access.passphrase))
-            say(f"the changes up to {until.isoformat()} are in {saved}; delete it when the restore is over")
+            say(f"the changes up to {until.isoformat()} are in {saved}; delete it after the restore")
         restore.check_can_finish(db, found)
         if args.check:
             say("it can be restored; nothing was changed")
@@ -77,13 +76,13 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     ):
         parse.add_argument(option, dest="consent", action="append_const", const=option, default=[], help=meaning)
     add_secrets(parse)
-    parse.add_argument("--until", metavar="TIME", help="also repeat the changes up to this time, from the oplog")
+    parse.add_argument("--until", metavar="TIME", help="also replay the changes up to this time, from the oplog")
     parse.add_argument("--check", action="store_true", help="only check the archive and the site")
     return parse.parse_args(argv)
 
 
-def _time(text: str | None) -> datetime | None:
-    """Not "ten minutes ago": the same command must mean the same when it is run again."""
+def _parse_until(text: str | None) -> datetime | None:
+    """Parse ``--until``. Relative times are rejected, so that repeating the command gives the same result."""
     if text is None:
         return None
     with suppress(ValueError, OverflowError):
@@ -102,6 +101,6 @@ def _describe_kept_retention(cut: expiry.RetentionCut) -> str:
 
 
 def _audit(db: Store, author: str, origin: Origin) -> None:
-    done = entry(author, "database:restore")
-    done.status, done.after = int(HTTPStatus.OK), msgspec.to_builtins(origin)
-    audit.add(db, done)
+    audit_entry = entry(author, "database:restore")
+    audit_entry.status, audit_entry.after = int(HTTPStatus.OK), msgspec.to_builtins(origin)
+    audit.add(db, audit_entry)

@@ -34,7 +34,6 @@ _ROUTINE_LOG_LINE = re.compile(r'^\S+ \S+ (INFO|DEBUG|\[info\]|\[debug\]) |"s":"
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis status``; return its exit code."""
     parse = parser("canopsis status", "Show the services of this host, the state of the site, and problems.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
@@ -47,25 +46,25 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def look(prefix: Prefix) -> Report:
-    """Return the state of the site as this host sees it. Raises ConfigError for a broken hypcontrol.conf."""
+    """Collect the site's health as seen from this host. Raises ConfigError if hypcontrol.conf is invalid."""
     wanted = [service for _, names in hypcontrol.sections_of_host(prefix) for service in names]
     found = services.status(prefix)
     problems = [*free_disk.problems(prefix), *_unkept(prefix), *health.of_programs(found, wanted)]
-    status, asking = _ask(prefix)
-    problems += asking
+    status, api_problems = _fetch_api_status(prefix)
+    problems += api_problems
     if status is not None:
         problems += health.of_site(status)
     if any(each.program == "rabbitmq-server" and each.ok for each in found):
-        problems += _stuck(prefix)
+        problems += _stuck_queues(prefix)
     if any(each.is_fault for each in problems):
-        problems += _logs(prefix, found, status)
+        problems += _log_problems(prefix, found, status)
     last = record.read(prefix)
     problems += last.problems(backup(prefix).every, time.time())
     return Report(found, status, problems, last, watch.look(prefix, status, time.time()))
 
 
-def _ask(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
-    """Return what the API says, and which web servers do not answer; neither on a host without client.conf."""
+def _fetch_api_status(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
+    """Return the API's status and a problem for each unreachable web server. Skipped without client.conf."""
     if not prefix.etc("client.conf").exists():
         return None, []
     try:
@@ -73,15 +72,15 @@ def _ask(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
         (status,) = api.data("GET", f"{PREFIX}/status")
         silent = api.silent()
     except KeyRejectedError as error:
-        return None, _of_rejected_key(prefix, error)
+        return None, _rejected_key_problems(prefix, error)
     except (CanopsisError, ValueError) as error:
         return None, [Problem("down", "the API", str(error))]
     todo = "on that host, run: service webserver status"
     return status, [Problem("degraded", f"web server {url}", why, todo) for url, why in silent.items()]
 
 
-def _of_rejected_key(prefix: Prefix, error: KeyRejectedError) -> list[Problem]:
-    """Return the problem with the key, and whether the site is down as far as a request without a key can show."""
+def _rejected_key_problems(prefix: Prefix, error: KeyRejectedError) -> list[Problem]:
+    """Report the rejected API key, and use an unauthenticated endpoint to check whether the site is also down."""
     remedy = (
         "set authkey in that file to a valid key (canopsis key make admin --name commands prints a new one), "
         "or deploy again to restore the site's key"
@@ -100,15 +99,15 @@ def _unkept(prefix: Prefix) -> Iterator[Problem]:
         yield Problem("degraded", "this host", what, "do: hypcontrol start")
 
 
-def _stuck(prefix: Prefix) -> list[Problem]:
+def _stuck_queues(prefix: Prefix) -> list[Problem]:
     try:
         return list(health.of_stuck(list_queues(prefix)))
     except SiteError as error:
         return [Problem("degraded", "rabbitmq-server", str(error))]
 
 
-def _logs(prefix: Prefix, found: Sequence[services.State], status: Facts | None) -> Iterator[Problem]:
-    """Yield the last log line of each program in doubt, which often names the cause, unless it is informational."""
+def _log_problems(prefix: Prefix, found: Sequence[services.State], status: Facts | None) -> Iterator[Problem]:
+    """Yield the last log line of each failing program, which often names the cause. Skip INFO and DEBUG lines."""
     files = programs.read_all(prefix)
     for name in health.programs_in_doubt(found, status, socket.gethostname()):
         log = Path(files[name].log) if name in files and files[name].log else None
@@ -126,10 +125,9 @@ HEADS = {
 
 
 def render(report: Report) -> str:
-    """Return the report as people read it."""
     parts = [table(("PROGRAM", "STATE", ""), ((p.program, p.state, p.description) for p in report.programs))]
     if report.api is not None:
-        parts.append(_site(report.api))
+        parts.append(_render_site(report.api))
     if report.backup.archive:
         parts.append(f"last backup: {report.backup.age(time.time())} ago, {report.backup.archive}")
     if report.ahead:
@@ -142,9 +140,9 @@ def render(report: Report) -> str:
     return "\n\n".join(parts)
 
 
-def _site(status: Facts) -> str:
+def _render_site(status: Facts) -> str:
     servers = (
-        (s["name"], _of_server(s), s.get("version", ""), ", ".join(map(str, s["hosts"]))) for s in status["servers"]
+        (s["name"], _server_state(s), s.get("version", ""), ", ".join(map(str, s["hosts"]))) for s in status["servers"]
     )
     engines = (
         (
@@ -162,7 +160,7 @@ def _site(status: Facts) -> str:
     return text + ("\n\n" + table(("QUEUE", "WAITING"), waiting) if waiting else "")
 
 
-def _of_server(server: Facts) -> str:
+def _server_state(server: Facts) -> str:
     if not server["reachable"]:
         return "AWAY"
     return "BLOCKED" if server.get("blocked") else "answers"

@@ -1,4 +1,4 @@
-"""``canopsis support-bundle``: one archive with what somebody else needs to help, and no secret."""
+"""``canopsis support-bundle``: pack logs, configuration and diagnostics into an archive, with secrets masked."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ canopsis support-bundle /tmp/support.tar.gz
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis support-bundle``; return its exit code."""
     about = "Pack this host's diagnosis, status, versions, configuration and the ends of its logs, without secrets."
     parse = parser("canopsis support-bundle", about, EXAMPLES)
     parse.add_argument("file", nargs="?", type=Path, metavar="FILE", help="the archive; it must not exist yet")
@@ -43,21 +42,21 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _write(path: Path, name: str, now: float) -> bundle.Bundle:
-    # Opened before root becomes the site's user, who may not write in root's folder.
-    file, whole = _created(path), False
+    # Open the file before dropping root privileges: the site's user may not be able to write to this folder.
+    file, is_complete = _create_file(path), False
     try:
         found = _gather(own_prefix())
-        _fill(file, bundle.packed(found, name, now), path)
-        whole = True
+        _write_content(file, bundle.packed(found, name, now), path)
+        is_complete = True
     finally:
-        if not whole:
+        if not is_complete:
             with suppress(OSError):
                 file.close()
                 path.unlink()
     return found
 
 
-def _created(path: Path) -> BinaryIO:
+def _create_file(path: Path) -> BinaryIO:
     try:
         return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
     except OSError as error:
@@ -65,7 +64,7 @@ def _created(path: Path) -> BinaryIO:
         raise InputError("FILE", str(path), allowed) from None
 
 
-def _fill(file: BinaryIO, content: bytes, path: Path) -> None:
+def _write_content(file: BinaryIO, content: bytes, path: Path) -> None:
     try:
         with file:
             file.write(content)

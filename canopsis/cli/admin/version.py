@@ -1,4 +1,4 @@
-"""``canopsis version``."""
+"""``canopsis version``: print the versions of Canopsis and its main dependencies."""
 
 from __future__ import annotations
 
@@ -19,7 +19,6 @@ PARTS = ("kombu", "pymongo", "Flask", "gunicorn", "supervisor", "msgspec")
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis version``; return its exit code."""
     parse = parser("canopsis version", "Show the versions of Canopsis and its components.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
@@ -31,5 +30,4 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def versions() -> dict[str, str]:
-    """Return the versions of Canopsis, Python and the main libraries."""
     return {"canopsis": __version__, "python": platform.python_version()} | {n: metadata.version(n) for n in PARTS}

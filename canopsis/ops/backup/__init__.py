@@ -1,1 +1,1 @@
-"""Backups of a site: the archive, taking one, and restoring one."""
+"""Creates, stores and restores backups."""

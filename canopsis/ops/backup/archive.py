@@ -1,4 +1,4 @@
-"""The archive: a tar file, encrypted or not, that ends with its manifest and the manifest's hash."""
+"""Reads and writes backup archives: optionally encrypted tar files that end with a manifest and its hash."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from canopsis.ops.prefix import current_user
 from canopsis.store.backup.parts import Part
 
 _MANIFEST = "manifest.json"
-_SEAL = "manifest.sha256"
+_MANIFEST_HASH = "manifest.sha256"
 _BLOCK = 1 << 20
 
 
@@ -33,7 +33,7 @@ def _hash(data: bytes) -> str:
 
 
 class Writer:
-    """Writes an archive to ``out``, piece by piece."""
+    """Streams a backup archive to the callback ``out``, encrypted if a passphrase is given."""
 
     def __init__(self, out: Callable[[bytes], object], passphrase: bytes) -> None:
         self._out = out
@@ -41,25 +41,24 @@ class Writer:
         self._encryptor = cipher.encryptor(passphrase, out) if passphrase else None
 
     def add_file(self, name: str, data: bytes) -> None:
-        """Add a file."""
         self.add(Member(name, _hash(data)), data)
 
     def add_part(self, part: Part) -> None:
-        """Add a part of the database."""
+        """Compress a chunk of the database dump and add it to the archive."""
         data = zstandard.compress(part.data, 1)
         name = f"database/{len(self._members):08d}.bson.zst"
         self.add(Member(name, _hash(data), part.collection, part.kind, part.count), data)
 
     def add(self, member: Member, data: bytes) -> None:
-        """Add a member as another archive has it."""
+        """Add a file whose manifest entry already exists, such as one copied from another archive."""
         self._members.append(member)
         self._entry(member.name, data)
 
     def finish(self, origin: Origin) -> None:
-        """End the archive; without this it is not one."""
+        """Write the manifest and the end marker. The archive is invalid until this is called."""
         manifest = msgspec.json.format(msgspec.json.encode(Manifest(FORMAT, origin, self._members)))
         self._entry(_MANIFEST, manifest)
-        self._entry(_SEAL, f"{_hash(manifest)}  {_MANIFEST}\n".encode())
+        self._entry(_MANIFEST_HASH, f"{_hash(manifest)}  {_MANIFEST}\n".encode())
         self._write(bytes(2 * tarfile.BLOCKSIZE))
         if self._encryptor:
             self._out(self._encryptor.finalize())
@@ -74,7 +73,7 @@ class Writer:
 
 
 class Archive:
-    """An archive that was read to its end and is whole. Raises SiteError when it is not."""
+    """A backup archive opened for reading. The constructor verifies all checksums and raises SiteError on damage."""
 
     def __init__(self, path: Path | str, file: IO[bytes], passphrase: bytes) -> None:
         self.path = path
@@ -88,7 +87,7 @@ class Archive:
         return os.fstat(self._file.fileno()).st_size
 
     def members(self) -> Iterator[tuple[Member, bytes]]:
-        """Yield the members in their order, each checked again."""
+        """Yield each manifest entry with its content, in archive order, verifying the checksum again."""
         entries = self._entries()
         for member in self.manifest.members:
             _, data = next(entries, ("", b""))
@@ -97,25 +96,25 @@ class Archive:
             yield member, data
 
     def parts(self) -> Iterator[Part]:
-        """Yield the database."""
+        """Yield the decompressed chunks of the database dump."""
         for member, data in self.members():
             if member.kind:
                 yield Part(member.collection, member.kind, member.count, zstandard.decompress(data))
 
     def files(self) -> dict[str, bytes]:
-        """Return all but the database, by name."""
+        """Return the content of each archived file by name, except the database dump."""
         return {member.name: data for member, data in self.members() if not member.kind}
 
     def _verify(self) -> Manifest:
-        found, ends = [], {}
+        found, trailer = [], {}
         for name, data in self._entries():
-            if name in (_MANIFEST, _SEAL):
-                ends[name] = data
+            if name in (_MANIFEST, _MANIFEST_HASH):
+                trailer[name] = data
             else:
                 found.append((name, _hash(data)))
-        if ends.get(_SEAL) != f"{_hash(ends.get(_MANIFEST, b''))}  {_MANIFEST}\n".encode():
+        if trailer.get(_MANIFEST_HASH) != f"{_hash(trailer.get(_MANIFEST, b''))}  {_MANIFEST}\n".encode():
             raise self._damaged("its manifest is missing or has changed")
-        manifest = self._decode(ends.get(_MANIFEST, b""))
+        manifest = self._decode(trailer.get(_MANIFEST, b""))
         listed = [(member.name, member.sha256) for member in manifest.members]
         if found != listed:
             names = sorted(name for name, _ in set(found) ^ set(listed))
@@ -133,14 +132,14 @@ class Archive:
     def _entries(self) -> Iterator[tuple[str, bytes]]:
         try:
             blocks = self._blocks()
-            with tarfile.open(fileobj=_Joined(blocks), mode="r|", bufsize=1 << 16) as tar:
+            with tarfile.open(fileobj=_BlockReader(blocks), mode="r|", bufsize=1 << 16) as tar:
                 for info in tar:
-                    content = tar.extractfile(info) if info.isfile() and _is_inside(info.name) else None
+                    content = tar.extractfile(info) if info.isfile() and _is_safe_path(info.name) else None
                     if content is None:
                         raise self._damaged(f"{info.name!r} does not belong in it")
                     yield info.name, content.read()
             for _ in blocks:
-                continue  # the cipher tells at the very end whether something was cut off
+                continue  # Read to the end: decryption detects truncation only there.
         except cipher.WrongPassphraseError:
             raise SiteError(
                 f"the passphrase is wrong for {self.path}: pass the one it was made with in --passphrase-file"
@@ -168,7 +167,7 @@ class Archive:
 
 @contextmanager
 def opened(path: Path, passphrase: bytes) -> Iterator[Archive]:
-    """Give the archive at ``path``, checked. Raises SiteError."""
+    """Open and verify the backup archive at ``path``. Raises SiteError."""
     try:
         file = path.open("rb")
     except OSError as error:
@@ -177,13 +176,13 @@ def opened(path: Path, passphrase: bytes) -> Iterator[Archive]:
         yield Archive(path, file, passphrase)
 
 
-def _is_inside(name: str) -> bool:
+def _is_safe_path(name: str) -> bool:
     path = PurePosixPath(name)
     return not path.is_absolute() and ".." not in path.parts
 
 
-class _Joined(io.RawIOBase):
-    """Blocks as a file."""
+class _BlockReader(io.RawIOBase):
+    """A read-only file object over an iterator of byte blocks."""
 
     def __init__(self, blocks: Iterator[bytes]) -> None:
         self._blocks = filter(None, blocks)

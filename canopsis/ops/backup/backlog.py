@@ -1,7 +1,7 @@
-"""Waits until the database has every event that the broker has confirmed so far.
+"""Waits until every event that RabbitMQ has confirmed so far is stored in the database.
 
-A queue keeps its order. So once a mark has passed it, all that was in it is stored, or is in a later queue, which gets
-its mark next. New events do not make the wait longer.
+A marker message is sent through each queue in turn. Queues are ordered, so once a marker is consumed, every earlier
+event is stored or has moved to a later queue. New events do not extend the wait.
 """
 
 from __future__ import annotations
@@ -23,33 +23,33 @@ from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import queue_name
 
-_AGAIN_SECONDS = 10.0
+_RESEND_SECONDS = 10.0
 
 
 def obstacle(db: Store) -> str:
-    """Return why no mark can pass; nothing when one can. Raises StoreError."""
+    """Return why the engines cannot process marker messages, or an empty string if they can. Raises StoreError."""
     running = leases.instances(db, leases.ALIVE_SECONDS)
     if not running:
         return "no engine runs"
-    # One that is starting has told nothing of itself yet.
+    # An engine that is still starting has not reported its pid or its capabilities yet.
     if any("pid" in each and "marks" not in each for each in running):
         return "the engines are of an older release, which cannot tell what still waits in their queues"
     return ""
 
 
 def stages(chain: ChainSettings, registry: Registry) -> list[list[str]]:
-    """Return the queues of each engine, in the order in which an event can meet them."""
+    """Return the queue names of each engine, in the order that events pass through them."""
     queues = [queue.name for queue in chain.topology(registry).queues if queue.ordered]
     found = []
     for engine in chain.ordered():
         if own := [name for name in queues if name.partition(".")[0] == queue_name(engine.name)]:
-            # An event that is moved comes back once, in another partition.
+            # An engine that re-routes events sees them a second time, in another partition.
             found += [own] * (2 if registry[engine.name].moves else 1)
     return found
 
 
 def await_stored(db: Store, amqp: AmqpSettings, queues: Sequence[Sequence[str]], seconds: float) -> str:
-    """Send a mark through the stages ``queues``; return why it did not pass in time, nothing when it did."""
+    """Send a marker message through each group of queues in turn. Return an error text on timeout, else ""."""
     end = time.monotonic() + seconds
     for stage in queues:
         if why := _await_stage(db, amqp, stage, end):
@@ -63,13 +63,13 @@ def _await_stage(db: Store, amqp: AmqpSettings, queues: Sequence[str], end: floa
         try:
             marks.expect(db, host, mark, left)
             _send(amqp, mark, left)
-            until(lambda: not marks.waiting(db, host), min(_AGAIN_SECONDS, end - time.monotonic()))
+            until(lambda: not marks.waiting(db, host), min(_RESEND_SECONDS, end - time.monotonic()))
             if not (left := marks.waiting(db, host)):
                 return ""
-            why = f"the engines had not worked off {', '.join(left)}"
+            why = f"the engines had not caught up with {', '.join(left)}"
         except (StoreError, TransportError) as error:
             why = str(error)
-            until(lambda: False, min(1.0, end - time.monotonic()))  # another server may take over
+            until(lambda: False, min(1.0, end - time.monotonic()))  # Allow time for a failover.
         if time.monotonic() >= end:
             return why
 
@@ -79,4 +79,4 @@ def _send(amqp: AmqpSettings, mark: str, queues: Sequence[str]) -> None:
         publisher = ConfirmingPublisher(connection)
         for queue in queues:
             publisher.send("", queue, marks.BODY, message_id=mark)
-        publisher.flush(_AGAIN_SECONDS)
+        publisher.flush(_RESEND_SECONDS)

@@ -1,4 +1,4 @@
-"""The broker's definitions. A restore adds what people made by hand; the deployment and the engines make the rest."""
+"""Restores manually created RabbitMQ definitions. The deployment and the engines recreate all others."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ FILE = "broker/definitions.json"
 
 Definitions = Mapping[str, Any]
 
-_NAMED_BY = {
+_IDENTITY_FIELDS = {
     "vhosts": ("name",),
     "users": ("name",),
     "permissions": ("vhost", "user"),
@@ -25,44 +25,46 @@ _NAMED_BY = {
     "queues": ("vhost", "name"),
     "bindings": ("vhost", "source", "destination", "destination_type", "routing_key", "arguments"),
 }
-"""Policies are not here: a deployment deletes those that its variables do not name."""
+"""The fields that identify each kind of definition. Policies are omitted, because the deployment manages them all."""
 
-_OURS = ("Engine_", "canopsis.")
-"""The engines declare these for their own release, partitions and brokers."""
+_OWN_QUEUES = ("Engine_", "canopsis.")
+"""Name prefixes of queues that are not restored, because the engines declare them to fit the current setup."""
 _IMPORT_SECONDS = 120.0
 
 
-def missing(wanted: Definitions, present: Definitions, remade: tuple[str, ...] = _OURS) -> dict[str, list[Any]]:
-    """Return what is ``wanted`` and not ``present``, by kind. What exists keeps its password and its arguments.
+def missing(
+    wanted: Definitions, present: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES
+) -> dict[str, list[Any]]:
+    """Return the RabbitMQ definitions in ``wanted`` that are not in ``present``, compared by name only.
 
-    Queues whose names begin with one of ``remade`` are left out, with their bindings.
+    Queues whose names start with one of ``skip_prefixes`` are omitted, along with their bindings.
     """
     found = {}
-    for kind, fields in _NAMED_BY.items():
-        there = {_name(each, fields) for each in present.get(kind, ())}
-        lacking = [each for each in wanted.get(kind, ()) if _name(each, fields) not in there]
-        if theirs := [each for each in lacking if not _is_remade(kind, each, remade)]:
-            found[kind] = theirs
+    for kind, fields in _IDENTITY_FIELDS.items():
+        existing = {_identity(each, fields) for each in present.get(kind, ())}
+        lacking = [each for each in wanted.get(kind, ()) if _identity(each, fields) not in existing]
+        if to_add := [each for each in lacking if not _is_skipped(kind, each, skip_prefixes)]:
+            found[kind] = to_add
     return found
 
 
-def complete(prefix: Prefix, wanted: Definitions, remade: tuple[str, ...] = _OURS) -> int:
-    """Add what the broker lacks; return how many definitions that were. Raises SiteError."""
+def complete(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES) -> int:
+    """Import the definitions that RabbitMQ does not have yet, and return how many were added. Raises SiteError."""
 
     def lacking() -> dict[str, list[Any]]:
-        return missing(wanted, rabbitmqctl.export_definitions(prefix), remade)
+        return missing(wanted, rabbitmqctl.export_definitions(prefix), skip_prefixes)
 
     if added := lacking():
         rabbitmqctl.import_definitions(prefix, added)
         if not until(lambda: not lacking(), _IMPORT_SECONDS):
-            raise SiteError(f"the broker did not take all {', '.join(lacking())}; see var/log/rabbitmq/")
+            raise SiteError(f"the broker did not import all {', '.join(lacking())}; see var/log/rabbitmq/")
     return sum(map(len, added.values()))
 
 
-def _name(definition: Definitions, fields: tuple[str, ...]) -> str:
+def _identity(definition: Definitions, fields: tuple[str, ...]) -> str:
     return json.dumps([definition.get(field) for field in fields], sort_keys=True)
 
 
-def _is_remade(kind: str, definition: Definitions, remade: tuple[str, ...]) -> bool:
+def _is_skipped(kind: str, definition: Definitions, skip_prefixes: tuple[str, ...]) -> bool:
     field = {"queues": "name", "bindings": "destination"}.get(kind)
-    return field is not None and definition[field].startswith(remade)
+    return field is not None and definition[field].startswith(skip_prefixes)

@@ -1,4 +1,4 @@
-"""Encrypts an archive with a passphrase: Argon2id makes the key, Cobblestone-256 encrypts and authenticates."""
+"""Encrypts backups with a passphrase, using Argon2id for key derivation and the Cobblestone-256 AEAD cipher."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from cryptography.exceptions import InvalidTag
 from canopsis.errors import InputError
 
 MAGIC = b"canopsis backup, encrypted, 1\n"
-"""An encrypted archive begins with this line and the salt."""
+"""The first line of an encrypted archive. The salt follows it."""
 
 KIBIBYTES = 1 << 16
-"""Memory that making the key takes."""
+"""The Argon2 memory cost of deriving the key."""
 
-_SALT = 16
-_SHORTEST = 12
+_SALT_BYTES = 16
+_MIN_PASSPHRASE_LENGTH = 12
 
 _CIPHER_HEADER = 56
-"""Bytes of Cobblestone's header. It commits to the key, so it shows a wrong passphrase before any data is read."""
+"""Size of the cipher's header in bytes. It commits to the key, so a wrong passphrase is detected before any data."""
 
 
 class WrongPassphraseError(Exception):
@@ -30,7 +30,7 @@ class WrongPassphraseError(Exception):
 
 
 class DamagedCiphertextError(Exception):
-    """The file was truncated or changed."""
+    """The encrypted file was truncated or modified."""
 
 
 def read_passphrase(path: Path) -> bytes:
@@ -39,25 +39,25 @@ def read_passphrase(path: Path) -> bytes:
         line = path.read_bytes().partition(b"\n")[0].rstrip(b"\r")
     except OSError as error:
         raise InputError("passphrase file", str(path), f"a file that can be read ({error.strerror})") from error
-    if len(line) < _SHORTEST:
-        raise InputError("passphrase file", str(path), f"a first line of at least {_SHORTEST} characters")
+    if len(line) < _MIN_PASSPHRASE_LENGTH:
+        raise InputError("passphrase file", str(path), f"a first line of at least {_MIN_PASSPHRASE_LENGTH} characters")
     return line
 
 
 def encryptor(passphrase: bytes, out: Callable[[bytes], object]) -> Cobblestone256Encryptor:
-    """Write the head of a new file to ``out``; return what encrypts the rest."""
-    salt = os.urandom(_SALT)
+    """Write the header of a new encrypted file to ``out``, and return the encryptor for its content."""
+    salt = os.urandom(_SALT_BYTES)
     out(MAGIC + salt)
     return Cobblestone256Encryptor(_key(passphrase, salt), MAGIC)
 
 
 def decrypted(blocks: Iterator[bytes], passphrase: bytes) -> Iterator[bytes]:
-    """Yield the plain text of a file, whose first block holds the whole head.
+    """Decrypt a file block by block. The first block must contain the complete header.
 
     Raises WrongPassphraseError and DamagedCiphertextError.
     """
     first = next(blocks).removeprefix(MAGIC)
-    salt, ciphertext = first[:_SALT], first[_SALT:]
+    salt, ciphertext = first[:_SALT_BYTES], first[_SALT_BYTES:]
     if len(ciphertext) < _CIPHER_HEADER:
         raise DamagedCiphertextError
     decryptor = Cobblestone256Decryptor(_key(passphrase, salt), MAGIC)
@@ -74,7 +74,7 @@ def decrypted(blocks: Iterator[bytes], passphrase: bytes) -> Iterator[bytes]:
 
 
 def _key(passphrase: bytes, salt: bytes) -> bytes:
-    # RFC 9106's second recommendation. Other values need another MAGIC.
+    # The second recommended option of RFC 9106. Changing these values requires a new MAGIC.
     return hash_secret_raw(
         passphrase, salt, time_cost=3, memory_cost=KIBIBYTES, parallelism=4, hash_len=32, type=Type.ID
     )

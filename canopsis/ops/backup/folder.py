@@ -1,4 +1,4 @@
-"""A folder of archives. An archive gets its name only after it is on the disk and was read back whole."""
+"""Stores backups in a local folder. An archive gets its final name only after it is synced and verified."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ from canopsis.ops.prefix import current_user
 from canopsis.whole_files import sync_folder
 
 RESERVE = 2 * free_disk.FULL
-"""Bytes that a backup leaves free: the servers may write to the same disk."""
+"""Bytes that a backup must leave free, because MongoDB and RabbitMQ may share the disk."""
 
 NAME = re.compile(r"canopsis-(\w{8})-\d{8}T\d{6}\.\d{3}Z\.tar(?:\.enc)?")
-"""The name of an archive; the group is its site."""
+"""Matches the file name of a backup archive, and captures the first eight characters of the site id."""
 
 
 @dataclass(frozen=True, slots=True)
 class Destination:
-    """Where an archive goes. ``keep`` is how many of the site stay there, 0 for all."""
+    """The local folder for a new backup. ``keep`` is the number of archives to retain there, or 0 for all."""
 
     folder: Path
     keep: int = 0
@@ -39,7 +39,7 @@ class Destination:
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """The address and the bytes of a new archive, and the old ones that were deleted for it."""
+    """A newly written backup: its location, size in bytes and manifest, and the old archives that were pruned."""
 
     address: str
     size: int
@@ -48,10 +48,10 @@ class Written:
 
 
 def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
-    """Write the archive that ``fill`` fills, check it, name it, then delete old ones. Raises SiteError."""
+    """Write and verify a backup archive, then prune old ones. ``fill`` adds the content. Raises SiteError."""
     try:
         to.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with _unfinished(to.folder) as (unfinished, file):
+        with _temporary_archive(to.folder) as (unfinished, file):
             manifest = fill_checked(file, to, fill)
             path = unfinished.rename(to.folder / name_of(manifest.origin, to.passphrase))
         sync_folder(to.folder)
@@ -65,29 +65,28 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
 
 
 def fill_checked(file: IO[bytes], to: Destination, fill: Callable[[Writer], Origin]) -> Manifest:
-    """Write an archive into ``file``, which is in the folder of ``to``, and read it back. Raises SiteError, OSError."""
+    """Write a backup archive into ``file``, then read it back to verify it. Raises SiteError and OSError."""
     writer = Writer(partial(_append, file, to.folder), to.passphrase)
     writer.finish(fill(writer))
-    _settle(file)
+    _sync_and_uncache(file)
     return Archive(f"the new archive in {to.folder}", file, to.passphrase).manifest
 
 
 def name_of(origin: Origin, passphrase: bytes) -> str:
-    """Return the name of an archive."""
     stamp = f"{origin.moment:%Y%m%dT%H%M%S.%f}"[:-3]
     return f"canopsis-{origin.site[:8]}-{stamp}Z.tar{'.enc' if passphrase else ''}"
 
 
 def outdated(names: Iterable[str], origin: Origin, keep: int, new: str) -> list[str]:
-    """Return the oldest archives of this site, so that ``keep`` stay; never the ``new``, whatever the clock said."""
+    """Return this site's archives beyond the newest ``keep``. ``new`` is always kept, even if the clock is wrong."""
     own = [name for name in names if name != new and (found := NAME.fullmatch(name)) and found[1] == origin.site[:8]]
     return sorted(own, reverse=True)[keep - 1 :] if keep else []
 
 
 @contextmanager
 def alone(path: Path) -> Iterator[IO[bytes]]:
-    """Give the file ``path``, locked. Raises SiteError when another process has it."""
-    with open(path, "a+b", opener=_private) as file:
+    """Open ``path`` with an exclusive lock. Raises SiteError if another process holds the lock."""
+    with open(path, "a+b", opener=_private_opener) as file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -96,29 +95,29 @@ def alone(path: Path) -> Iterator[IO[bytes]]:
 
 
 def write_private(path: Path, data: bytes) -> None:
-    """Replace a file whole, with one that only its owner reads. Raises OSError."""
+    """Atomically replace a file with one that only its owner can read. Raises OSError."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     new = path.with_name(f".{path.name}.new")
-    with open(new, "wb", opener=_private) as file:
+    with open(new, "wb", opener=_private_opener) as file:
         file.write(data)
-        _settle(file)
+        _sync_and_uncache(file)
     new.rename(path)
 
 
-def _private(path: str, flags: int) -> int:
+def _private_opener(path: str, flags: int) -> int:
     return os.open(path, flags | os.O_NOFOLLOW, 0o600)
 
 
 @contextmanager
-def _unfinished(folder: Path) -> Iterator[tuple[Path, IO[bytes]]]:
-    """One name a host, so the next run takes the place of one that was killed."""
+def _temporary_archive(folder: Path) -> Iterator[tuple[Path, IO[bytes]]]:
+    """Open and lock a temporary archive. Its name is fixed per host, so a killed run's leftover is overwritten."""
     path = folder / f".unfinished-{socket.gethostname()}"
     with alone(path) as file:
         try:
             file.truncate(0)
             yield path, file
         finally:
-            # Once it is renamed, the name may be another run's.
+            # After the rename, another run may have created a file with this name.
             if path.exists() and os.path.samestat(path.stat(), os.fstat(file.fileno())):
                 path.unlink()
 
@@ -130,8 +129,8 @@ def _append(file: IO[bytes], folder: Path, data: bytes) -> None:
     file.write(data)
 
 
-def _settle(file: IO[bytes]) -> None:
-    """Have the file on the disk, and read from there."""
+def _sync_and_uncache(file: IO[bytes]) -> None:
+    """Sync the file and drop it from the page cache, so that verification reads from the disk."""
     file.flush()
     os.fsync(file.fileno())
     os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)

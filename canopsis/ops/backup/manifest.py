@@ -1,4 +1,4 @@
-"""What an archive says about itself."""
+"""The manifest of a backup archive: its origin, and the checksums of its files."""
 
 from __future__ import annotations
 
@@ -14,9 +14,13 @@ FORMAT = 1
 
 
 class Origin(msgspec.Struct, frozen=True, kw_only=True):
-    """Where a backup is from. ``moment`` is the time that its database shows, ``schema`` that database's version.
+    """Where and when a backup was taken.
 
-    It has every event that was confirmed before ``began``, unless ``doubt`` says why some may be missing.
+    Attributes:
+        schema: The database schema version.
+        moment: The time of the database snapshot.
+        began: The start of the backup. Events confirmed before this time are included.
+        doubt: Why some of those events may be missing, or an empty string.
     """
 
     id: str
@@ -31,7 +35,7 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Member(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A file of the archive. A part of the database also has ``collection``, ``kind`` and ``count``."""
+    """A file in a backup archive. Only chunks of the database dump set ``collection``, ``kind`` and ``count``."""
 
     name: str
     sha256: str
@@ -41,14 +45,14 @@ class Member(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Manifest(msgspec.Struct, frozen=True):
-    """``members`` are in the order of the archive."""
+    """The table of contents of a backup archive, with its files in archive order."""
 
     format: int
     origin: Origin
     members: list[Member]
 
     def documents(self) -> dict[str, int]:
-        """Return how many documents each collection has in the archive; one that changed meanwhile counts again."""
+        """Count the archived documents per collection. A document changed during the backup may be counted twice."""
         counts: Counter[str] = Counter()
         for member in self.members:
             if member.kind:

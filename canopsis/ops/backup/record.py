@@ -1,4 +1,4 @@
-"""How the last backups to this host's own place went. It is in a file, because the database may be what failed."""
+"""Records the result of this host's latest backup. It uses a file, because the database may be what failed."""
 
 from __future__ import annotations
 
@@ -16,9 +16,12 @@ _RETRY_SECONDS = 600.0
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """The last good ``archive`` and its time; ``failure`` is why a later run failed. Times are seconds since 1970.
+    """The result of this host's latest backups. Times are Unix timestamps.
 
-    ``doubt`` is why that archive may lack confirmed events.
+    Attributes:
+        archive: The location of the last successful backup.
+        failure: The error of a later attempt, if one failed.
+        doubt: Why the archive may be missing confirmed events, if it may.
     """
 
     archive: str = ""
@@ -28,19 +31,19 @@ class Record:
     doubt: str = ""
 
     def due_in(self, every: float, now: float) -> float:
-        """Return the seconds until the next scheduled backup. A time in the future is from a wrong clock."""
+        """Return the seconds until the next scheduled backup, or 0 if the last one is dated in the future."""
         last, pause = (self.failed_at, min(every, _RETRY_SECONDS)) if self.failure else (self.at, every)
         return max(0.0, last + pause - now) if last <= now else 0.0
 
     def age(self, now: float) -> str:
-        """Return how old the last good archive is, for people."""
+        """Format the age of the last successful backup, such as "5 min" or "3 days"."""
         minutes = max(0, int(now - self.at) // 60)
         if minutes < 120:
             return f"{minutes} min"
         return f"{minutes // 60} h" if minutes < 48 * 60 else f"{minutes // 1440} days"
 
     def problems(self, every: float, now: float) -> Iterator[Problem]:
-        """Yield warnings only: events are not at risk, and a deployment that mends the cause must not fail."""
+        """Yield a warning for a failed, overdue or incomplete backup. A fault would block the deploy that fixes it."""
         if self.failure:
             yield Problem("warning", "backup", f"the last one failed: {self.failure}", "then run: canopsis backup")
         elif every and self.archive and now - self.at > 2 * every:
@@ -53,12 +56,11 @@ class Record:
 
 
 def path(prefix: Prefix) -> Path:
-    """Return where the record is."""
     return prefix.path / "var" / "lib" / "backup.json"
 
 
 def read(prefix: Prefix) -> Record:
-    """Return the record; an empty one when there is none to read."""
+    """Load the result of the latest backup, or an empty one if the file is missing or invalid."""
     try:
         return msgspec.json.decode(path(prefix).read_bytes(), type=Record)
     except (OSError, msgspec.DecodeError):

@@ -1,4 +1,4 @@
-"""Restores a backup: what is refused, and the steps. Every step may run twice."""
+"""Checks that a backup can be restored, and restores it. Every step is safe to repeat."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _WRITERS = (programs.ENGINES, "webserver")
 
 
 def check(db: Store, manifest: Manifest, consent: Collection[str]) -> None:
-    """Raise SiteError unless the backup may replace the database. ``consent`` holds the options that were given."""
+    """Raise SiteError unless the backup may replace the database. ``consent`` lists the override flags given."""
     origin = manifest.origin
     if not any(member.kind == "shape" for member in manifest.members):
         raise SiteError("this file holds only the changes after a backup: restore that backup, with --until")
@@ -66,9 +66,9 @@ def check_can_finish(db: Store, archive: Archive) -> None:
 
 
 def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, passphrase: bytes) -> Path:
-    """Return a file with the changes from the backup up to ``until``. Raises CanopsisError.
+    """Save the oplog entries between the backup and ``until`` to a file, and return its path. Raises CanopsisError.
 
-    A restore overwrites the oplog with its own writes. So the file comes first, and serves every later run.
+    The restore's own writes overwrite the oplog, so the file is written first and is reused by a retry.
     """
     if until < origin.moment:
         allowed = f"a time after this backup, {origin.moment.isoformat()}; or use an older backup"
@@ -88,11 +88,11 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
 
 
 def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: Say) -> list[str]:
-    """Stop what writes, and put the backup in place; return the files that changed. Raises CanopsisError."""
-    _refuse_other_hosts(db)
+    """Stop the engines and web server, restore the backup, and return the changed files. Raises CanopsisError."""
+    _require_no_remote_engines(db)
     files, origin, retention = archive.files(), archive.manifest.origin, settings.retention(prefix)
-    # First: a broker that refuses leaves the site running, with its data.
-    say(_complete_broker(prefix, files))
+    # Restore the broker first: if that fails, the site is still running and its data is intact.
+    say(_restore_broker(prefix, files))
     for service in reversed(_writers(prefix)):
         for outcome in services.stop(prefix, service, say):
             say(outcome.text)
@@ -102,7 +102,7 @@ def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None
 
 
 def start(prefix: Prefix, say: Say) -> None:
-    """Start what ``restore`` stopped. Raises SiteError."""
+    """Start the engines and the web server after a restore. Raises SiteError."""
     for service in _writers(prefix):
         for outcome in services.start(prefix, service, say):
             say(outcome.text)
@@ -112,13 +112,13 @@ def _writers(prefix: Prefix) -> list[str]:
     return [service for service in _WRITERS if service in services.known(prefix)]
 
 
-def _refuse_other_hosts(db: Store) -> None:
+def _require_no_remote_engines(db: Store) -> None:
     hosts = {str(found["host"]) for found in leases.instances(db, leases.ALIVE_SECONDS)} - {socket.gethostname()}
     if hosts:
         raise SiteError(f"engines run on {', '.join(sorted(hosts))}: stop them and the web servers there first")
 
 
-def _complete_broker(prefix: Prefix, files: Mapping[str, bytes]) -> str:
+def _restore_broker(prefix: Prefix, files: Mapping[str, bytes]) -> str:
     if broker.FILE not in files:
         return "broker: left as it is, the backup has no definitions"
     if not rabbitmqctl.is_here(prefix):

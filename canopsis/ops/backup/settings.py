@@ -1,4 +1,4 @@
-"""The settings of ``etc/backup.conf``, and of the file of credentials that it names."""
+"""The settings in ``etc/backup.conf`` and in the credentials file for remote backups."""
 
 from dataclasses import dataclass, field
 from typing import Annotated
@@ -8,7 +8,7 @@ from canopsis.settings import CaFile, setting
 
 @dataclass(frozen=True, slots=True)
 class BackupSettings:
-    """The backups of a host. Times are in seconds."""
+    """The backup location, schedule and retention of a host. Times are in seconds."""
 
     folder: Annotated[
         str, setting("Where archives go: a folder, which may start at the site's, or an sftp:// or s3:// address.")
@@ -24,7 +24,7 @@ class BackupSettings:
 
 @dataclass(frozen=True, slots=True)
 class S3Credentials:
-    """How to reach an S3 service."""
+    """The keys and endpoint for storing backups in S3."""
 
     access_key_id: Annotated[str, setting("The id of the key.", required=True, secret=True)] = field(repr=False)
     secret_access_key: Annotated[str, setting("The key.", required=True, secret=True)] = field(repr=False)
@@ -35,7 +35,7 @@ class S3Credentials:
 
 @dataclass(frozen=True, slots=True)
 class SftpCredentials:
-    """How to log in to another host."""
+    """The SSH key and known hosts for storing backups over SFTP."""
 
     key_file: Annotated[str, setting("A private key without a passphrase; empty: the user's.")] = ""
     known_hosts_file: Annotated[str, setting("File with the host's public key; empty: the user's.")] = ""

@@ -1,4 +1,4 @@
-"""The files of a backup: reads a folder, unpacks them, and puts back those that a local site is built from."""
+"""Backs up, unpacks and restores the configuration files of an installation."""
 
 from __future__ import annotations
 
@@ -17,32 +17,32 @@ _CLIENT = "etc/client.conf"
 _VARIABLES = "etc/variables.json"
 _PACKAGES = "etc/packages/"
 
-_WITH_THE_DATA = {_SECRETS: rb"(?m)^(webserver_\w+):.*$", _CLIENT: rb"(?m)^(authkey) *=.*$"}
-"""Secrets that must match the users and sessions in the database. The servers' own passwords stay this site's."""
+_RESTORED_SECRETS = {_SECRETS: rb"(?m)^(webserver_\w+):.*$", _CLIENT: rb"(?m)^(authkey) *=.*$"}
+"""Secrets that are restored, because they must match the database's users and sessions. Server passwords are not."""
 
-_OF_THE_SERVERS = ("canopsis_", "mongodb_", "rabbitmq_", "tls_", "preflight_", "engines_partitions")
-"""Variables that stay this site's: another data folder or address would cut it off from what was just restored."""
+_HOST_VARIABLES = ("canopsis_", "mongodb_", "rabbitmq_", "tls_", "preflight_", "engines_partitions")
+"""Prefixes of variables that are never restored: a different data path or address would hide the restored data."""
 
 
-def read(folder: Path, name: str, but: Path) -> Iterator[tuple[str, bytes]]:
-    """Yield the files of ``folder`` as ``name/…``, but hidden ones, Python environments and the folder ``but``."""
-    for parent, folders, files in os.walk(folder, onerror=_refuse, followlinks=True):
+def read(folder: Path, name: str, exclude: Path) -> Iterator[tuple[str, bytes]]:
+    """Yield the archive path (under ``name/``) and content of each file. Skip dotfiles, virtualenvs and ``exclude``."""
+    for parent, folders, files in os.walk(folder, onerror=_raise_unreadable, followlinks=True):
         here = Path(parent)
-        folders[:] = sorted(each for each in folders if _is_wanted(here / each, but))
+        folders[:] = sorted(each for each in folders if _is_wanted(here / each, exclude))
         for path in (here / each for each in sorted(files) if not each.startswith(".")):
             try:
                 if path.is_file():
                     yield f"{name}/{path.relative_to(folder)}", path.read_bytes()
             except OSError as error:
-                _refuse(error)
+                _raise_unreadable(error)
 
 
-def _is_wanted(folder: Path, but: Path) -> bool:
+def _is_wanted(folder: Path, exclude: Path) -> bool:
     hidden = folder.name.startswith(".") or os.access(folder / "pyvenv.cfg", os.F_OK)
-    return not hidden and folder.resolve() != but.resolve()
+    return not hidden and folder.resolve() != exclude.resolve()
 
 
-def _refuse(error: OSError) -> None:
+def _raise_unreadable(error: OSError) -> None:
     raise SiteError(f"{error.filename} cannot be read: {error.strerror}; make it readable, or move it away") from error
 
 
@@ -59,20 +59,21 @@ def unpack(files: Mapping[str, bytes], folder: Path) -> None:
 
 
 def is_local(prefix: Prefix) -> bool:
-    """Tell whether the site is built from its own files. Those of other sites come from the controller."""
+    """Return whether the site is deployed from its own files rather than from an Ansible controller."""
     return (prefix.path / _SECRETS).exists()
 
 
 def put_back(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> list[str]:
-    """Give a local site the variables, own packages and logins of a local site's backup; return what changed.
+    """Restore deployment variables, custom packages and login secrets, and return the names of the changed files.
 
-    What is replaced goes to ``aside``. Raises SiteError.
+    This applies only if neither the site nor the backup's source is deployed from an Ansible controller. Replaced files
+    are saved in ``aside``. Raises SiteError.
     """
     if not is_local(prefix) or _SECRETS not in files:
         return []
     try:
-        present = {name: data for name, data in read(prefix.path / "etc", "etc", aside) if _is_put_back(name)}
-        wanted = _wanted(present, files)
+        present = {name: data for name, data in read(prefix.path / "etc", "etc", aside) if _is_restored(name)}
+        wanted = _restored_content(present, files)
         changed = sorted(name for name in present.keys() | wanted.keys() if present.get(name) != wanted.get(name))
         for name in changed:
             if name in present and not (aside / name).exists():
@@ -86,26 +87,26 @@ def put_back(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> list[st
     return changed
 
 
-def _is_put_back(name: str) -> bool:
-    return name in (*_WITH_THE_DATA, _VARIABLES) or name.startswith(_PACKAGES)
+def _is_restored(name: str) -> bool:
+    return name in (*_RESTORED_SECRETS, _VARIABLES) or name.startswith(_PACKAGES)
 
 
-def _wanted(present: Mapping[str, bytes], files: Mapping[str, bytes]) -> dict[str, bytes]:
+def _restored_content(present: Mapping[str, bytes], files: Mapping[str, bytes]) -> dict[str, bytes]:
     wanted = {name: data for name, data in files.items() if name.startswith(_PACKAGES)}
     if _VARIABLES in present or _VARIABLES in files:
-        wanted[_VARIABLES] = _variables(present.get(_VARIABLES, b"{}"), files.get(_VARIABLES, b"{}"))
-    for name in _WITH_THE_DATA.keys() & present.keys():
-        wanted[name] = _with_lines(present[name], files.get(name, b""), _WITH_THE_DATA[name])
+        wanted[_VARIABLES] = _merge_variables(present.get(_VARIABLES, b"{}"), files.get(_VARIABLES, b"{}"))
+    for name in _RESTORED_SECRETS.keys() & present.keys():
+        wanted[name] = _replace_lines(present[name], files.get(name, b""), _RESTORED_SECRETS[name])
     return wanted
 
 
-def _variables(present: bytes, archived: bytes) -> bytes:
+def _merge_variables(present: bytes, archived: bytes) -> bytes:
     here = json.loads(present)
-    merged = {name: value for name, value in json.loads(archived).items() if not name.startswith(_OF_THE_SERVERS)}
-    merged |= {name: value for name, value in here.items() if name.startswith(_OF_THE_SERVERS)}
+    merged = {name: value for name, value in json.loads(archived).items() if not name.startswith(_HOST_VARIABLES)}
+    merged |= {name: value for name, value in here.items() if name.startswith(_HOST_VARIABLES)}
     return present if merged == here else json.dumps(merged, indent=2, ensure_ascii=False).encode() + b"\n"
 
 
-def _with_lines(text: bytes, other: bytes, pattern: bytes) -> bytes:
+def _replace_lines(text: bytes, other: bytes, pattern: bytes) -> bytes:
     lines = {match[1]: match[0] for match in re.finditer(pattern, other)}
     return re.sub(pattern, lambda match: lines.get(match[1], match[0]), text)

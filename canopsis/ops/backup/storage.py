@@ -1,6 +1,6 @@
-"""Writes, reads and lists archives wherever they are: in a folder, on another host or in S3.
+"""Writes, reads and lists backup archives in a local folder, on an SFTP server or in S3.
 
-An archive for a remote place passes through a file without a name, so a killed run leaves nothing on this host.
+Remote archives are staged in an anonymous temporary file, so a killed run leaves nothing on this host.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from canopsis.ops.prefix import current_user
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """What it takes to reach and to read archives. Remote ones pass through the folder ``spool``."""
+    """The passphrase and credentials for backup archives. ``spool`` is the staging folder for remote ones."""
 
     passphrase: bytes
     credentials: Path | None
@@ -34,14 +34,14 @@ class Access:
 
 
 def write(address: str, keep: int, access: Access, fill: Callable[[Writer], Origin]) -> Written:
-    """Write the archive that ``fill`` fills, check it there, then delete all but ``keep``. Raises CanopsisError."""
+    """Write and verify a backup, then keep the newest ``keep``. ``fill`` adds the content. Raises CanopsisError."""
     if not remote.is_remote(address):
         return folder.write(Destination(Path(address).absolute(), keep, access.passphrase), fill)
     place = remote.place_of(address, access.credentials)
-    with _spooled(access.spool) as file:
+    with _staging_file(access.spool) as file:
         manifest = folder.fill_checked(file, Destination(access.spool, keep, access.passphrase), fill)
         name, size = folder.name_of(manifest.origin, access.passphrase), file.seek(0, os.SEEK_END)
-        _send(place, name, file)
+        _upload_and_verify(place, name, file)
     old = folder.outdated(place.names(), manifest.origin, keep, name) if keep else []
     for each in old:
         place.delete(each)
@@ -49,12 +49,12 @@ def write(address: str, keep: int, access: Access, fill: Callable[[Writer], Orig
 
 
 def opened(address: str, access: Access) -> AbstractContextManager[Archive]:
-    """Give the archive at ``address``, checked. Raises CanopsisError."""
-    return _fetched(address, access) if remote.is_remote(address) else archive.opened(Path(address), access.passphrase)
+    """Open and verify the backup archive at a local path or a remote URL. Raises CanopsisError."""
+    return _download(address, access) if remote.is_remote(address) else archive.opened(Path(address), access.passphrase)
 
 
 def listed(address: str, access: Access) -> list[str]:
-    """Return the addresses of the archives at ``address``, by site and then by time. Raises CanopsisError."""
+    """List the backup archives in a folder or at a remote URL, sorted by site and time. Raises CanopsisError."""
     if remote.is_remote(address):
         names = remote.place_of(address, access.credentials).names()
     else:
@@ -66,15 +66,15 @@ def listed(address: str, access: Access) -> list[str]:
 
 
 @contextmanager
-def _fetched(address: str, access: Access) -> Iterator[Archive]:
+def _download(address: str, access: Access) -> Iterator[Archive]:
     place, name = remote.file_of(address, access.credentials)
-    with _spooled(access.spool) as file:
+    with _staging_file(access.spool) as file:
         place.get(name, file)
         yield Archive(address, file, access.passphrase)
 
 
 @contextmanager
-def _spooled(spool: Path) -> Iterator[IO[bytes]]:
+def _staging_file(spool: Path) -> Iterator[IO[bytes]]:
     try:
         spool.mkdir(mode=0o700, parents=True, exist_ok=True)
         with tempfile.TemporaryFile(dir=spool) as file:
@@ -83,8 +83,8 @@ def _spooled(spool: Path) -> Iterator[IO[bytes]]:
         raise SiteError(f"{current_user()} cannot keep a working copy in {spool}: {error}") from error
 
 
-def _send(place: Place, name: str, file: IO[bytes]) -> None:
-    """Store ``file``, and read it back in its own place: the disk needs room for one archive."""
+def _upload_and_verify(place: Place, name: str, file: IO[bytes]) -> None:
+    """Upload ``file``, then download it to verify it. The download overwrites ``file`` to save disk space."""
     sent, stored = _digest(file), place.put(name, file)
     file.seek(0)
     file.truncate()

@@ -33,59 +33,59 @@ from canopsis.store.backup import dump
 from canopsis.store.mongo import client, migrations
 
 CONTROLLER = "controller"
-"""The folder of an archive that holds the site's folder on the controller."""
+"""The archive folder that holds the site's files from the Ansible controller."""
 
-_PATIENT = 120.0
+_DATABASE_TIMEOUT = 120.0
 
 
 @contextmanager
 def database(prefix: Prefix) -> Iterator[client.Store]:
-    """Give the database, with time for large steps, to this host's only backup or restore. Raises CanopsisError."""
-    told = settings.storage(prefix, "engines")
-    with client.opened(told) as db:
+    """Take this host's backup and restore lock, and open the database with a long timeout. Raises CanopsisError."""
+    config = settings.storage(prefix, "engines")
+    with client.opened(config) as db:
         client.ping(db)
-    with folder.alone(prefix.run / "backup.lock"), client.opened(replace(told, timeout=_PATIENT)) as db:
+    with folder.alone(prefix.run / "backup.lock"), client.opened(replace(config, timeout=_DATABASE_TIMEOUT)) as db:
         yield db
 
 
 def own_access(prefix: Prefix, passphrase: bytes | None, credentials: Path | None) -> Access:
-    """Return what was given; for what is None, what ``etc/backup.conf`` names. Raises ConfigError and InputError."""
-    told = files.backup(prefix)
+    """Return the backup credentials, using etc/backup.conf for None arguments. Raises ConfigError and InputError."""
+    config = files.backup(prefix)
     if passphrase is None:
-        passphrase = cipher.read_passphrase(prefix.path / told.passphrase_file) if told.passphrase_file else b""
-    own = prefix.path / told.credentials_file if told.credentials_file else None
+        passphrase = cipher.read_passphrase(prefix.path / config.passphrase_file) if config.passphrase_file else b""
+    own = prefix.path / config.credentials_file if config.credentials_file else None
     return Access(passphrase, credentials or own, prefix.path / "var" / "backups")
 
 
 def own_address(prefix: Prefix) -> str:
-    """Return where this host keeps its archives. Raises ConfigError."""
-    told = files.backup(prefix).folder
-    return told if is_remote(told) else str(prefix.path / told)
+    """Return the backup folder or URL configured for this host. Raises ConfigError."""
+    config = files.backup(prefix).folder
+    return config if is_remote(config) else str(prefix.path / config)
 
 
 def take(prefix: Prefix, address: str, keep: int, access: Access) -> Written:
-    """Write an archive of the site. Raises CanopsisError."""
+    """Back up the running site to the folder or URL ``address``. Raises CanopsisError."""
     with database(prefix) as db:
-        return storage.write(address, keep, access, partial(_fill, prefix, db, Path(address)))
+        return storage.write(address, keep, access, partial(_fill_archive, prefix, db, Path(address)))
 
 
 def take_as_configured(
     prefix: Prefix, keep: int | None = None, passphrase: bytes | None = None, credentials: Path | None = None
 ) -> Written:
-    """Write an archive to the host's own place, and record how that went. Raises CanopsisError."""
+    """Back up to the location in etc/backup.conf, and record the success or failure. Raises CanopsisError."""
     try:
         kept = files.backup(prefix).keep if keep is None else keep
         written = take(prefix, own_address(prefix), kept, own_access(prefix, passphrase, credentials))
     except CanopsisError as error:
-        _note(prefix, replace(record.read(prefix), failure=str(error), failed_at=time.time()))
+        _save_record(prefix, replace(record.read(prefix), failure=str(error), failed_at=time.time()))
         raise
     origin = written.manifest.origin
-    _note(prefix, Record(written.address, origin.moment.timestamp(), doubt=origin.doubt))
+    _save_record(prefix, Record(written.address, origin.moment.timestamp(), doubt=origin.doubt))
     return written
 
 
 def copy(source: Archive, address: str, keep: int, access: Access, controller: Path | None) -> Written:
-    """Write ``source`` again, with the files of the folder ``controller`` or without any. Raises CanopsisError."""
+    """Copy a backup, replacing its Ansible controller files with those in ``controller``. Raises CanopsisError."""
 
     def fill(writer: Writer) -> Origin:
         for name, data in site_files.read(controller, CONTROLLER, Path(address)) if controller else ():
@@ -98,13 +98,13 @@ def copy(source: Archive, address: str, keep: int, access: Access, controller: P
     return storage.write(address, keep, access, fill)
 
 
-def _note(prefix: Prefix, last: Record) -> None:
-    # On a full disk the backup's own error says more.
+def _save_record(prefix: Prefix, last: Record) -> None:
+    # If the disk is full, do not hide the backup's own error behind this one.
     with suppress(OSError):
         folder.write_private(record.path(prefix), msgspec.json.encode(last))
 
 
-def _fill(prefix: Prefix, db: client.Store, target: Path, writer: Writer) -> Origin:
+def _fill_archive(prefix: Prefix, db: client.Store, target: Path, writer: Writer) -> Origin:
     began, schema = datetime.now(UTC), migrations.version(db)
     if not schema:
         raise SiteError("the database is not set up, or a restore has not finished: there is nothing to back up")
@@ -129,7 +129,7 @@ def _fill(prefix: Prefix, db: client.Store, target: Path, writer: Writer) -> Ori
 
 
 def _await_backlog(prefix: Prefix, db: client.Store, seconds: float) -> str:
-    """Return why confirmed events may not be stored yet. That must not cost the rest of the data its backup."""
+    """Wait for queued events to be stored. Return an error text instead of raising, so that the backup continues."""
     try:
         return backlog.obstacle(db) or backlog.await_stored(
             db, settings.amqp(prefix, "engines"), backlog.stages(_chain(prefix), registry()), seconds
@@ -145,7 +145,7 @@ def _chain(prefix: Prefix) -> ChainSettings:
 
 
 def _add_broker(prefix: Prefix, writer: Writer) -> None:
-    """Add the definitions. A broker that is down must not cost the data its backup."""
+    """Add the RabbitMQ definitions to the archive. If RabbitMQ is down, the backup continues without them."""
     if rabbitmqctl.is_here(prefix):
         try:
             definitions = rabbitmqctl.export_definitions(prefix)

@@ -1,1 +1,1 @@
-"""How commands call the API."""
+"""The HTTP client that the command-line tools use to call the Canopsis API."""

@@ -19,12 +19,12 @@ _SAFE = "%/?&=:,;+@!$'()*~[]"
 _HEADER = "X-Canopsis-Authkey"
 _JSON = "application/json"
 _CONNECT_TIMEOUT = 5.0
-"""Seconds to connect where there is another web server to ask."""
+"""Connection timeout in seconds when there is another web server to fail over to."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What the API answered. ``retry_after`` is in seconds, 0 when it does not say."""
+    """An HTTP response from the API. ``retry_after`` is in seconds, or 0 without a Retry-After header."""
 
     status: int
     reason: str
@@ -34,11 +34,10 @@ class Answer:
 
     @property
     def good(self) -> bool:
-        """Whether the request was done."""
         return self.status < HTTPStatus.BAD_REQUEST
 
     def json(self) -> Any:  # noqa: ANN401 - JSON is anything
-        """Return the content. Raises SiteError when it is not JSON (something else answers there)."""
+        """Parse the response body. Raises SiteError if it is not JSON."""
         try:
             return json.loads(self.content)
         except ValueError:
@@ -47,7 +46,7 @@ class Answer:
             ) from None
 
     def problem(self) -> str:
-        """Return why the request was not done, as the API says it."""
+        """Return an error message with the HTTP status and the API's ``detail`` text."""
         try:
             found = json.loads(self.content)
         except ValueError:
@@ -57,7 +56,7 @@ class Answer:
 
 
 class Api:
-    """Calls the API, starting with the web server that answered last. Not thread-safe."""
+    """An API client that tries the most recently working web server first. Not thread-safe."""
 
     def __init__(self, settings: ClientSettings) -> None:
         self._settings = settings
@@ -74,33 +73,33 @@ class Api:
         query: Mapping[str, object] | None = None,
         content_type: str = _JSON,
     ) -> Answer:
-        """Return the answer, whatever its status. ``query`` leaves out values that are None.
+        """Send a request and return the response, even for an error status. None values in ``query`` are omitted.
 
-        Raises SiteAwayError when nobody answers in time, SiteError when the key or a certificate is refused.
+        Raises SiteAwayError if no server responds in time, and SiteError if the key or a certificate is rejected.
         """
         given = {name: value for name, value in (query or {}).items() if value is not None}
         target = quote(path, safe=_SAFE) + (f"?{urlencode(given, doseq=True)}" if given else "")
         headers = {_HEADER: self._settings.authkey, "Accept": _JSON}
         if body is not None:
             headers["Content-Type"] = content_type
-        answer = self._ask(method, target, body, headers)
-        if answer.status == HTTPStatus.UNAUTHORIZED:
-            text = f"{self._urls[0]} refuses the authkey in {self._settings.source}: {answer.problem()}"
+        response = self._ask(method, target, body, headers)
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            text = f"{self._urls[0]} refuses the authkey in {self._settings.source}: {response.problem()}"
             raise KeyRejectedError(text)
-        return answer
+        return response
 
     def data(
         self, method: str, path: str, body: bytes | None = None, *, query: Mapping[str, object] | None = None
     ) -> Any:  # noqa: ANN401
-        """Return the ``data`` of an answer. Raises SiteError when the request was not done."""
-        answer = self.call(method, path, body, query=query)
-        if not answer.good:
-            raise SiteError(f"{method} {path}: {answer.problem()}")
-        found = answer.json()
+        """Send a request and return the ``data`` field of the JSON response. Raises SiteError for an error status."""
+        response = self.call(method, path, body, query=query)
+        if not response.good:
+            raise SiteError(f"{method} {path}: {response.problem()}")
+        found = response.json()
         return found["data"] if isinstance(found, dict) and "data" in found else found
 
     def silent(self) -> dict[str, str]:
-        """Return which web servers take no connection, and why; who answered last is not asked again."""
+        """Map each unreachable web server's URL to its error. The server that responded last is not checked."""
         found = {}
         for url in self._urls[1:]:
             try:
@@ -110,7 +109,7 @@ class Api:
         return found
 
     def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> Answer:
-        """Try the next web server only if nothing was sent: one that got the request may have carried it out."""
+        """Send a request with failover. Once a server has received it, do not retry: it may have been executed."""
         failures = {}
         for url in tuple(self._urls):
             parts = urlsplit(url)

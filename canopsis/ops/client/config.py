@@ -16,38 +16,41 @@ from canopsis.ops.formats.config_files import Located
 from canopsis.ops.prefix import Prefix
 
 _PATH = f"{PREFIX}/config"
-_PATIENCE = 300.0
-"""Seconds to wait at least: a busy server needs longer for thousands of items than for any other call."""
+_MIN_TIMEOUT = 300.0
+"""Minimum request timeout in seconds. A busy server needs a long time to apply thousands of items."""
 
 
 def connect(prefix: Prefix) -> Api:
-    """Return the client of a site. Raises SiteError, ConfigError."""
+    """Return an API client with a timeout long enough for large configurations. Raises SiteError and ConfigError."""
     settings = client(prefix)
-    return Api(replace(settings, timeout=max(settings.timeout, _PATIENCE)))
+    return Api(replace(settings, timeout=max(settings.timeout, _MIN_TIMEOUT)))
 
 
 def export(api: Api, query: Mapping[str, object], *, secrets: bool = False) -> list[dict[str, Any]]:
-    """Return the exported kinds. Raises SiteError."""
+    """Export the configuration, as one entry per item type (rules, roles and so on). Raises SiteError."""
     method, path = ("POST", f"{_PATH}/export-secrets") if secrets else ("GET", _PATH)
     found: list[dict[str, Any]] = api.data(method, path, query=query)
     return found
 
 
 def send(api: Api, verb: str, items: Sequence[Located], options: Mapping[str, object]) -> Plan:
-    """Return the answer to ``plan`` or ``apply``; if items are refused, an unapplied plan. Raises SiteError."""
+    """Send configuration items to the ``plan`` or ``apply`` endpoint, and return the plan. Raises SiteError.
+
+    If any item is rejected, nothing is applied and the plan lists the rejected items.
+    """
     given = {name: value for name, value in options.items() if value}
     body = msgspec.json.encode({"items": [each.item.document for each in items]} | given)
-    answer = api.call("POST", f"{_PATH}/{verb}", body)
-    if answer.good:
-        return msgspec.convert(answer.json()["data"][0], Plan)
-    if answer.status == 400 and (refused := answer.json().get("refused")):
+    response = api.call("POST", f"{_PATH}/{verb}", body)
+    if response.good:
+        return msgspec.convert(response.json()["data"][0], Plan)
+    if response.status == 400 and (refused := response.json().get("refused")):
         return Plan(msgspec.convert(refused, list[ItemChange]), 0, 0, "")
-    hint = f"; {verb} one kind or one file at a time" if answer.status == 413 else ""
-    raise SiteError(f"cannot {verb} the configuration: {answer.problem()}{hint}")
+    hint = f"; {verb} one kind or one file at a time" if response.status == 413 else ""
+    raise SiteError(f"cannot {verb} the configuration: {response.problem()}{hint}")
 
 
 def refusals(plan: Plan, items: Sequence[Located]) -> list[str]:
-    """Return a line for each refused item, with the files that have it."""
+    """Return an error line for each rejected configuration item, naming the files that define it."""
     files: dict[tuple[str, str], dict[str, None]] = {(each.kind, each.id): {} for each in plan.refused}
     for item, file in items:
         files.get((item.kind, item.id), {})[file] = None

@@ -1,4 +1,4 @@
-"""Sends a file of entities to the API: a large one in parts, and then its batches."""
+"""Imports a file of entities through the API: uploads it, in parts if it is large, then applies each batch."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ _ATTEMPTS = 6
 _BYTES = "application/octet-stream"
 
 
-def reports(api: Api, file: IO[bytes], terms: Mapping[str, object]) -> Iterator[Report]:
-    """Import ``file``, and yield the report of each request as it comes. Raises SiteError, OSError."""
-    first = _send(api, file, terms)
+def reports(api: Api, file: IO[bytes], options: Mapping[str, object]) -> Iterator[Report]:
+    """Import a file of entities, yielding the API's report after each request. Raises SiteError and OSError."""
+    first = _send(api, file, options)
     yield first
     for number in range(1, first["batches"] + 1):
         try:
             yield _report(api, "POST", f"{_IMPORTS}/{first['id']}/batches/{number}")
         except SiteError as error:
             where = f"stopped at batch {number} of {first['batches']}"
-            raise SiteError(f"{error}\n{where}: run the same command again; done rows change nothing") from error
+            raise SiteError(f"{error}\n{where}: run the same command again; it is safe to repeat") from error
 
 
-def _send(api: Api, file: IO[bytes], terms: Mapping[str, object]) -> Report:
+def _send(api: Api, file: IO[bytes], options: Mapping[str, object]) -> Report:
     part = file.read(PART)
     if len(part) < PART:
-        return _report(api, "POST", _IMPORTS, part, terms)
+        return _report(api, "POST", _IMPORTS, part, options)
     name, count = uuid.uuid4().hex, 0
     while part:
         count += 1
@@ -42,21 +42,21 @@ def _send(api: Api, file: IO[bytes], terms: Mapping[str, object]) -> Report:
             raise SiteError(f"the file has more than {MOST_PARTS * PART >> 20} MB: split it, an origin for each")
         _report(api, "PUT", f"{PREFIX}/entity-uploads/{name}/{count}", part)
         part = file.read(PART)
-    return _report(api, "POST", _IMPORTS, None, {**terms, "upload": name, "parts": count})
+    return _report(api, "POST", _IMPORTS, None, {**options, "upload": name, "parts": count})
 
 
 def _report(api: Api, method: str, path: str, body: bytes | None = None, query: Report | None = None) -> Report:
-    """Send a request of an import. Each is safe to repeat, so a busy moment does not end a long import."""
+    """Send one import request and return its report. These requests are idempotent, so HTTP 503 is retried."""
     for left in reversed(range(_ATTEMPTS)):
-        answer = api.call(method, path, body, query=query, content_type=_BYTES)
-        if answer.status != HTTPStatus.SERVICE_UNAVAILABLE or not left:
+        response = api.call(method, path, body, query=query, content_type=_BYTES)
+        if response.status != HTTPStatus.SERVICE_UNAVAILABLE or not left:
             break
-        threading.Event().wait(answer.retry_after)
-    if answer.good:
-        found: Report = answer.json()["data"][0]
+        threading.Event().wait(response.retry_after)
+    if response.good:
+        found: Report = response.json()["data"][0]
         return found
-    problem = answer.json() if answer.content_type == "application/problem+json" else {}
-    lines = [answer.problem(), *problem.get("errors", [])[1:]]
+    problem = response.json() if response.content_type == "application/problem+json" else {}
+    lines = [response.problem(), *problem.get("errors", [])[1:]]
     if problem.get("columns") and not problem.get("host_column"):
         lines.append("To choose the host column, add --host-column NAME.")
     if problem.get("can_skip"):

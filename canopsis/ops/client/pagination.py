@@ -12,22 +12,19 @@ Found = Mapping[str, Any]
 
 
 def pages(api: Api, path: str, query: Mapping[str, object], limit: int) -> Iterator[Found]:
-    """Yield all that a list has, ``limit`` at a time. Raises SiteError when a page cannot be read."""
-    place: dict[str, object] = {}
+    """Yield every item of a paginated list, fetching ``limit`` per request. Raises SiteError."""
+    cursor: dict[str, object] = {}
     while True:
-        page = _get(api, path, {**query, "limit": limit, **place})
+        page = _get(api, path, {**query, "limit": limit, **cursor})
         yield from page["data"]
         following = page.get("next")
         if following is None:
             return
-        place = {"after" if isinstance(following, str) else "start": following}
+        cursor = {"after" if isinstance(following, str) else "start": following}
 
 
 def parts(api: Api, path: str) -> Iterator[Found]:
-    """Yield what the API shows newest first, asking for each ``older`` part when it is wanted.
-
-    Raises SiteError when one cannot be read.
-    """
+    """Yield the items of a newest-first list, following its ``older`` cursor lazily. Raises SiteError."""
     query: dict[str, object] = {}
     while True:
         part = _get(api, path, query)
@@ -38,8 +35,8 @@ def parts(api: Api, path: str) -> Iterator[Found]:
 
 
 def _get(api: Api, path: str, query: Mapping[str, object]) -> Found:
-    answer = api.call("GET", path, query=query)
-    if not answer.good:
-        raise SiteError(f"GET {path}: {answer.problem()}")
-    found: Found = answer.json()
+    response = api.call("GET", path, query=query)
+    if not response.good:
+        raise SiteError(f"GET {path}: {response.problem()}")
+    found: Found = response.json()
     return found

@@ -1,4 +1,4 @@
-"""Sends events to the API, reports the refused ones and retries without duplicates."""
+"""Sends events to the API, reports rejected ones, and retries without creating duplicates."""
 
 from __future__ import annotations
 
@@ -20,21 +20,25 @@ Event = dict[str, Any]
 T = TypeVar("T")
 
 PATIENCE = 30.0
-"""Seconds for which a request is repeated when the site asks for that, unless the caller chooses."""
+"""The default time limit, in seconds, for retrying a request after a Retry-After response."""
 
 _PAUSE = 2.0
-_TAKEN = (HTTPStatus.ACCEPTED, HTTPStatus.MULTI_STATUS)
-_JUDGED = (*_TAKEN, HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
-_LATER = (408, 429, 502, 503, 504)
-"""Statuses by which the site, or a proxy before it, says that it cannot now."""
+_ACCEPTED_STATUSES = (HTTPStatus.ACCEPTED, HTTPStatus.MULTI_STATUS)
+_VALIDATED_STATUSES = (*_ACCEPTED_STATUSES, HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
+_RETRY_STATUSES = (408, 429, 502, 503, 504)
+"""HTTP statuses that mean the API or its reverse proxy is temporarily unavailable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What became of one event. ``error`` is empty when the broker has it; ``field`` is what was wrong.
+    """The result of sending one event.
 
-    ``warnings`` say what of it was left out or mended. ``unread`` says that the request was refused, not the event:
-    a right is missing, or another program answered. ``spooled`` says that a spool keeps the event for later.
+    Attributes:
+        error: Empty if the event was accepted.
+        field: The event field that caused the error.
+        warnings: The parts of the event that the API dropped or corrected.
+        unread: The request failed before the event was validated, for example for lack of permission.
+        spooled: The event was saved on disk to be sent later.
     """
 
     event_id: str
@@ -53,15 +57,15 @@ def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
 
 
 def completed(event: Mapping[str, Any], **defaults: object) -> Event:
-    """Return ``event`` with an id, and with ``defaults``, where it has none: sent twice, it then counts once."""
+    """Fill in a missing ``event_id`` and the ``defaults``. The id lets the server deduplicate a retry."""
     wanted = {"event_id": uuid.uuid4().hex, **defaults}
     return {**event, **{name: value for name, value in wanted.items() if event.get(name) in (None, "")}}
 
 
 class Sender:
-    """Sends events. It waits for a site that is away, up to ``patience`` seconds a request.
+    """Sends events, retrying each request for up to ``patience`` seconds while the API is unavailable.
 
-    With None it waits only where an answer has ``Retry-After``, up to ``PATIENCE``.
+    If ``patience`` is None, only responses with Retry-After are retried, for up to ``DEFAULT_RETRY_SECONDS``.
     """
 
     def __init__(self, api: Api, patience: float | None = None) -> None:
@@ -75,84 +79,85 @@ class Sender:
         self._send(dict(enumerate(ready)), results)
         return [results[index] for index in range(len(ready))]
 
-    def _send(self, left: dict[int, Event], results: dict[int, Result]) -> None:
-        """Send what is ``left``; the API answers for each event."""
-        if not left:
+    def _send(self, pending: dict[int, Event], results: dict[int, Result]) -> None:
+        """Send the ``pending`` events, and store each result in ``results`` under the event's index."""
+        if not pending:
             return
-        answer = self._post(list(left.values()))
-        if answer.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(left) > 1:
-            self._send_halves(left, results)
+        response = self._post(list(pending.values()))
+        if response.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(pending) > 1:
+            self._send_halves(pending, results)
             return
-        told = _told(answer)
-        for place, (index, event) in enumerate(left.items()):
-            results[index] = _result(str(event["event_id"]), told.get(place, {}), answer)
+        entry = _results_by_index(response)
+        for position, (index, event) in enumerate(pending.items()):
+            results[index] = _result(str(event["event_id"]), entry.get(position, {}), response)
 
-    def _send_halves(self, left: dict[int, Event], results: dict[int, Result]) -> None:
-        for half in chunks(left.items(), (len(left) + 1) // 2):
+    def _send_halves(self, pending: dict[int, Event], results: dict[int, Result]) -> None:
+        for half in chunks(pending.items(), (len(pending) + 1) // 2):
             self._send(dict(half), results)
 
     def _post(self, events: Sequence[Event]) -> Answer:
-        answer = self.post(f"{PREFIX}/events", _encoded(events))
-        if answer.status in _LATER:
-            raise SiteAwayError(_unconfirmed(events, answer))
-        return answer
+        response = self.post(f"{PREFIX}/events", _encoded(events))
+        if response.status in _RETRY_STATUSES:
+            raise SiteAwayError(_unconfirmed_message(events, response))
+        return response
 
     def post(
         self, path: str, body: bytes, query: Mapping[str, object] | None = None, content_type: str = "application/json"
     ) -> Answer:
-        """Make a call that is safe to repeat; return the last answer. Raises SiteAwayError, SiteError."""
+        """POST an idempotent request with retries, and return the last response. Raises SiteAwayError and SiteError."""
         deadline = time.monotonic() + (PATIENCE if self._patience is None else self._patience)
         while True:
             try:
-                answer = self._api.call("POST", path, body, query=query, content_type=content_type)
+                response = self._api.call("POST", path, body, query=query, content_type=content_type)
             except SiteAwayError:
-                if self._waited(0.0, deadline):
+                if self._wait_for_retry(0.0, deadline):
                     continue
                 raise
-            if answer.status not in _LATER or not self._waited(answer.retry_after, deadline):
-                return answer
+            if response.status not in _RETRY_STATUSES or not self._wait_for_retry(response.retry_after, deadline):
+                return response
 
-    def _waited(self, asked: float, deadline: float) -> bool:
-        """Wait for the next attempt, at least as long as the site ``asked``; False when there is none."""
-        pause, left = asked or _PAUSE, deadline - time.monotonic()
-        if pause > left or (self._patience is None and not asked):
+    def _wait_for_retry(self, retry_after: float, deadline: float) -> bool:
+        """Sleep before a retry, for at least ``retry_after`` seconds. Return False if no retry should be made."""
+        pause, left = retry_after or _PAUSE, deadline - time.monotonic()
+        may_retry = self._patience is not None or bool(retry_after)
+        if pause > left or not may_retry:
             return False
-        # Cron jobs that were refused in the same second must not all come back in the same second.
-        threading.Event().wait(min(pause * random.uniform(1.0, 1.5), left))  # noqa: S311 - no secret
+        # Add jitter, so that cron jobs that were rejected together do not all retry together.
+        threading.Event().wait(min(pause * random.uniform(1.0, 1.5), left))  # noqa: S311 - not cryptographic
         return True
 
 
-def _unconfirmed(events: Sequence[Event], answer: Answer) -> str:
+def _unconfirmed_message(events: Sequence[Event], response: Answer) -> str:
     others = f" and {len(events) - 1} more" if len(events) > 1 else ""
     return (
-        f"event {events[0]['event_id']}{others} may or may not be stored: {answer.problem()}; "
+        f"event {events[0]['event_id']}{others} may or may not be stored: {response.problem()}; "
         "resending with the same event_id is safe; see: canopsis status"
     )
 
 
 def _encoded(events: Sequence[Event]) -> bytes:
-    """Return ``events`` as JSON; a byte that is not UTF-8 travels as the lone surrogate it was read as."""
+    """Encode events as JSON. Input bytes that were not valid UTF-8 are sent as escaped lone surrogates."""
     try:
         return json.dumps(events, ensure_ascii=False).encode()
     except UnicodeEncodeError:
         return json.dumps(events).encode()
 
 
-def _told(answer: Answer) -> dict[int, Mapping[str, Any]]:
-    """Return what the answer says of each event, by its place in the request."""
+def _results_by_index(response: Answer) -> dict[int, Mapping[str, Any]]:
+    """Return the per-event results of a response, keyed by the event's index in the request."""
     try:
-        found = json.loads(answer.content)
-        each = found.get("data") if answer.good else found.get("errors")
+        found = json.loads(response.content)
+        each = found.get("data") if response.good else found.get("errors")
         return {one["index"]: one for one in each or () if isinstance(one["index"], int)}
     except (ValueError, KeyError, TypeError, AttributeError):
         return {}
 
 
-def _result(event_id: str, told: Mapping[str, Any], answer: Answer) -> Result:
-    """Return the result of one event; what an answer that is no success does not tell apart, it says of all."""
-    if answer.status in _TAKEN and told.get("status") != "refused":
-        warnings = tuple(str(text) for text in told.get("warnings", ()))
-        return Result(str(told.get("event_id", event_id)), warnings=warnings)
-    hint = ", which is not a response of the event API: check url in client.conf" if answer.good and not told else ""
-    error = str(told.get("detail") or answer.problem() + hint)
-    return Result(event_id, error, str(told.get("field", "")), unread=answer.status not in _JUDGED)
+def _result(event_id: str, entry: Mapping[str, Any], response: Answer) -> Result:
+    """Build one event's result. If an error response has no entry for the event, use the request's error."""
+    if response.status in _ACCEPTED_STATUSES and entry.get("status") != "refused":
+        warnings = tuple(str(text) for text in entry.get("warnings", ()))
+        return Result(str(entry.get("event_id", event_id)), warnings=warnings)
+    hint = ", which is not a response of the event API: check url in client.conf" if response.good and not entry else ""
+    error = str(entry.get("detail") or response.problem() + hint)
+    return Result(event_id, error, str(entry.get("field", "")), unread=response.status not in _VALIDATED_STATUSES)

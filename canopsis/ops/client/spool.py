@@ -1,7 +1,7 @@
-"""A folder that keeps events until the site has them.
+"""An on-disk queue that stores events until the API has accepted them.
 
-Each request is a file, written before it is sent: a job that is killed loses nothing. The names give the order. A job
-locks its own file while it works on it, and first sends every older one, or waits for the job that has locked it.
+Each request is written to a file before it is sent, so a killed process loses nothing. File names sort in sending
+order. A process locks its own file, then first sends each older file or waits for the process that has locked it.
 """
 
 from __future__ import annotations
@@ -25,42 +25,42 @@ from canopsis.ops.client.sending import Event, Result, Sender, completed
 from canopsis.whole_files import sync_folder
 
 TURN = 30.0
-"""Seconds that a job waits for the jobs before it; then it leaves its events to a later one."""
+"""Seconds to wait for other processes to send older files. After that, the events stay spooled for a later run."""
 
 REST = 10.0
-"""Seconds after a failure in which events are only kept: a long input does not wait anew for each request."""
+"""Seconds after a failure during which events are only spooled, so that each request does not wait for a timeout."""
 
 _NAME = re.compile(r"[0-9]{20}-[0-9a-f]{8}\.json")
 
 
 class Spool:
-    """Sends events by ``sender``, behind those that ``folder`` keeps. ``warn`` gets what a person should know."""
+    """Sends events through an on-disk queue in ``folder``, oldest first. ``warn`` receives warnings for the user."""
 
     def __init__(self, folder: Path, sender: Sender, warn: Callable[[str], None]) -> None:
         self._folder = folder
         self._sender = sender
         self._warn = warn
-        self._rests_until = 0.0
-        self._fault = ""
+        self._cooldown_until = 0.0
+        self._permanent_error = ""
 
     def send(self, events: Sequence[Mapping[str, Any]]) -> list[Result]:
-        """Send or keep ``events``; a kept one has an error where waiting will not help.
+        """Send the events, or spool them on failure. A spooled event's result has an error if retrying cannot help.
 
-        Raises SiteError when they can be neither kept nor sent.
+        Raises SiteError if the events can be neither spooled nor sent.
         """
         now = time.time()
         ready = [completed(event, timestamp=now) for event in events]
         with ExitStack() as stack:
             try:
-                own = stack.enter_context(self._kept(ready))
+                own = stack.enter_context(self._write_locked(ready))
             except OSError as error:
                 self._warn(f"--spool {self._folder} cannot keep events ({error.strerror}): sending without it")
                 return self._sender.send(ready)
-            results = self._attempt(own, ready) if time.monotonic() >= self._rests_until else None
-        return results or [Result(str(event["event_id"]), self._fault, spooled=True) for event in ready]
+            results = self._attempt(own, ready) if time.monotonic() >= self._cooldown_until else None
+        return results or [Result(str(event["event_id"]), self._permanent_error, spooled=True) for event in ready]
 
     def flush(self, before: Path | None = None) -> int:
-        """Send the kept events, or those ``before`` a file; return how many the site took. Raises SiteError."""
+        """Send the spool files (older than ``before``, if given) and count the accepted events. Raises SiteError."""
         deadline = time.monotonic() + TURN
         try:
             return sum(self._resend(path, deadline) for path in self._files() if before is None or path < before)
@@ -72,9 +72,9 @@ class Spool:
             self.flush(own)
             results = self._deliver(own, events)
         except SiteError as error:
-            self._rests_until = time.monotonic() + REST
-            self._fault = "" if isinstance(error, SiteAwayError) else str(error)
-            if not self._fault:
+            self._cooldown_until = time.monotonic() + REST
+            self._permanent_error = "" if isinstance(error, SiteAwayError) else str(error)
+            if not self._permanent_error:
                 self._warn(f"{self._folder} keeps the events for the next run: {error}")
             return None
         own.unlink(missing_ok=True)
@@ -92,10 +92,10 @@ class Spool:
         return sorted(path for path in found if _NAME.fullmatch(path.name))
 
     @contextmanager
-    def _kept(self, events: Sequence[Event]) -> Iterator[Path]:
-        """Give the file of ``events``: on the disk, and locked before another job can see it."""
+    def _write_locked(self, events: Sequence[Event]) -> Iterator[Path]:
+        """Write the events to a new spool file and yield its path. It is locked before other processes can see it."""
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        # A clock that was set back must not put new events before old ones.
+        # Keep the names increasing even if the clock was set back.
         number = max([time.time_ns(), *(int(last.name[:20]) + 1 for last in self._files()[-1:])])
         path = self._folder / f"{number:020}-{uuid.uuid4().hex[:8]}.json"
         part = path.with_suffix(".part")
@@ -112,7 +112,7 @@ class Spool:
             yield path
 
     def _resend(self, path: Path, deadline: float) -> int:
-        """Send a kept file, unless another job does; return how many events the site took."""
+        """Send a spool file, unless another process does so first. Return the number of accepted events."""
         with ExitStack() as stack:
             try:
                 file = stack.enter_context(path.open("rb"))
@@ -121,27 +121,27 @@ class Spool:
             except FileNotFoundError:
                 return 0
             except (OSError, ValueError, RecursionError, msgspec.ValidationError) as error:
-                self._put_aside(path, ".bad", f"cannot be read ({error})")
+                self._quarantine(path, ".bad", f"cannot be read ({error})")
                 return 0
             errors = [result.error for result in self._deliver(path, events) if result.error]
             if errors:
-                self._put_aside(path, ".refused", f"has {len(errors)} of {len(events)} events refused ({errors[0]})")
+                self._quarantine(path, ".refused", f"has {len(errors)} of {len(events)} events refused ({errors[0]})")
             path.unlink(missing_ok=True)
             return len(events) - len(errors)
 
-    def _put_aside(self, path: Path, suffix: str, why: str) -> None:
+    def _quarantine(self, path: Path, suffix: str, why: str) -> None:
         with suppress(FileNotFoundError):
             aside = path.rename(path.with_suffix(suffix))
             self._warn(f"{aside} {why}: correct it and give it to send-event, or delete it")
 
 
 def _events_in(path: Path) -> list[Event]:
-    """Return the events of a file. Raises OSError, ValueError, ValidationError."""
+    """Read the events in a spool file. Raises OSError, ValueError and ValidationError."""
     return msgspec.convert(json.loads(path.read_bytes()), list[Event])
 
 
 def _lock(file: BinaryIO, deadline: float) -> None:
-    """Lock ``file`` until it is closed. Raises SiteAwayError when another job holds it beyond ``deadline``."""
+    """Lock ``file`` until it is closed. Raises SiteAwayError if another process still holds it at ``deadline``."""
 
     def wait(copy: int) -> None:
         with os.fdopen(copy, "rb"):
@@ -150,7 +150,7 @@ def _lock(file: BinaryIO, deadline: float) -> None:
     try:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        # flock has no time limit, and polling would add a pause for each job in the line.
+        # Block in a thread: flock has no timeout, and polling would add a delay for each waiting process.
         waiting = threading.Thread(target=wait, args=(os.dup(file.fileno()),), daemon=True)
         waiting.start()
         waiting.join(deadline - time.monotonic())

@@ -1,1 +1,1 @@
-"""The configuration files: their model, and how to read, check and explain them."""
+"""Defines, reads, validates and documents the configuration files."""

@@ -1,4 +1,4 @@
-"""Lists all problems in a host's configuration files and own packages."""
+"""Validates a host's configuration files and custom plugin packages."""
 
 from __future__ import annotations
 
@@ -20,75 +20,75 @@ from canopsis.runtime.settings import EngineSettings
 from canopsis.sources import webhook
 
 OWN = "own packages"
-"""What stands in the place of the file in a problem of a site's own packages."""
+"""The label shown instead of a file name for problems in custom plugin packages."""
 
-_NEXT = "put a corrected wheel into etc/packages and install canopsis again"
+_PACKAGE_REMEDY = "put a corrected wheel into etc/packages and install canopsis again"
 
 
 def problems(prefix: Prefix) -> list[Problem]:
-    """Return what is wrong with the files in ``etc/``, and what cannot be loaded of the site's own packages.
+    """Return the errors in the files in ``etc/``, and the custom plugins that fail to load.
 
-    A file that is missing is a problem only on a host that runs a service which reads it.
+    A missing file is an error only if this host runs a service that reads it.
     """
     control = files.look(prefix, HYPCONTROL)
     services = {service for section in control.sections.values() for service in section.get("services", ())}
-    found = _nothing_to_run(prefix, control, services)
+    found = _check_has_services(prefix, control, services)
     for file in FILES.values():
         is_needed = file is HYPCONTROL or (not file.optional and not services.isdisjoint(file.readers))
         if is_needed or prefix.etc(file.name).exists():
-            found += _of_file(prefix, file)
-    return [*found, *_of_packages({problem.section for problem in found})]
+            found += _check_file(prefix, file)
+    return [*found, *_check_packages({problem.section for problem in found})]
 
 
-def _nothing_to_run(prefix: Prefix, control: Values, services: Collection[str]) -> list[Problem]:
+def _check_has_services(prefix: Prefix, control: Values, services: Collection[str]) -> list[Problem]:
     if services or control.problems:
         return []
     shown = prefix.shown(prefix.etc(HYPCONTROL.name))
     return [Problem(shown, "", "", "no section names a service: this host would run nothing")]
 
 
-def _of_file(prefix: Prefix, file: File) -> list[Problem]:
+def _check_file(prefix: Prefix, file: File) -> list[Problem]:
     values = files.look(prefix, file)
     shown = prefix.shown(prefix.etc(file.name))
-    found = [*values.problems, *_mode(prefix, file, shown)]
+    found = [*values.problems, *_check_mode(prefix, file, shown)]
     if file is CHAIN and not any(not p.section for p in values.problems):
-        found += _of_chain(values, shown)
+        found += _check_chain(values, shown)
     if file is WEBSERVER:
         found += settings.of_logins(values, shown)
     return found
 
 
-def _of_chain(values: Values, shown: str) -> Iterator[Problem]:
+def _check_chain(values: Values, shown: str) -> Iterator[Problem]:
     chain, found = settings.chain_of(values), registry.found()
     for fault in faults(chain.links(), found.things, found.broken):
         yield Problem(shown, f"{ENGINE}{fault.engine}" if fault.engine else "", fault.key, fault.text())
     for engine in chain.engines:
         if engine.name in found.things:
-            yield from _of_options(found.things[engine.name], engine, shown)
+            yield from _check_options(found.things[engine.name], engine, shown)
 
 
-def _of_options(manifest: Manifest, engine: EngineSettings, shown: str) -> Iterator[Problem]:
-    """Yield why the engine would not start with options that are each allowed."""
+def _check_options(manifest: Manifest, engine: EngineSettings, shown: str) -> Iterator[Problem]:
+    """Yield a problem if an engine's options are valid individually but not in combination."""
     try:
         manifest.check(manifest.read(engine.options))
     except ConfigError as error:
         yield Problem(shown, f"{ENGINE}{engine.name}", "", str(error))
 
 
-def _of_packages(told: Collection[str]) -> Iterator[Problem]:
-    """Yield what cannot be loaded, by group of entry points, but the engines whose sections are ``told`` of."""
-    engines = {name: why for name, why in registry.found().broken.items() if f"{ENGINE}{name}" not in told}
-    yield from _lost(manifest.GROUP, engines.items())
-    yield from _lost(webhook.GROUP, webhook.sources().broken.items())
-    yield from _lost(notifier.GROUP, notifier.notifiers().broken.items())
+def _check_packages(reported_sections: Collection[str]) -> Iterator[Problem]:
+    """Yield a problem for each plugin that fails to load, except engines whose section already has an error."""
+    engines = {name: why for name, why in registry.found().broken.items() if f"{ENGINE}{name}" not in reported_sections}
+    yield from _load_errors(manifest.GROUP, engines.items())
+    yield from _load_errors(webhook.GROUP, webhook.sources().broken.items())
+    yield from _load_errors(notifier.GROUP, notifier.notifiers().broken.items())
 
 
-def _lost(group: str, broken: Iterable[tuple[str, str]]) -> Iterator[Problem]:
+def _load_errors(group: str, broken: Iterable[tuple[str, str]]) -> Iterator[Problem]:
     for name, why in broken:
-        yield Problem(OWN, group, name, f"it cannot be loaded: {why}; {_NEXT}")
+        yield Problem(OWN, group, name, f"it cannot be loaded: {why}; {_PACKAGE_REMEDY}")
 
 
-def _mode(prefix: Prefix, file: File, shown: str) -> Iterator[Problem]:
+def _check_mode(prefix: Prefix, file: File, shown: str) -> Iterator[Problem]:
     path = prefix.etc(file.name)
     if not path.exists():
         return

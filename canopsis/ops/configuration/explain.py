@@ -26,14 +26,14 @@ MASK = "********"
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """One key with where it stands. ``section`` is its title (``engine:NAME``)."""
+    """A configuration key with its file and section title, such as ``engine:NAME``."""
 
     file: File
     section: str
     key: Key
 
     def names(self) -> set[str]:
-        """Return everything this entry answers to."""
+        """Return the search terms that match this key in ``canopsis config explain``."""
         return {
             self.key.name,
             f"{self.section}.{self.key.name}",
@@ -43,7 +43,6 @@ class Entry:
         }
 
     def facts(self) -> dict[str, object]:
-        """Return the entry as plain data."""
         return {
             "file": self.file.name,
             "section": self.section,
@@ -59,7 +58,6 @@ class Entry:
 
 
 def entries() -> Iterator[Entry]:
-    """Yield every key of every file, in the order of the model."""
     for file in FILES.values():
         for section in file.sections:
             yield from (Entry(file, section.title(), key) for key in section.keys)
@@ -69,9 +67,9 @@ def entries() -> Iterator[Entry]:
 
 
 def find(wanted: str) -> list[Entry]:
-    """Return the entries called ``wanted``: a key, ``SECTION.KEY``, a section or a file.
+    """Return the configuration keys that match a key name, ``SECTION.KEY``, a section or a file name.
 
-    Raises ConfigError with the nearest name when there is none.
+    Raises ConfigError, with a spelling suggestion, if nothing matches.
     """
     section, dot, key = wanted.rpartition(".")
     general = f"{ENGINE}NAME.{key}" if dot and section.startswith(ENGINE) else wanted
@@ -83,7 +81,6 @@ def find(wanted: str) -> list[Entry]:
 
 
 def explain(entry: Entry) -> str:
-    """Return the explanation of one key as a short paragraph."""
     key = entry.key
     return "\n".join(
         (
@@ -97,7 +94,7 @@ def explain(entry: Entry) -> str:
 
 
 def sample(file: File) -> str:
-    """Return ``file`` with every key at its default; keys that must be given are marked."""
+    """Return a sample configuration file with every key at its default. Required keys are set to CHANGE-ME."""
     parts = [f"# etc/{file.name}: {file.doc}\n"]
     for section in file.sections:
         many = default_chain().engines if section.name == ENGINE else ()
@@ -115,7 +112,6 @@ def _sample_section(section: Section, title: str, given: Mapping[str, str]) -> s
 
 
 def _sample_engine(engine: EngineSettings) -> str:
-    """Return the section of an engine of the default chain, at its place."""
     title = f"{ENGINE}{engine.name}"
     section = replace(_section_of_engines(), doc=f"The engine {engine.name}.")
     return _sample_section(section, title, {"next": ",".join(engine.next), "process": engine.process})
@@ -126,7 +122,7 @@ def _section_of_engines() -> Section:
 
 
 def effective(values: Values) -> dict[str, dict[str, dict[str, str]]]:
-    """Return section → key → ``value`` as in a file (secrets masked) and ``from`` (``file``, ``default``)."""
+    """Return ``{section: {key: {"value": text, "from": "file" or "default"}}}`` for a file, with secrets masked."""
     shown: dict[str, dict[str, dict[str, str]]] = {}
     for name, found in values.sections.items():
         section = section_of(values.file, name)
@@ -142,7 +138,6 @@ def effective(values: Values) -> dict[str, dict[str, dict[str, str]]]:
 
 
 def reference() -> str:
-    """Return the reference page of all files as Markdown."""
     parts = [_HEAD]
     for file in FILES.values():
         parts.append(f"## etc/{file.name}\n\n{file.doc}\n\n{_readers(file)}\n")

@@ -1,6 +1,6 @@
 """Loads the configuration files of a site.
 
-It imports no server's client library, so that ``service`` starts at once.
+This module imports no database or broker client, so that the ``service`` command starts quickly.
 """
 
 from __future__ import annotations
@@ -16,31 +16,31 @@ from canopsis.ops.prefix import Prefix, user_name
 
 
 def load(prefix: Prefix, file: File) -> Values:
-    """Return what ``file`` says, without a problem; raises ConfigError naming all of them."""
+    """Read and validate a configuration file. Raises a ConfigError that lists all of its errors."""
     return demand(look(prefix, file))
 
 
 def look(prefix: Prefix, file: File) -> Values:
-    """Return what ``file`` says with the problems it has."""
+    """Read a configuration file. Errors are collected in the result's ``problems`` instead of being raised."""
     path = prefix.etc(file.name)
     return read(path, file, prefix.shown(path))
 
 
 def file_named(name: str) -> File:
-    """Return the model of the file ``name``; raises ConfigError naming the nearest one."""
+    """Return the schema of the configuration file ``name``. Raises ConfigError with a spelling suggestion."""
     if name not in FILES:
         raise ConfigError(f"{name}: no such file; {nearest(name, FILES, what='files')}")
     return FILES[name]
 
 
 def amqp_hosts(prefix: Prefix) -> tuple[tuple[str, int], ...]:
-    """Return the brokers of the site. Raises ConfigError."""
+    """Return the (host, port) of each RabbitMQ node in amqp.conf. Raises ConfigError."""
     hosts: tuple[tuple[str, int], ...] = load(prefix, AMQP).sections["master"]["hosts"]
     return hosts
 
 
 def client(prefix: Prefix) -> ClientSettings:
-    """Return how to reach the API. Raises SiteError when only the owner may read the file, else ConfigError."""
+    """Return the API client settings. Raises SiteError if client.conf is unreadable, ConfigError if it is invalid."""
     path = prefix.etc(CLIENT.name)
     if path.exists() and not os.access(path, os.R_OK):
         owner = user_name(prefix.owner)
@@ -49,7 +49,7 @@ def client(prefix: Prefix) -> ClientSettings:
 
 
 def backup(prefix: Prefix) -> BackupSettings:
-    """Return how this host backs up. Raises ConfigError."""
+    """Return this host's backup settings, or the defaults without backup.conf. Raises ConfigError."""
     if not prefix.etc(BACKUP.name).exists():
         return BackupSettings()
     return BackupSettings(**fields_of(BackupSettings, load(prefix, BACKUP).sections["backup"]))

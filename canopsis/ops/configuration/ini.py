@@ -1,4 +1,4 @@
-"""Parses one configuration file and validates it against its model."""
+"""Parses an INI configuration file and validates it against its schema."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _QUOTED = re.compile(r"\"([^\"]*)\"|'([^']*)'")
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One thing that is wrong. ``file`` is as an operator reads it; ``section`` and ``key`` may be empty."""
+    """An error in a configuration file. ``section`` and ``key`` are empty if it is not specific to one."""
 
     file: str
     section: str
@@ -39,9 +39,11 @@ class Problem:
 
 @dataclass(slots=True)
 class Values:
-    """What a file says, read: values by section and key, defaults filled in.
+    """A parsed configuration file.
 
-    ``given`` holds (section, key) of what stands in the file itself; ``problems`` what is wrong.
+    Attributes:
+        sections: The values by section and key, including defaults.
+        given: The (section, key) pairs that the file sets explicitly.
     """
 
     file: File
@@ -50,7 +52,7 @@ class Values:
     problems: list[Problem] = field(default_factory=list)
 
     def section(self, name: str, shown: str) -> SectionValues:
-        """Return the values of section ``name``; raises ConfigError when ``shown`` (the file) has none."""
+        """Return a section's values. Raises ConfigError if it is missing, using ``shown`` as the file name."""
         if name not in self.sections:
             hint = f"`canopsis config sample {self.file.name}` shows what belongs there"
             raise ConfigError(f"{shown}: section [{name}] is missing; {hint}")
@@ -58,9 +60,9 @@ class Values:
 
 
 def read(path: Path, model: File, shown: str) -> Values:
-    """Read ``path``; what is wrong is in the result's ``problems`` (a file that cannot be read too).
+    """Parse and validate a configuration file. All errors, including I/O errors, go into the result's ``problems``.
 
-    ``shown`` is the name of the file in those problems.
+    ``shown`` is the file name to use in error messages.
     """
     values = Values(model)
     try:
@@ -72,21 +74,21 @@ def read(path: Path, model: File, shown: str) -> Values:
     except UnicodeDecodeError as error:
         values.problems.append(Problem(shown, "", "", f"byte {error.start} is not UTF-8"))
     except configparser.Error as error:
-        values.problems.append(Problem(shown, "", "", _syntax(error)))
+        values.problems.append(Problem(shown, "", "", _describe_syntax_error(error)))
     else:
         _fill(values, raw, shown)
     return values
 
 
 def demand(values: Values) -> Values:
-    """Return ``values``; raises ConfigError with all its problems when it has any."""
+    """Return ``values`` if the file was valid. Otherwise raise a ConfigError that lists all of its errors."""
     if values.problems:
         raise ConfigError("\n".join(map(str, values.problems)))
     return values
 
 
 def nearest(name: str, allowed: Iterable[str], *, what: str = "") -> str:
-    """Return the allowed names after ``what``, with the one that ``name`` is near to."""
+    """Return a hint that lists the ``allowed`` names and suggests the closest match. ``what`` labels the list."""
     names = sorted(allowed)
     near = difflib.get_close_matches(name, names, n=1, cutoff=0.5)
     hint = f"; did you mean {near[0]}?" if near else ""
@@ -94,7 +96,7 @@ def nearest(name: str, allowed: Iterable[str], *, what: str = "") -> str:
 
 
 def _read_text(path: Path) -> str:
-    """Return the text of a file in UTF-8, or in an encoding that a Windows editor marks with a BOM."""
+    """Read a file as UTF-8, or as UTF-16 if it starts with that byte order mark (as Windows editors write it)."""
     is_utf16 = path.read_bytes().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     return path.read_text(encoding="utf-16" if is_utf16 else "utf-8-sig")
 
@@ -125,14 +127,14 @@ def _parse(content: str) -> dict[str, dict[str, str]]:
     return {name: dict(parser.items(name)) for name in parser.sections()}
 
 
-def _syntax(error: configparser.Error) -> str:
+def _describe_syntax_error(error: configparser.Error) -> str:
     if isinstance(error, configparser.DuplicateOptionError):
         return f"line {error.lineno}: [{error.section}] {error.option} appears twice"
     if isinstance(error, configparser.DuplicateSectionError):
         return f"line {error.lineno}: [{error.section}] appears twice"
     if isinstance(error, configparser.MissingSectionHeaderError):
         return f"line {error.lineno} comes before any [section]"
-    # The line itself may hold a secret: its number is enough.
+    # Report only the line number, because the line may contain a secret.
     lines = [str(number) for number, _ in getattr(error, "errors", [])]
     return (
         f"not KEY=VALUE: line {', '.join(lines)}" if lines else f"not KEY=VALUE in [section]s ({type(error).__name__})"
@@ -154,7 +156,7 @@ def _fill(values: Values, raw: Mapping[str, Mapping[str, str]], shown: str) -> N
 
 
 def _ambiguous_secrets(file: File, raw: Mapping[str, Mapping[str, str]], shown: str) -> list[Problem]:
-    """Return a problem for each secret in quotes, if other values show that the author puts quotes around values."""
+    """Report quoted secrets if non-secret values are quoted too. Secrets are read literally, with their quotes."""
     quoted = [
         (name, key)
         for name, given in raw.items()
@@ -181,7 +183,7 @@ def _fill_section(values: Values, name: str, keys: Mapping[str, Key], given: Map
         try:
             found[key.name] = _read_value(key, content.strip())
         except ValueError as error:
-            # What is before an @ may be a password, in a place that has none.
+            # A value with an @ may be a URL with a password, even if the key is not a secret.
             value = "the value" if key.secret or "@" in content else shorten(content)
             allowed = error if isinstance(error, AmbiguousDurationError) else key.kind.allowed
             values.problems.append(Problem(shown, name, key.name, f"{value} is refused; allowed: {allowed}"))

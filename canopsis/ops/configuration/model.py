@@ -1,4 +1,4 @@
-"""The configuration files and their sections. The keys come from the classes that declare them as settings."""
+"""The schema of each configuration file. Its keys are derived from the annotated settings classes."""
 
 from __future__ import annotations
 
@@ -23,15 +23,20 @@ from canopsis.store.mongo.settings import Retention, StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 ENGINE = "engine:"
-"""What the name of an engine's section begins with."""
+"""The prefix of engine section names, as in ``[engine:alarm]``."""
 
 AUTH = "auth:"
-"""What the name of the section of a way to log in begins with."""
+"""The prefix of login method section names, as in ``[auth:ldap]``."""
 
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """One key. ``default`` is text as in a file; None means required. ``field`` is its name in Python."""
+    """The schema of a configuration key.
+
+    Attributes:
+        default: The default in INI syntax, or None if the key is required.
+        field: The name of the matching attribute in the settings class.
+    """
 
     name: str
     kind: ValueType
@@ -44,9 +49,9 @@ class Key:
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """One section. A name that ends in ``:`` stands for any number of sections ``NAME:x``.
+    """The schema of an INI section. A name that ends in ``:``, such as ``engine:``, is a prefix for many sections.
 
-    A file may omit a section whose keys all have defaults, or that is not ``required``.
+    A file may omit a section if it is not ``required`` or if all of its keys have defaults.
     """
 
     name: str
@@ -56,19 +61,21 @@ class Section:
 
     @property
     def many(self) -> bool:
-        """Whether this is the pattern of several sections."""
+        """Whether the name is a prefix, such as ``engine:``, that matches many sections."""
         return self.name.endswith(":")
 
     def title(self) -> str:
-        """Return the name as shown to people (``engine:NAME``)."""
+        """Return the section name for documentation, such as ``engine:NAME``."""
         return f"{self.name}NAME" if self.many else self.name
 
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """One file of ``etc/``. ``mode`` is the widest it may be; ``readers`` are the services that read it.
+    """The schema of a configuration file in ``etc/``.
 
-    They cannot start without it, unless it is ``optional``.
+    Attributes:
+        mode: The most permissive file mode allowed.
+        readers: The services that need the file in order to start, unless it is ``optional``.
     """
 
     name: str
@@ -80,8 +87,8 @@ class File:
 
 
 @cache
-def _declared(settings: type) -> list[tuple[str, Key]]:
-    """Return the annotated fields of a dataclass or a struct as keys, each with its section."""
+def _declared_keys(settings: type) -> list[tuple[str, Key]]:
+    """Return a (section name, configuration key) pair for each annotated field of a settings class."""
     hints = get_type_hints(settings, include_extras=True)
     found = []
     for each in fields(settings) if is_dataclass(settings) else msgspec.structs.fields(settings):
@@ -92,16 +99,16 @@ def _declared(settings: type) -> list[tuple[str, Key]]:
 
 
 def keys_of_options(settings: type, section: str = "") -> tuple[Key, ...]:
-    """Return the keys that the class ``settings`` declares for ``section``; by default those that name none."""
-    return tuple(key for place, key in _declared(settings) if place == section)
+    """Return the configuration keys that a settings class declares for ``section`` (default: those without one)."""
+    return tuple(key for place, key in _declared_keys(settings) if place == section)
 
 
 def fields_of(settings: type, values: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the ``values`` of a file as arguments for the class ``settings``."""
-    return {key.field: values[key.name] for _, key in _declared(settings)}
+    """Convert parsed configuration values to keyword arguments for a settings class."""
+    return {key.field: values[key.name] for _, key in _declared_keys(settings)}
 
 
-def _key_of(field: str, type_: object, meta: msgspec.Meta, default: Any) -> Key:  # noqa: ANN401 - of any setting
+def _key_of(field: str, type_: object, meta: msgspec.Meta, default: Any) -> Key:  # noqa: ANN401 - a default can have any type
     extra = meta.extra or {}
     required = bool(extra.get("required")) or default in (MISSING, msgspec.NODEFAULT)
     if extra.get("kind"):
@@ -241,15 +248,15 @@ FILES: dict[str, File] = {
 
 
 def keys_of(section: Section, name: str) -> dict[str, Key]:
-    """Return the keys that the section called ``name`` may have, by their names."""
+    """Return the allowed keys of the section ``name``, including engine-specific options, indexed by key name."""
     options = engine_options().get(name.removeprefix(ENGINE), ()) if section.name == ENGINE else ()
     return {key.name: key for key in (*section.keys, *options)}
 
 
 def section_of(file: File, name: str) -> Section | None:
-    """Return the model of the section called ``name``, or None when ``file`` has no such section."""
-    return next((s for s in file.sections if s.name == name or (s.many and _is_one_of(s, name))), None)
+    """Return the schema of the section ``name``, or None if ``file`` does not allow such a section."""
+    return next((s for s in file.sections if s.name == name or (s.many and _matches_prefix(s, name))), None)
 
 
-def _is_one_of(section: Section, name: str) -> bool:
+def _matches_prefix(section: Section, name: str) -> bool:
     return name.startswith(section.name) and len(name) > len(section.name)

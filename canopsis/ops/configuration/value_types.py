@@ -18,7 +18,7 @@ _FALSE = {"false", "no", "off", "0"}
 _ORIGIN = re.compile(
     r"(?P<scheme>https?)://(?:[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\])(?::(?P<port>[0-9]{1,5}))?"
 )
-_USUAL_PORTS = {"http": 80, "https": 443}
+_DEFAULT_PORTS = {"http": 80, "https": 443}
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
 _DOMAIN = re.compile(r"[a-z0-9_-]+(?:[.][a-z0-9_-]+)*")
 _PROXY_URL = re.compile(r"http://(?:[A-Za-z0-9_-]+(?:[.][A-Za-z0-9_-]+)*[.]?|\[[0-9A-Fa-f:.]+\]):[0-9]{1,5}/?")
@@ -26,50 +26,45 @@ _PROXY_URL = re.compile(r"http://(?:[A-Za-z0-9_-]+(?:[.][A-Za-z0-9_-]+)*[.]?|\[[
 
 @dataclass(frozen=True, slots=True)
 class ValueType:
-    """One kind of value. ``read`` raises ValueError for a text that is not ``allowed``."""
+    """The type of a configuration value. ``read`` parses it or raises ValueError. ``allowed`` is its help text."""
 
     name: str
     allowed: str
     read: Callable[[str], Any]
 
     def show(self, value: object) -> str:
-        """Return ``value`` as a file would give it."""
+        """Format ``value`` in configuration file syntax."""
         return seconds(value) if self.name == "time" and isinstance(value, int | float) else show(value)
 
 
 def text() -> ValueType:
-    """Return the kind of any text, which may be empty."""
     return ValueType("text", "one line of text", str)
 
 
 def word() -> ValueType:
-    """Return the kind of a text that is not empty."""
     return ValueType("text", "one line of text, not empty", _word)
 
 
 def token() -> ValueType:
-    """Return the kind of a secret that travels in an HTTP header."""
+    """Return the value type for a secret that is sent in an HTTP header."""
     return ValueType("text", "printable ASCII characters without spaces", _token)
 
 
 def boolean() -> ValueType:
-    """Return the kind of a switch."""
     return ValueType("switch", "true or false (also yes, no, on, off, 1, 0)", _boolean)
 
 
 def integer(low: int, high: int) -> ValueType:
-    """Return the kind of a whole number from ``low`` to ``high``."""
-    return ValueType("number", f"a whole number from {low} to {high}", lambda value: _within(_whole(value), low, high))
+    return ValueType("number", f"a whole number from {low} to {high}", lambda value: _within(_int(value), low, high))
 
 
 def duration(low: float, high: float) -> ValueType:
-    """Return the kind of a time, read as seconds, from ``low`` to ``high`` seconds."""
+    """Return the value type for a duration, parsed to seconds, between ``low`` and ``high``."""
     allowed = f"a time from {seconds(low)} to {seconds(high)}: seconds, or with units as in 1h30m"
     return ValueType("time", allowed, lambda value: _within(parse_duration(value, high), low, high))
 
 
 def choice(*names: str) -> ValueType:
-    """Return the kind of one of ``names``."""
 
     def read(value: str) -> str:
         for known in names:
@@ -81,7 +76,6 @@ def choice(*names: str) -> ValueType:
 
 
 def choices(*names: str) -> ValueType:
-    """Return the kind of a list whose items are among ``names``."""
     allowed = f"a list, separated by commas, of: {', '.join(names)}"
 
     def read(value: str) -> tuple[str, ...]:
@@ -94,81 +88,73 @@ def choices(*names: str) -> ValueType:
 
 
 def names() -> ValueType:
-    """Return the kind of a list of names, which may be empty."""
     return ValueType("list", "names of letters, digits, _ . and -, each once, separated by commas", _names)
 
 
 def name() -> ValueType:
-    """Return the kind of one name."""
     return ValueType("name", "a name of letters, digits, _ . and -", _name)
 
 
 def hosts() -> ValueType:
-    """Return the kind of a list of servers, read as (host, port) pairs."""
+    """Return the value type for a list of servers, parsed to (host, port) pairs."""
     return ValueType("hosts", "HOST:PORT, several separated by commas; an IPv6 address in [ ]", _hosts)
 
 
 def networks() -> ValueType:
-    """Return the kind of a list of IP addresses and networks, which may be empty."""
     return ValueType("networks", "IP addresses, or networks such as 10.0.0.0/8, separated by commas", _networks)
 
 
 def files() -> ValueType:
-    """Return the kind of a list of files, which may be empty."""
     return ValueType("files", "absolute paths, separated by commas", _files)
 
 
 def urls() -> ValueType:
-    """Return the kind of a list of addresses of HTTP servers."""
     allowed = "http://HOST:PORT or https://HOST:PORT, with an optional path, without credentials"
     return ValueType("URLs", f"{allowed}; several separated by commas", _urls)
 
 
 def origins() -> ValueType:
-    """Return the kind of a list of origins of web pages, as browsers send them, which may be empty."""
+    """Return the value type for a possibly empty list of web origins, written as in the Origin header."""
     allowed = "https://HOST or http://HOST in lower case, with :PORT unless it is the default; no path, no *"
     return ValueType("origins", f"{allowed}; several separated by commas", _origins)
 
 
 def server() -> ValueType:
-    """Return the kind of the address of an HTTP server that secrets are sent to."""
+    """Return the value type for the URL of a server that receives secrets, and therefore needs HTTPS."""
     return ValueType("URL", "https://HOST with optional port and path; http:// only for localhost", _server)
 
 
 def proxy_url() -> ValueType:
-    """Return the kind of the URL of an HTTP proxy, which may be empty."""
     return ValueType("URL", "http://HOST:PORT without credentials, or nothing", _proxy_url)
 
 
 def no_proxy() -> ValueType:
-    """Return the kind of a list of hosts that bypass a proxy, which may be empty."""
+    """Return the value type for a possibly empty list of hosts that bypass the proxy."""
     allowed = "domain names, IP addresses, or networks such as 10.0.0.0/8, without ports, separated by commas"
     return ValueType("hosts", allowed, _no_proxy)
 
 
 def directories() -> ValueType:
-    """Return the kind of a list of LDAP servers."""
     allowed = "ldaps://HOST, or ldap://HOST, which uses StartTLS except on localhost"
     return ValueType("URLs", f"{allowed}; :PORT is optional; several separated by commas", _directories)
 
 
 def grants() -> ValueType:
-    """Return the kind of a list that says which group gives which role, read as (group, role) pairs."""
+    """Return the value type for a mapping of user groups to roles, parsed to (group, role) pairs."""
     return ValueType("roles", "GROUP:ROLE, several separated by semicolons; a group is its name or its DN", _grants)
 
 
 def template() -> ValueType:
-    """Return the kind of a text in which ``{name}`` stands for a name; it may be empty."""
     return ValueType("text", "a text with {name} in it, or nothing", _template)
 
 
 def origin() -> ValueType:
-    """Return the kind of the address of a site as browsers see it, which may be empty."""
+    """Return the value type for the site's public origin (scheme, host and port), which may be empty."""
     return ValueType("origin", "https://HOST or http://HOST, with :PORT unless it is the default", _optional_origin)
 
 
 def seconds(value: float) -> str:
-    """Return ``value`` seconds as an operator writes it (``30d``, ``90s``, ``0.5s``)."""
+    """Format seconds as a duration, such as ``30d``, ``90s`` or ``0.5s``."""
     for unit in ("d", "h", "m"):
         if value and value % _UNITS[unit] == 0:
             return f"{number(value / _UNITS[unit])}{unit}"
@@ -176,12 +162,11 @@ def seconds(value: float) -> str:
 
 
 def number(value: float) -> str:
-    """Return ``value`` without an exponent and without zeros at its end."""
     return f"{value:.6f}".rstrip("0").rstrip(".")
 
 
 def show(value: object) -> str:
-    """Return ``value`` as it would stand in a file."""
+    """Format ``value`` in configuration file syntax."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, float):
@@ -194,7 +179,6 @@ def show(value: object) -> str:
 
 
 def host_port(host: str, port: int) -> str:
-    """Return ``host:port``, with brackets around an IPv6 address."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
@@ -217,13 +201,13 @@ def _boolean(value: str) -> bool:
     return lowered in _TRUE
 
 
-def _whole(value: str) -> int:
+def _int(value: str) -> int:
     if not re.fullmatch(r"-?[0-9]{1,18}", value):
         raise ValueError(value)
     return int(value)
 
 
-def _within(value: Any, low: float, high: float) -> Any:  # noqa: ANN401 - int and float alike, given back as they came
+def _within(value: Any, low: float, high: float) -> Any:  # noqa: ANN401 - int or float, returned unchanged
     if not low <= value <= high:
         raise ValueError(value)
     return value
@@ -248,10 +232,12 @@ def _hosts(value: str) -> tuple[tuple[str, int], ...]:
 
 def _host(value: str) -> tuple[str, int]:
     host, colon, port = value.rpartition(":")
-    bare = host[1:-1] if host.startswith("[") and host.endswith("]") else host
-    if not colon or not bare or (":" in bare) != (bare != host) or re.search(r"[\s\[\]/@]", bare):
+    is_bracketed = host.startswith("[") and host.endswith("]")
+    bare = host[1:-1] if is_bracketed else host
+    is_ipv6 = ":" in bare
+    if not colon or not bare or is_ipv6 != is_bracketed or re.search(r"[\s\[\]/@]", bare):
         raise ValueError(value)
-    return bare, int(_within(_whole(port), 1, 65535))
+    return bare, int(_within(_int(port), 1, 65535))
 
 
 def _networks(value: str) -> tuple[IPv4Network | IPv6Network, ...]:
@@ -280,8 +266,8 @@ def _optional_origin(value: str) -> str:
 def _origin(value: str) -> str:
     found = _ORIGIN.fullmatch(value)
     port = found and found["port"]
-    # A browser leaves out the usual port: with it no page would ever match.
-    if not found or (port and (not 0 < int(port) < 65536 or int(port) == _USUAL_PORTS[found["scheme"]])):
+    # Browsers omit the default port, so an origin that includes it would never match.
+    if not found or (port and (not 0 < int(port) < 65536 or int(port) == _DEFAULT_PORTS[found["scheme"]])):
         raise ValueError(value)
     return value
 

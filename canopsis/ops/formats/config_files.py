@@ -1,4 +1,4 @@
-"""Reads the items of the configuration from YAML, JSON and CSV files, and the secrets that they refer to."""
+"""Reads configuration items (rules, roles and so on) from YAML, JSON and CSV files, and resolves their secrets."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from canopsis.ops.formats import yaml12
 
 _SHEETS = (".csv", ".tsv")
 SUFFIXES = (".yml", ".yaml", ".json", *_SHEETS)
-"""The files of a folder that are read."""
+"""The file extensions that are read when a folder is given."""
 
 _COMMON_MISTAKES = (
     (re.compile(r"^```"), "is a Markdown code fence: delete it"),
@@ -31,33 +31,32 @@ _COMMON_MISTAKES = (
 
 
 class Located(NamedTuple):
-    """An item, and the name of its file."""
+    """A configuration item and the name of the file that defines it."""
 
     item: Item
     file: str
 
 
-def items_in(names: Iterable[str], usual: str = USUAL_KIND) -> list[Located]:
-    """Return the items of files, folders or the standard input (``-``); ``usual`` is the kind of one that names none.
+def items_in(names: Iterable[str], default_kind: str = USUAL_KIND) -> list[Located]:
+    """Read configuration items from files, folders or standard input (``-``). Raises InputError and SiteError.
 
-    Raises InputError, SiteError.
+    ``usual`` is the default for items without a ``kind`` field.
     """
     files = [file for name in names for file in _files(name)]
-    return [each for file in files for each in items_of(file, documents_of(file, lines_of(file)), usual)]
+    return [each for file in files for each in items_of(file, documents_of(file, lines_of(file)), default_kind)]
 
 
-def items_of(file: str, documents: Iterable[object], usual: str = USUAL_KIND) -> list[Located]:
-    """Return the items of the documents of a file; a document may be a list of them. Raises InputError."""
-    return [Located(item_of(each, file, usual), file) for document in documents for each in listed(document)]
+def items_of(file: str, documents: Iterable[object], default_kind: str = USUAL_KIND) -> list[Located]:
+    """Convert parsed documents, each one item or a list of items, to configuration items. Raises InputError."""
+    return [Located(item_of(each, file, default_kind), file) for document in documents for each in listed(document)]
 
 
 def listed(document: object) -> list[object]:
-    """Return the members of a list, or else the document alone."""
     return document if isinstance(document, list) else [document]
 
 
 def documents_in(name: str) -> list[object]:
-    """Return the documents of a file, a folder or the standard input (``-``). Raises InputError, SiteError."""
+    """Parse the YAML, JSON or CSV in a file, a folder or standard input (``-``). Raises InputError and SiteError."""
     return [document for file in _files(name) for document in documents_of(file, lines_of(file))]
 
 
@@ -70,14 +69,14 @@ def _files(name: str) -> Iterator[str]:
         found = sorted(path.iterdir())
     except OSError as error:
         raise _unreadable(name, error) from None
-    # Hidden files belong to other tools, as .gitlab-ci.yml does.
+    # Skip hidden files such as .gitlab-ci.yml, which belong to other tools.
     for each in found:
         if each.suffix.lower() in SUFFIXES and not each.name.startswith("."):
             yield from _files(str(each))
 
 
 def documents_of(file: str, lines: Iterable[str]) -> list[object]:
-    """Return the documents of a file. A sheet (CSV) is a table named after its file. Raises InputError, SiteError."""
+    """Parse a file into documents. A CSV file becomes one lookup table named after it. Raises InputError, SiteError."""
     path = Path(file)
     text = ""
     try:
@@ -109,7 +108,7 @@ def _unreadable(name: str, error: OSError) -> SiteError:
 
 
 def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.environ) -> list[Located]:
-    """Return ``items`` with the secrets that they refer to. Raises InputError."""
+    """Replace the items' references to environment variables and files with the secret values. Raises InputError."""
     return [Located(resolved(each.item, partial(_secret, each, variables)), each.file) for each in items]
 
 
@@ -123,7 +122,7 @@ def _secret(owner: Located, variables: Mapping[str, str], field: str, source: st
             found, allowed = "".join(lines_of(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
         except OSError as error:
             found, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
-    # Empty is what a CI system gives for a secret that it lacks.
+    # CI systems pass an empty value for an undefined secret.
     if not found:
         raise InputError(where, {source: name}, allowed)
     return found

@@ -21,7 +21,7 @@ _FIELDS = frozenset({*Declared.__struct_fields__, *FIELDS, "event_type", "perf_d
 
 @dataclass(frozen=True, slots=True)
 class Unreadable:
-    """A place in the text that is no event. ``line`` counts from 1."""
+    """An input line that could not be parsed as an event. Line numbers start at 1."""
 
     line: int
     reason: str
@@ -31,24 +31,24 @@ Found = Event | Unreadable
 
 
 def read_json(lines: Iterable[str]) -> Iterator[Found]:
-    """Yield the events of a JSON object, an array, or one of these or of NSCA a line (given on as they come)."""
+    """Yield the events in a JSON object or array, JSON Lines or NSCA lines. Line-based input is streamed."""
     iterator = enumerate(lines, 1)
     first = next(((number, line) for number, line in iterator if line.strip()), None)
     if first is None:
         return
     if is_check(first[1]):
-        yield from (_of_nsca(number, line) for number, line in chain([first], iterator) if line.strip())
+        yield from (_parse_nsca(number, line) for number, line in chain([first], iterator) if line.strip())
         return
     if _decode(first[1]) is None:
-        yield from _spread(first[1] + "".join(line for _, line in iterator))
+        yield from _parse_multiline(first[1] + "".join(line for _, line in iterator))
         return
-    yield from _of_line(*first)
+    yield from _parse_line(*first)
     for number, line in iterator:
         if line.strip():
-            yield from _of_line(number, line)
+            yield from _parse_line(number, line)
 
 
-def _of_nsca(number: int, line: str) -> Found:
+def _parse_nsca(number: int, line: str) -> Found:
     try:
         return check_of(line)
     except InputError as error:
@@ -56,16 +56,16 @@ def _of_nsca(number: int, line: str) -> Found:
 
 
 def read_csv(lines: Iterable[str]) -> Iterator[Found]:
-    """Yield an event a row; the header names the fields, an empty cell is a field that is absent.
+    """Yield one event per CSV row. The header names the fields, and empty cells are omitted.
 
-    ``tags`` holds several, separated by blanks. Raises InputError when there is no header.
+    The ``tags`` column is split on whitespace. Raises InputError if there is no header.
     """
     allowed = "a line of unique field names that includes component"
     for row in spreadsheets.rows(lines, lambda names: "component" in map(_field, names), allowed):
-        yield Unreadable(row.line, row.problem) if row.problem else _of_row(row)
+        yield Unreadable(row.line, row.problem) if row.problem else _parse_row(row)
 
 
-def _of_row(row: spreadsheets.Row) -> Found:
+def _parse_row(row: spreadsheets.Row) -> Found:
     event: Event = {_field(name): cell for name, cell in row.cells.items() if cell}
     if spreadsheets.is_sum(str(event.get("component"))):
         return Unreadable(row.line, f"{event['component']} looks like the sum of a column, not like a component")
@@ -75,21 +75,21 @@ def _of_row(row: spreadsheets.Row) -> Found:
 
 
 def _field(name: str) -> str:
-    """Return the field that a column is for, however its name is written; others keep their names."""
+    """Map a column heading to an event field, ignoring case and separators. Unknown headings are returned as is."""
     known = "_".join(name.lower().replace("-", " ").replace("_", " ").split())
     return known if known in _FIELDS else name
 
 
-def _of_line(number: int, line: str) -> Iterator[Found]:
+def _parse_line(number: int, line: str) -> Iterator[Found]:
     value = _decode(line)
     items = value if isinstance(value, list) else [value]
     for item in items:
         yield item if isinstance(item, dict) else Unreadable(number, "not a JSON object, nor an array of them")
 
 
-def _spread(text: str) -> Iterator[Found]:
-    """Yield the events of one JSON value that spans lines, or of several one after the other."""
-    decoder, at = json.JSONDecoder(parse_constant=_refuse), 0
+def _parse_multiline(text: str) -> Iterator[Found]:
+    """Yield the events in a multi-line JSON value, or in several concatenated values."""
+    decoder, at = json.JSONDecoder(parse_constant=_reject_constant), 0
     while at < len(text):
         try:
             value, at = decoder.raw_decode(text, at)
@@ -103,12 +103,11 @@ def _spread(text: str) -> Iterator[Found]:
 
 
 def _decode(line: str) -> object:
-    """Return the JSON value that ``line`` is, or None."""
     try:
-        return json.loads(line, parse_constant=_refuse)
+        return json.loads(line, parse_constant=_reject_constant)
     except (ValueError, RecursionError):
         return None
 
 
-def _refuse(name: str) -> object:
+def _reject_constant(name: str) -> object:
     raise ValueError(f"{name} is not a JSON number")

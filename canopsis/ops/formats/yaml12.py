@@ -1,6 +1,6 @@
-"""Reads YAML with JSON's rules for numbers, booleans and null; keys are always strings.
+"""Reads YAML with JSON's rules for numbers, booleans and null. Keys are always strings.
 
-PyYAML alone reads YAML 1.1, where ``on`` and ``NO`` are truth values, ``12:30`` is 750, and ``0471`` is 313.
+PyYAML implements YAML 1.1, where ``on`` and ``NO`` are booleans, ``12:30`` is 750, and ``0471`` is 313.
 """
 
 from __future__ import annotations
@@ -17,42 +17,42 @@ from canopsis.core.config.yaml_text import INTEGER_TAG
 
 try:
     from yaml import CBaseLoader as _Base
-except ImportError:  # built without libyaml, which is ten times as quick
+except ImportError:  # PyYAML was built without libyaml, which is ten times faster.
     from yaml import BaseLoader as _Base  # type: ignore[assignment]
 
-_WORDS = {"": None, "~": None, "null": None, "Null": None, "NULL": None} | {
+_KEYWORDS = {"": None, "~": None, "null": None, "Null": None, "NULL": None} | {
     word: word.lower() == "true" for word in ("true", "True", "TRUE", "false", "False", "FALSE")
 }
 _INTEGER = re.compile(r"-?(?:0|[1-9][0-9]{0,17})")
 _LONG_INTEGER = re.compile(r"-?[0-9]{1,19}")
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?")
-_AS_TYPED = ("table",)
-"""Kinds of documents whose numbers stay texts where they would be written otherwise: 1.10 is no 1.1 there."""
+_VERBATIM_NUMBER_KINDS = ("table",)
+"""Document kinds in which a number stays a string if parsing would change its spelling, such as 1.10 to 1.1."""
 
 _PLAIN = "plain"
 
 
 class _Loader(_Base):
-    """Tells what somebody gave a tag of its own, such as ``!!str``: that stays a text."""
+    """A loader that marks untagged nodes as plain, so that explicit tags such as ``!!str`` can be recognized."""
 
     def resolve(self, _kind: type[yaml.Node], _value: str, _implicit: tuple[bool, bool]) -> str:
         return _PLAIN
 
 
 def documents(text: str) -> Iterator[object]:
-    """Yield the documents of a text, which may be JSON. Raises yaml.YAMLError."""
+    """Parse ``text`` as YAML or JSON, and yield its documents. Raises yaml.YAMLError."""
     if text.lstrip()[:1] in ("{", "["):
         with suppress(ValueError, RecursionError):
-            # It is no YAML where it has tabs, or half a letter as an escape.
-            # NaN stays a text, as in YAML: it would be sent as null, which counts as left out.
+            # Try JSON first: tabs and escaped surrogates are valid JSON but not valid YAML.
+            # NaN stays a string, as in YAML. As a float it would be sent as null, which means "not set".
             yield json.loads(text, parse_constant=str, object_pairs_hook=_json_object)
             return
     for node in yaml.compose_all(text, Loader=_Loader):
-        yield _Reader(is_typed=_kind_of(node) in _AS_TYPED).value(node)
+        yield _Reader(verbatim_numbers=_kind_of(node) in _VERBATIM_NUMBER_KINDS).value(node)
 
 
 def _json_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    """Return an object of JSON. Python would silently keep the last value of a repeated key."""
+    """Build a dict from a JSON object and reject duplicate keys, which ``json`` would silently overwrite."""
     found: dict[str, Any] = {}
     for key, value in pairs:
         if key in found:
@@ -67,23 +67,23 @@ def _kind_of(node: yaml.Node) -> str:
 
 
 class _Reader:
-    """Makes values of nodes. What an alias names again is the same value: it costs nothing, however often."""
+    """Converts YAML nodes to Python values. Aliases share one cached value, so repeating them costs nothing."""
 
-    def __init__(self, *, is_typed: bool) -> None:
-        self._is_typed = is_typed
-        self._made: dict[int, Any] = {}
+    def __init__(self, *, verbatim_numbers: bool) -> None:
+        self._verbatim_numbers = verbatim_numbers
+        self._cache: dict[int, Any] = {}
 
-    def value(self, node: yaml.Node) -> Any:  # noqa: ANN401 - YAML is anything
-        if id(node) not in self._made:
+    def value(self, node: yaml.Node) -> Any:  # noqa: ANN401 - any YAML value
+        if id(node) not in self._cache:
             if isinstance(node, yaml.ScalarNode):
-                self._made[id(node)] = self._scalar(node)
+                self._cache[id(node)] = self._scalar(node)
             elif isinstance(node, yaml.SequenceNode):
                 found: list[Any] = []
-                self._made[id(node)] = found
+                self._cache[id(node)] = found
                 found += [self.value(each) for each in node.value]
             else:
-                self._made[id(node)] = self._mapping(node)
-        return self._made[id(node)]
+                self._cache[id(node)] = self._mapping(node)
+        return self._cache[id(node)]
 
     def _mapping(self, node: yaml.Node) -> dict[str, Any]:
         found: dict[str, Any] = {}
@@ -106,10 +106,10 @@ class _Reader:
             return int(text)
         if node.style or node.tag != _PLAIN:
             return text
-        if text in _WORDS:
-            return _WORDS[text]
+        if text in _KEYWORDS:
+            return _KEYWORDS[text]
         if _INTEGER.fullmatch(text):
             return int(text)
-        if _NUMBER.fullmatch(text) and (not self._is_typed or repr(float(text)) == text):
+        if _NUMBER.fullmatch(text) and (not self._verbatim_numbers or repr(float(text)) == text):
             return float(text)
         return text

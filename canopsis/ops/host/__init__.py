@@ -1,1 +1,1 @@
-"""The services of one host under supervisord."""
+"""Starts, stops and monitors this host's services through supervisord."""

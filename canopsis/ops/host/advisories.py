@@ -12,12 +12,12 @@ from canopsis.store.mongo import client
 
 # Preflight cannot import this package, and has the same values in plugins/module_utils/canopsis_mongodb_exposure.py.
 FIRST_FIXED_PATCH = {(7, 0): 35, (8, 0): 24, (8, 2): 10, (8, 3): 3}
-"""By series, the first release without CVE-2026-9740."""
+"""The first patch release that fixes CVE-2026-9740, for each MongoDB release series."""
 OLDEST_MAINTAINED_SERIES = (7, 0)
 
 
 def describe_vulnerability(version: str) -> str:
-    """Return what is known against a version of MongoDB; empty if nothing is."""
+    """Describe the known vulnerability of a MongoDB version, or return an empty string if it has none."""
     found = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
     if not found:
         return ""

@@ -1,4 +1,4 @@
-"""Finds, starts and stops supervisord, one command at a time."""
+"""Finds, starts and stops supervisord. A file lock serializes concurrent commands."""
 
 from __future__ import annotations
 
@@ -21,32 +21,31 @@ from canopsis.ops.prefix import VARIABLE, Prefix, account, user_name
 from canopsis.ops.wait import until
 
 Say = Callable[[str], None]
-"""Shows one line of progress."""
 
 AUTOSTART = "CANOPSIS_AUTOSTART"
-"""Tells the program files whether a supervisord that starts shall start them."""
+"""The environment variable that sets ``autostart`` in supervisord's program files."""
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _KEEPER = "canopsis.cli.keeper"
 
 UMASK = 0o027
-"""Log files are for the user of the site and its group: they may hold what others need not know."""
-_LONGEST_SOCKET = 107
+"""Restricts log files to the site's user and group, because they may contain sensitive data."""
+_MAX_SOCKET_PATH_BYTES = 107
 _LONGEST_STOP = 300.0
 _PATIENCE = 30.0
-_KEEPER_PATIENCE = 5.0
+_KEEPER_START_TIMEOUT = 5.0
 
 
 def answers(prefix: Prefix) -> bool:
-    """Whether the supervisord of ``prefix`` answers."""
+    """Return whether this installation's supervisord responds on its socket."""
     return prefix.socket.exists() and Supervisor(prefix.socket).answers()
 
 
 def ensure(prefix: Prefix, say: Say, *, everything: bool) -> bool:
-    """Have supervisord running, with its keeper; return whether it was started now.
+    """Start supervisord and its watchdog (the keeper) if needed. Return whether supervisord had to be started.
 
-    ``everything`` lets it start its programs too. What an earlier supervisord left running is ended
-    before, so nothing runs twice. Raises SiteError when it does not come up.
+    With ``everything``, supervisord also starts all of its programs. Orphans of an earlier supervisord are stopped
+    first, so that nothing runs twice. Raises SiteError if supervisord fails to start.
     """
     if answers(prefix) and keepers(prefix):
         return False
@@ -60,7 +59,7 @@ def ensure(prefix: Prefix, say: Say, *, everything: bool) -> bool:
 def _start(prefix: Prefix, say: Say, *, everything: bool) -> bool:
     if answers(prefix):
         return False
-    _await_earlier(prefix, say)
+    _await_transition(prefix, say)
     if answers(prefix):
         return False
     orphans.end(prefix, programs.read_all(prefix), say)
@@ -72,115 +71,116 @@ def _start(prefix: Prefix, say: Say, *, everything: bool) -> bool:
 
 
 def shutdown(prefix: Prefix, say: Say) -> bool:
-    """End supervisord with all programs and whatever they left behind; return whether there was anything to end."""
+    """Stop supervisord, its programs and any orphaned processes. Return whether anything was running."""
     with _lock(prefix, say):
-        # One that waits to bring a killed supervisord back must not do so now.
+        # Stop the keeper first, so that it does not restart supervisord.
         processes.end([keeper.pid for keeper in keepers(prefix)], signal.SIGTERM, _PATIENCE)
-        there = running(prefix) is not None
+        was_running = running(prefix) is not None
         settle(prefix, say)
         if answers(prefix):
             say("stopping supervisord")
             Supervisor(prefix.socket).shutdown()
-        stuck = _await_end(prefix)
+        stuck = _await_exit(prefix)
         if stuck is not None:
             raise SiteError(f"supervisord (pid {stuck.pid}) does not exit; see {_log(prefix)}")
         left = orphans.end(prefix, programs.read_all(prefix), say)
-        return there or bool(left)
+        return was_running or bool(left)
 
 
 def settle(prefix: Prefix, say: Say) -> None:
-    """Wait for a supervisord that starts or ends just now. Raises SiteError when one hangs."""
+    """Wait until supervisord has finished starting or stopping. Raises SiteError if it hangs."""
     if not answers(prefix):
-        _await_earlier(prefix, say)
+        _await_transition(prefix, say)
 
 
 def hanging(prefix: Prefix) -> int:
-    """Return the process id of a supervisord that runs but does not answer, 0 when there is none."""
+    """Return the pid of supervisord if it is running but unresponsive, else 0."""
     found = running(prefix)
     return found.pid if found is not None and not answers(prefix) else 0
 
 
 def running(prefix: Prefix) -> Process | None:
-    """Return the process of the supervisord of ``prefix``."""
+    """Return this installation's supervisord process, or None if it is not running."""
     return next(iter(all_running(prefix)), None)
 
 
 def all_running(prefix: Prefix) -> list[Process]:
-    """Return the processes that are a supervisord of ``prefix``: more than one would be a fault.
+    """Return all supervisord processes of this installation. There should be at most one.
 
-    A child of one that is about to become a program looks like it for a moment; it is left out.
+    A forked child that has not called exec yet looks like supervisord, so children are excluded.
     """
-    alike = {p.pid: p for p in processes.all_processes() if _serves(p, prefix)}
-    return [p for p in alike.values() if p.parent not in alike]
+    candidates = {p.pid: p for p in processes.all_processes() if _serves(p, prefix)}
+    return [p for p in candidates.values() if p.parent not in candidates]
 
 
 def keepers(prefix: Prefix) -> list[Process]:
-    """Return the processes that bring the supervisord of ``prefix`` back when it is killed."""
+    """Return the watchdog processes that restart this installation's supervisord if it is killed."""
     found = (p for p in processes.all_processes() if p.command[1:3] == ("-m", _KEEPER))
-    return [p for p in found if any(_same(p, value, prefix.path) for value in p.command[3:])]
+    return [p for p in found if any(_is_same_file(p, value, prefix.path) for value in p.command[3:])]
 
 
 def _serves(process: Process, prefix: Prefix) -> bool:
     command = process.command
-    if not any(
+    is_supervisord = any(
         part.endswith(("/supervisord", "supervisor.supervisord")) or part == "supervisord" for part in command[:3]
-    ):
+    )
+    if not is_supervisord:
         return False
     values = (command[at + 1] for at, part in enumerate(command[:-1]) if part in ("-c", "--configuration"))
-    return any(_same(process, value, prefix.supervisord_conf) for value in values)
+    return any(_is_same_file(process, value, prefix.supervisord_conf) for value in values)
 
 
-def _same(process: Process, value: str, path: Path) -> bool:
+def _is_same_file(process: Process, value: str, path: Path) -> bool:
     try:
         return path.samefile(Path(f"/proc/{process.pid}/cwd") / value)
     except OSError:
         return False
 
 
-def _await_earlier(prefix: Prefix, say: Say) -> None:
-    """Wait for a supervisord that starts or ends just now; raise SiteError when one hangs."""
+def _await_transition(prefix: Prefix, say: Say) -> None:
+    """Wait until supervisord has finished starting or stopping. Raises SiteError if it hangs."""
     found = running(prefix)
     if found is None:
         return
     say(f"waiting for supervisord (pid {found.pid}), which is starting or stopping")
-    # Its process is looked for each time: a last child of a dead one becomes a program meanwhile.
+    # Search again on each poll: the process may be a dead supervisord's forked child that is about to exec.
     until(lambda: answers(prefix) or running(prefix) is None, _PATIENCE)
     if Supervisor(prefix.socket).is_ending():
-        _await_end(prefix)
-    silent = hanging(prefix)
-    if silent:
+        _await_exit(prefix)
+    hung_pid = hanging(prefix)
+    if hung_pid:
         raise SiteError(
-            f"supervisord (pid {silent}) runs but does not answer on {prefix.socket}; see {_log(prefix)}; "
-            f"end it with: kill -9 {silent}, and run this again: its programs are then stopped cleanly"
+            f"supervisord (pid {hung_pid}) runs but does not answer on {prefix.socket}; see {_log(prefix)}; "
+            f"end it with: kill -9 {hung_pid}, and run this again: its programs are then stopped cleanly"
         )
 
 
-def _await_end(prefix: Prefix) -> Process | None:
-    """Wait for the end of supervisord; return the one that does not end."""
+def _await_exit(prefix: Prefix) -> Process | None:
+    """Wait for supervisord to exit. Return its process if it is still running after the timeout."""
     until(lambda: running(prefix) is None, _LONGEST_STOP)
     return running(prefix)
 
 
 def _launch(prefix: Prefix, *, everything: bool) -> None:
-    _refuse_impossible(prefix)
+    _prepare_launch(prefix)
     with tempfile.TemporaryFile("w+") as output:
         process = _spawn(prefix, output, _environment(prefix, everything=everything))
-        # It leaves for the background while it still starts; then only its new process tells.
-        found = until(lambda: _start_of(process, prefix), _PATIENCE)
+        # supervisord daemonizes before it is ready, so the exit of this process does not mean success or failure.
+        found = until(lambda: _startup_state(process, prefix), _PATIENCE)
         if found != "up":
             raise SiteError(_why_not(prefix, output))
 
 
-def _start_of(process: subprocess.Popen[bytes], prefix: Prefix) -> str:
-    """Return "up", "failed", or nothing while supervisord still starts."""
+def _startup_state(process: subprocess.Popen[bytes], prefix: Prefix) -> str:
+    """Return "up", "failed", or an empty string while supervisord is still starting."""
     if answers(prefix):
         return "up"
     return "failed" if process.poll() is not None and running(prefix) is None else ""
 
 
 def _spawn_keeper(prefix: Prefix) -> None:
-    """Start the keeper, as a child of nobody here."""
-    with open(prefix.log / "keeper.log", "a", opener=_private) as log:
+    """Start the watchdog for supervisord as a detached process."""
+    with open(prefix.log / "keeper.log", "a", opener=_private_opener) as log:
         subprocess.run(
             ["setsid", "--fork", sys.executable, "-m", _KEEPER, str(prefix.path)],
             cwd=prefix.path,
@@ -191,11 +191,11 @@ def _spawn_keeper(prefix: Prefix) -> None:
             check=True,
             umask=UMASK,
         )
-    # setsid ends before its child is the keeper; another command would find none, and start a second.
-    until(lambda: keepers(prefix), _KEEPER_PATIENCE)
+    # setsid returns before its child has called exec. Wait, or another command could start a second keeper.
+    until(lambda: keepers(prefix), _KEEPER_START_TIMEOUT)
 
 
-def _private(path: str, flags: int) -> int:
+def _private_opener(path: str, flags: int) -> int:
     return os.open(path, flags, 0o666 & ~UMASK)
 
 
@@ -218,22 +218,22 @@ def _spawn(prefix: Prefix, output: IO[str], environment: dict[str, str]) -> subp
         ) from error
 
 
-def _refuse_impossible(prefix: Prefix) -> None:
+def _prepare_launch(prefix: Prefix) -> None:
     if not prefix.supervisord_conf.is_file():
         raise SiteError(f"{prefix.supervisord_conf} is missing: site.yml writes it")
-    if len(os.fsencode(prefix.socket)) > _LONGEST_SOCKET:
+    if len(os.fsencode(prefix.socket)) > _MAX_SOCKET_PATH_BYTES:
         raise SiteError(
-            f"{prefix.socket} is longer than a unix socket may be ({_LONGEST_SOCKET} bytes): move the prefix"
+            f"{prefix.socket} is longer than a unix socket may be ({_MAX_SOCKET_PATH_BYTES} bytes): move the prefix"
         )
     prefix.run.mkdir(parents=True, exist_ok=True)
     prefix.log.mkdir(parents=True, exist_ok=True)
 
 
 def _environment(prefix: Prefix, *, everything: bool) -> dict[str, str]:
-    """Return what services hear: the same at boot and from any shell, so nothing of who types the command."""
+    """Return a fixed environment for the services, so that they behave the same at boot and from any shell."""
     return (
         account(os.geteuid(), prefix)
-        | _checkout()
+        | _checkout_environment()
         | {
             "PATH": _PATH,
             "LANG": "C.UTF-8",
@@ -243,8 +243,8 @@ def _environment(prefix: Prefix, *, everything: bool) -> dict[str, str]:
     )
 
 
-def _checkout() -> dict[str, str]:
-    """Return where the code is when it is run without being installed."""
+def _checkout_environment() -> dict[str, str]:
+    """Return a PYTHONPATH variable if Canopsis runs from a source checkout, else an empty dict."""
     root = Path(__file__).parents[3]
     return {} if root.is_relative_to(sys.prefix) else {"PYTHONPATH": str(root)}
 
@@ -252,8 +252,8 @@ def _checkout() -> dict[str, str]:
 def _why_not(prefix: Prefix, output: IO[str]) -> str:
     output.seek(0)
     lines = [line for line in output.read().splitlines() if not line.startswith("For help, use")]
-    said = " ".join(lines) or "it said nothing"
-    return f"supervisord failed to start: {said}\n  configuration: {prefix.supervisord_conf}\n  log: {_log(prefix)}"
+    reason = " ".join(lines) or "it said nothing"
+    return f"supervisord failed to start: {reason}\n  configuration: {prefix.supervisord_conf}\n  log: {_log(prefix)}"
 
 
 def _log(prefix: Prefix) -> Path:
@@ -262,7 +262,7 @@ def _log(prefix: Prefix) -> Path:
 
 @contextmanager
 def _lock(prefix: Prefix, say: Say) -> Iterator[None]:
-    """Hold the site's lock, so that two commands at once never start two supervisords."""
+    """Hold the service lock, so that concurrent commands cannot start two instances of supervisord."""
     prefix.run.mkdir(parents=True, exist_ok=True)
     with (prefix.run / "service.lock").open("a") as file:
         if not _try_lock(file):

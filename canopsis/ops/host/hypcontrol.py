@@ -1,4 +1,4 @@
-"""Starts and stops a host: sections in order, the services of a section in parallel."""
+"""Starts and stops all services of a host. Sections of hypcontrol.conf run in order, their services in parallel."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from canopsis.ops.host.services import Outcome
 from canopsis.ops.prefix import Prefix
 
 Work = Callable[[str], list[Outcome]]
-"""Does one thing to one service."""
+"""A function that starts or stops the named service."""
 
 _BACKUP = "backup"
 
@@ -31,7 +31,7 @@ class ServiceGroup:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What became of one service: ``outcomes``, or ``error``."""
+    """The result of starting or stopping a service: one outcome per program, or an error message."""
 
     service: str
     outcomes: Sequence[Outcome] = ()
@@ -39,7 +39,7 @@ class Result:
 
 
 def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) -> list[ServiceGroup]:
-    """Return the steps of a start. Raises ConfigError for a host without services, or with an unknown one."""
+    """Return the service groups in start order. Raises ConfigError if there are no services or one is unknown."""
     steps = [ServiceGroup(name, tuple(names)) for name, names in sections if names]
     if not steps:
         raise ConfigError("etc/hypcontrol.conf names no service: this host runs nothing")
@@ -54,14 +54,14 @@ def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) ->
 
 
 def backwards(steps: Sequence[ServiceGroup]) -> list[ServiceGroup]:
-    """Return the steps of a stop: everything in reverse."""
     return [ServiceGroup(step.section, tuple(reversed(step.services))) for step in reversed(steps)]
 
 
 def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:
-    """Return the sections with the services that this host shall run. Raises ConfigError and SiteError.
+    """Return each section of hypcontrol.conf with the services to run. Raises ConfigError and SiteError.
 
-    Only its program file says whether there is a ``backup``: a deployment can end between two files.
+    ``backup`` is included only if its supervisord file exists: an interrupted deploy can leave the two files out of
+    sync.
     """
     found = {name: tuple(each for each in names if each != _BACKUP) for name, names in files.sections_of_host(prefix)}
     if _BACKUP in services.known(prefix):
@@ -70,28 +70,28 @@ def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:
 
 
 def steps_of_host(prefix: Prefix) -> list[ServiceGroup]:
-    """Return the steps of a start of this host. Raises ConfigError and SiteError."""
+    """Return this host's service groups in start order. Raises ConfigError and SiteError."""
     return plan(sections_of_host(prefix), services.known(prefix))
 
 
 def start(prefix: Prefix, say: Say, timeout: float = services.START_TIMEOUT) -> bool:
-    """Start the host section by section; return whether all came up. After a failed section nothing more is started."""
+    """Start this host's services group by group, aborting after a failed group. Return whether all started."""
     steps = steps_of_host(prefix)
     fresh = daemon.ensure(prefix, say, everything=True)
     work = partial(_start, prefix, say, timeout, fresh)
-    return all(_good(step, work, "Starting", say) for step in steps)
+    return all(_run_and_report(step, work, "Starting", say) for step in steps)
 
 
 def stop(prefix: Prefix, say: Say) -> bool:
-    """Stop the host in reverse, then supervisord; return whether all went down. A failure stops nothing else."""
+    """Stop all services in reverse order, then supervisord, continuing after failures. Return whether all stopped."""
     work = partial(_stop, prefix, say)
-    good = [_good(step, work, "Stopping", say) for step in backwards(steps_of_host(prefix))]
+    succeeded = [_run_and_report(step, work, "Stopping", say) for step in backwards(steps_of_host(prefix))]
     daemon.shutdown(prefix, say)
-    return all(good)
+    return all(succeeded)
 
 
 def run(step: ServiceGroup, work: Work) -> Iterator[Result]:
-    """Do ``work`` to the services of ``step`` in parallel; yield results in their order."""
+    """Call ``work`` for each service of the group in parallel, and yield the results in order."""
     with ThreadPoolExecutor(max_workers=len(step.services)) as pool:
         yield from pool.map(partial(_result, work), step.services)
 
@@ -103,16 +103,16 @@ def _result(work: Work, service: str) -> Result:
         return Result(service, error=str(error))
 
 
-def _good(step: ServiceGroup, work: Work, verb: str, say: Say) -> bool:
+def _run_and_report(step: ServiceGroup, work: Work, verb: str, say: Say) -> bool:
     say(f"{verb} {step.section}: {', '.join(step.services)}")
-    good = True
+    succeeded = True
     for result in run(step, work):
         for outcome in result.outcomes:
             say(f"  OK  {outcome.text}")
         if result.error:
             say(f"  KO  {result.error}")
-            good = False
-    return good
+            succeeded = False
+    return succeeded
 
 
 def _start(prefix: Prefix, say: Say, timeout: float, fresh: bool, service: str) -> list[Outcome]:

@@ -1,4 +1,4 @@
-"""Waits for supervisord to exit, and restarts it if it was killed. Meanwhile it has the host measured."""
+"""The keeper: a watchdog that restarts a killed supervisord and periodically records the host's resource usage."""
 
 from __future__ import annotations
 
@@ -17,45 +17,47 @@ from canopsis.ops.prefix import Prefix
 from canopsis.ops.wait import until
 
 PAUSE = 10.0
-"""Seconds before the next try after one that failed, or after a supervisord that did not live as long."""
+"""Seconds to wait before a restart if the last one failed, or if supervisord ran for less than this time."""
 
-_LOOK = 20.0
-_WAITED = 50.0
-"""supervisord waits one second longer after each failed start, without limit. The keeper starts what has waited so
-long: a program that cannot start is tried once a minute, and is back within one when its cause is gone."""
+_POLL_SECONDS = 20.0
+_MAX_BACKOFF_SECONDS = 50.0
+"""Seconds after which a program in BACKOFF is retried. supervisord's own delay grows without limit, so this
+ensures that a failing program is retried about once a minute.
+"""
 
 
 def keep(prefix: Prefix, say: Say, pause: float = PAUSE) -> None:
-    """Start supervisord again whenever it was killed; return once it ended in order.
+    """Restart supervisord whenever it is killed, and return once it shuts down cleanly.
 
-    One that ends in order takes its pid file along; a killed one cannot.
+    A clean shutdown is recognized by the removal of the pid file.
     """
     while prefix.pid_file.exists():
-        lived = _await_end(prefix)
+        uptime = _await_exit(prefix)
         if not prefix.pid_file.exists():
             return
         say("supervisord was killed: restarting it and its programs")
-        if lived < pause:
+        if uptime < pause:
             until(lambda: daemon.answers(prefix), pause)
-        while not _revive(prefix, say):
+        while not _restart(prefix, say):
             until(lambda: daemon.answers(prefix), pause)
 
 
 def measure(prefix: Prefix, say: Say, stop: threading.Event, every: float = EVERY) -> None:
-    """Run ``canopsis forecast --record`` until ``stop`` is set; say why it fails, once for each new reason.
+    """Run ``canopsis forecast --record`` periodically until ``stop`` is set. Log a failure when its reason changes.
 
-    The keeper does it because every host has one. It starts a process because it outlives upgrades, and must not die.
+    The watchdog does this because it runs on every host. It uses a subprocess because it keeps running across upgrades
+    and must not crash.
     """
-    said = ""
+    last_error = ""
     while not stop.wait(every):
         why = _record(prefix)
-        if why and why != said:
+        if why and why != last_error:
             say(f"canopsis forecast --record failed: {why}")
-        said = why
+        last_error = why
 
 
 def _record(prefix: Prefix) -> str:
-    # It ends with the keeper: nothing may write to a site that is stopped or removed.
+    # The child must exit with the keeper, so that nothing writes to a stopped or removed site.
     command = ["setpriv", "--pdeathsig", "TERM", str(prefix.path / "bin" / "canopsis"), "forecast", "--record"]
     try:
         done = subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=EVERY / 2, check=False)
@@ -64,16 +66,16 @@ def _record(prefix: Prefix) -> str:
     return (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
 
 
-def _await_end(prefix: Prefix) -> float:
-    """Wait for the end of supervisord; return for how many seconds."""
+def _await_exit(prefix: Prefix) -> float:
+    """Wait for supervisord to exit, retrying programs in BACKOFF meanwhile. Return the seconds waited."""
     begin, running = time.monotonic(), daemon.running(prefix)
-    while running is not None and not processes.await_end(running.pid, _LOOK):
+    while running is not None and not processes.await_end(running.pid, _POLL_SECONDS):
         with suppress(SiteError, Fault):
-            Supervisor(prefix.socket).hurry(_WAITED)
+            Supervisor(prefix.socket).hurry(_MAX_BACKOFF_SECONDS)
     return time.monotonic() - begin
 
 
-def _revive(prefix: Prefix, say: Say) -> bool:
+def _restart(prefix: Prefix, say: Say) -> bool:
     try:
         daemon.ensure(prefix, say, everything=True)
     except SiteError as error:

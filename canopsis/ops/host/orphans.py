@@ -15,15 +15,15 @@ from canopsis.ops.prefix import Prefix
 SERVER_URL = "SUPERVISOR_SERVER_URL"
 PROCESS_NAME = "SUPERVISOR_PROCESS_NAME"
 
-_LAST = ("rabbitmq-server", "mongodb")
-"""What the others write to ends after them, and gets the time it needs."""
+_STOPPED_LAST = ("rabbitmq-server", "mongodb")
+"""The broker and the database stop last and get extra time, because the other programs write to them."""
 
-_PATIENCE = 60.0
+_MIN_SERVER_STOP_SECONDS = 60.0
 _UNKNOWN = ProgramFile("", path=processes.PROC)
 
 
 def find(prefix: Prefix) -> dict[int, Process]:
-    """Return the processes, by id, that the supervisord of ``prefix`` started, with all they started."""
+    """Return the processes started directly or indirectly by this installation's supervisord, by pid."""
     sockets = {f"unix://{prefix.socket}", f"unix://{prefix.socket.resolve()}"}
     everything = list(processes.all_processes())
     ours = processes.ancestors(os.getpid(), everything)
@@ -31,10 +31,10 @@ def find(prefix: Prefix) -> dict[int, Process]:
 
 
 def heads(found: Mapping[int, Process]) -> list[Process]:
-    """Return the programs themselves among ``found``: what supervisord started, not what those started.
+    """Return the processes that supervisord started directly, excluding their children.
 
-    supervisord gives each program a process group in its own session; a helper that a program left
-    in the background (epmd of RabbitMQ) has a session of its own. It must not go before its program.
+    Each leads a process group inside supervisord's session. A daemonized helper, such as RabbitMQ's epmd, has its own
+    session and is excluded, because it must not be stopped before its program.
     """
     return [p for p in found.values() if p.parent not in found and p.group == p.pid != p.session]
 
@@ -45,30 +45,30 @@ def end(
     say: Callable[[str], None],
     only: Collection[str] | None = None,
 ) -> list[str]:
-    """End what a dead supervisord left running; return the names of the programs ended.
+    """Stop the programs that a dead supervisord left running, and return their names.
 
-    Each program gets its own stop signal and time, then SIGKILL; broker and database come last.
-    ``only`` restricts this to some programs. Raises SiteError when something does not end.
+    Each program gets its configured stop signal and timeout, then SIGKILL. The broker and the database stop last.
+    ``only`` limits this to the named programs. Raises SiteError if a process does not exit.
     """
-    found = _wanted(prefix, only)
+    found = _find_selected(prefix, only)
     if not found:
         return []
     names = sorted({_name(process) for process in found.values()})
     say(f"left behind by an earlier supervisord: {', '.join(names)}; stopping")
-    first = [head for head in heads(found) if _name(head) not in _LAST]
-    last = [head for head in heads(found) if _name(head) in _LAST]
+    first = [head for head in heads(found) if _name(head) not in _STOPPED_LAST]
+    last = [head for head in heads(found) if _name(head) in _STOPPED_LAST]
     for wave in (first, last):
-        _end_wave(wave, files)
-    # What the programs themselves had started and did not take along.
-    helpers = _wanted(prefix, only)
-    patience = max((_patience(_name(process), files) for process in helpers.values()), default=0.0)
-    leftover = processes.end(processes.end(helpers, signal.SIGTERM, patience), signal.SIGKILL, 5.0)
+        _stop_together(wave, files)
+    # Stop any child processes that outlived their programs.
+    helpers = _find_selected(prefix, only)
+    timeout = max((_stop_timeout(_name(process), files) for process in helpers.values()), default=0.0)
+    leftover = processes.end(processes.end(helpers, signal.SIGTERM, timeout), signal.SIGKILL, 5.0)
     if leftover:
         raise SiteError(f"processes {leftover} do not exit, even when killed; inspect them with ps, then try again")
     return names
 
 
-def _wanted(prefix: Prefix, only: Collection[str] | None) -> dict[int, Process]:
+def _find_selected(prefix: Prefix, only: Collection[str] | None) -> dict[int, Process]:
     return {pid: p for pid, p in find(prefix).items() if only is None or _name(p) in only}
 
 
@@ -76,21 +76,21 @@ def _name(process: Process) -> str:
     return process.environment.get(PROCESS_NAME, "")
 
 
-def _end_wave(wave: Iterable[Process], files: Mapping[str, ProgramFile]) -> None:
-    """Signal all of ``wave`` at once, then wait as long as the most patient of them may take."""
+def _stop_together(wave: Iterable[Process], files: Mapping[str, ProgramFile]) -> None:
+    """Send each process its configured stop signal, and kill those that do not exit within the stop timeout."""
     by_signal: dict[signal.Signals, list[Process]] = {}
     for process in wave:
         by_signal.setdefault(_signal(files.get(_name(process), _UNKNOWN)), []).append(process)
-    stubborn: list[int] = []
-    for sign, group in by_signal.items():
-        patience = max(_patience(_name(process), files) for process in group)
-        stubborn += processes.end([process.pid for process in group], sign, patience)
-    processes.end(stubborn, signal.SIGKILL, 10.0)
+    survivors: list[int] = []
+    for stop_signal, group in by_signal.items():
+        timeout = max(_stop_timeout(_name(process), files) for process in group)
+        survivors += processes.end([process.pid for process in group], stop_signal, timeout)
+    processes.end(survivors, signal.SIGKILL, 10.0)
 
 
-def _patience(name: str, files: Mapping[str, ProgramFile]) -> float:
+def _stop_timeout(name: str, files: Mapping[str, ProgramFile]) -> float:
     wait = files.get(name, _UNKNOWN).stop_wait
-    return max(wait, _PATIENCE) if name in _LAST else wait
+    return max(wait, _MIN_SERVER_STOP_SECONDS) if name in _STOPPED_LAST else wait
 
 
 def _signal(program: ProgramFile) -> signal.Signals:

@@ -1,4 +1,4 @@
-"""Readiness probes: checks that a running program answers on its port."""
+"""Readiness probes, which check that a running program responds on its port."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
 
 Probe = Callable[[], str]
-"""Returns why a program is not ready yet, or an empty text."""
+"""A function that returns why a program is not ready, or an empty string if it is ready."""
 
 _TIMEOUT = 2.0
 _HEALTHZ = "/api/v1/healthz"
@@ -24,11 +24,10 @@ _PORT_OF_MONGODB = re.compile(r"^\s*port\s*[:=]\s*(\d+)", re.MULTILINE)
 _ADDRESS_OF_MONGODB = re.compile(r"^\s*bind_?[iI]p\s*[:=]\s*['\"]?([^'\",\s]+)", re.MULTILINE)
 _BIND_OF_GUNICORN = re.compile(r"(?:--bind|-b)[ =](\S+):(\d+)")
 _CERTIFICATE_OF_GUNICORN = re.compile(r"--certfile[ =](\S+)")
-_EVERY_ADDRESS = {"0.0.0.0": "127.0.0.1", "::": "::1", "*": "127.0.0.1", "localhost": "127.0.0.1"}  # noqa: S104 - looked at, not bound
+_WILDCARD_TO_LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "::1", "*": "127.0.0.1", "localhost": "127.0.0.1"}  # noqa: S104 - compared, never bound
 
 
 def probe_of(prefix: Prefix, program: ProgramFile) -> Probe | None:
-    """Return the question to ask ``program`` once it runs, or None when there is none."""
     make = _PROBES.get(program.name)
     return make(prefix, program) if make else None
 
@@ -44,7 +43,7 @@ def _rabbitmq(prefix: Prefix, _program: ProgramFile) -> Probe | None:
     try:
         hosts = files.amqp_hosts(prefix)
     except ConfigError:
-        return None  # a host with the broker alone has no amqp.conf
+        return None  # A host that runs only the broker has no amqp.conf.
     here = next((host for host in hosts if is_here(host[0])), None)
     return _port(*here) if here else None
 
@@ -62,7 +61,7 @@ _PROBES = {"mongodb": _mongodb, "rabbitmq-server": _rabbitmq, "webserver": _webs
 
 
 def _port(host: str, port: int) -> Probe:
-    host = _EVERY_ADDRESS.get(host, host)
+    host = _WILDCARD_TO_LOOPBACK.get(host, host)
 
     def probe() -> str:
         try:
@@ -75,7 +74,7 @@ def _port(host: str, port: int) -> Probe:
 
 
 def _healthz(host: str, port: int, certificate: Path | None) -> Probe:
-    host = _EVERY_ADDRESS.get(host, host)
+    host = _WILDCARD_TO_LOOPBACK.get(host, host)
     where = f"{'https' if certificate else 'http'}://{host_port(host, port)}{_HEALTHZ}"
     client = Client(_TIMEOUT, str(certificate or ""), pinned=True, max_bytes=0)
 
@@ -90,15 +89,15 @@ def _healthz(host: str, port: int, certificate: Path | None) -> Probe:
 
 
 def is_here(host: str) -> bool:
-    """Whether ``host`` (name or address) is this machine: only then can a socket be bound to it."""
+    """Return whether a host name or address refers to this machine, by trying to bind a socket to it."""
     try:
         found = socket.getaddrinfo(host, 0, type=socket.SOCK_DGRAM)
     except OSError:
         return False
-    return any(_binds(family, address) for family, _, _, _, address in found)
+    return any(_can_bind(family, address) for family, _, _, _, address in found)
 
 
-def _binds(family: int, address: tuple[str | int, ...] | tuple[int, bytes]) -> bool:
+def _can_bind(family: int, address: tuple[str | int, ...] | tuple[int, bytes]) -> bool:
     try:
         with socket.socket(family, socket.SOCK_DGRAM) as probe:
             probe.bind(address)

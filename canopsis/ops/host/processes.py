@@ -1,4 +1,4 @@
-"""Processes of this host: found in /proc, stopped and awaited without a race."""
+"""Lists local processes from /proc, and signals and waits for them safely through pidfds."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ PROC = Path("/proc")
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """A live process. ``environment`` is empty where we may not read it."""
+    """A running process. ``environment`` is empty if we lack permission to read it."""
 
     pid: int
     parent: int
@@ -27,15 +27,15 @@ class Process:
 
 
 def all_processes(proc: Path = PROC) -> Iterator[Process]:
-    """Yield the processes of the host; one that ends while it is looked at is left out."""
+    """Yield the running processes, skipping any that exit while /proc is being read."""
     for folder in proc.iterdir():
         if folder.name.isdecimal():
-            process = _look(folder)
+            process = _read_process(folder)
             if process is not None:
                 yield process
 
 
-def _look(folder: Path) -> Process | None:
+def _read_process(folder: Path) -> Process | None:
     try:
         # The name in parentheses may itself hold spaces and parentheses.
         state, *numbers = (folder / "stat").read_text(errors="replace").rpartition(")")[2].split()[:4]
@@ -61,7 +61,6 @@ def _strings(path: Path) -> tuple[str, ...]:
 
 
 def ancestors(pid: int, processes: Iterable[Process]) -> set[int]:
-    """Return ``pid`` and all processes above it."""
     parents = {process.pid: process.parent for process in processes}
     found: set[int] = set()
     while pid and pid not in found:
@@ -70,51 +69,51 @@ def ancestors(pid: int, processes: Iterable[Process]) -> set[int]:
     return found
 
 
-def end(pids: Iterable[int], sign: signal.Signals, timeout: float) -> list[int]:
-    """Send ``sign`` to each process and wait for their end; return those alive after ``timeout`` seconds.
+def end(pids: Iterable[int], signal_number: signal.Signals, timeout: float) -> list[int]:
+    """Signal the processes and wait for them to exit. Return the pids still alive after ``timeout`` seconds.
 
-    A process is held by a descriptor, so a pid that is used anew meanwhile is never hit.
+    Signals are sent through pidfds, so a reused pid is never signalled by mistake.
     """
     with ExitStack() as stack:
-        held = {}
+        pids_by_descriptor = {}
         for pid in pids:
-            descriptor = _hold(pid)
+            descriptor = _open_pidfd(pid)
             if descriptor is not None:
                 stack.callback(os.close, descriptor)
-                held[descriptor] = pid
-        for descriptor in held:
-            _send(descriptor, sign)
-        return _await(held, timeout)
+                pids_by_descriptor[descriptor] = pid
+        for descriptor in pids_by_descriptor:
+            _send(descriptor, signal_number)
+        return _await_exits(pids_by_descriptor, timeout)
 
 
 def await_end(pid: int, timeout: float) -> bool:
-    """Wait for the end of ``pid``; return whether it ended within ``timeout`` seconds."""
-    descriptor = _hold(pid)
+    """Wait up to ``timeout`` seconds for a process to exit, and return whether it did."""
+    descriptor = _open_pidfd(pid)
     if descriptor is None:
         return True
     try:
-        return not _await({descriptor: pid}, timeout)
+        return not _await_exits({descriptor: pid}, timeout)
     finally:
         os.close(descriptor)
 
 
-def _hold(pid: int) -> int | None:
+def _open_pidfd(pid: int) -> int | None:
     try:
         return os.pidfd_open(pid)
     except ProcessLookupError:
         return None
 
 
-def _send(descriptor: int, sign: signal.Signals) -> None:
+def _send(descriptor: int, signal_number: signal.Signals) -> None:
     try:
-        signal.pidfd_send_signal(descriptor, sign)
+        signal.pidfd_send_signal(descriptor, signal_number)
     except ProcessLookupError:
         return
 
 
-def _await(held: dict[int, int], timeout: float) -> list[int]:
-    poller, left, deadline = select.poll(), dict(held), time.monotonic() + timeout
-    for descriptor in held:
+def _await_exits(pids_by_descriptor: dict[int, int], timeout: float) -> list[int]:
+    poller, left, deadline = select.poll(), dict(pids_by_descriptor), time.monotonic() + timeout
+    for descriptor in pids_by_descriptor:
         poller.register(descriptor, select.POLLIN)
     while left:
         pause = deadline - time.monotonic()

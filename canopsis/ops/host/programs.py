@@ -1,4 +1,4 @@
-"""Reads supervisord's program files, also while supervisord is down."""
+"""Parses supervisord's program files directly, so that they can be read while supervisord is down."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from canopsis.ops.configuration.ini import nearest
 from canopsis.ops.prefix import Prefix
 
 ENGINES = "amqp2engines"
-"""The name of all engine processes together."""
+"""The service name that stands for all ``engine-*`` programs."""
 
 _ENGINE = "engine-"
-_PARTS = {"webstream": "webserver"}
-"""Programs that are part of another one's service."""
+_SERVICE_BY_PROGRAM = {"webstream": "webserver"}
+"""Maps a program to its service, for programs that are not services themselves."""
 
 _PROGRAM = "program:"
 _HERE = "%(here)s"
@@ -24,7 +24,7 @@ _HERE = "%(here)s"
 
 @dataclass(frozen=True, slots=True)
 class ProgramFile:
-    """One ``[program:NAME]``. ``stop_wait`` is in seconds."""
+    """A ``[program:NAME]`` section of supervisord's configuration. ``stop_wait`` is in seconds."""
 
     name: str
     path: Path
@@ -35,7 +35,7 @@ class ProgramFile:
 
 
 def read_all(prefix: Prefix) -> dict[str, ProgramFile]:
-    """Return the programs of the host by name. Raises SiteError when a file cannot be read."""
+    """Return this host's supervisord program definitions by name. Raises SiteError if a file cannot be read."""
     paths = [*_files(prefix, "supervisord.d"), *_files(prefix, "engines")]
     return {program.name: program for path in paths for program in _read(path, prefix)}
 
@@ -68,9 +68,9 @@ def _number(text: str, default: float) -> float:
 
 
 def members(service: str, programs: Collection[str]) -> list[str]:
-    """Return which of ``programs`` make up ``service``; one of several may be named too.
+    """Return the supervisord programs that belong to ``service``, which may also name a single program.
 
-    Raises InputError naming what there is.
+    Raises InputError, listing the known services, if there is no match.
     """
     if found := [name for name in programs if _service(name) == service]:
         return sorted(found)
@@ -82,9 +82,9 @@ def members(service: str, programs: Collection[str]) -> list[str]:
 
 
 def services(programs: Iterable[str]) -> list[str]:
-    """Return the names of services that ``programs`` make up: engines count as one."""
+    """Return the sorted names of the services that the programs belong to. All engine programs form one service."""
     return sorted({_service(name) for name in programs})
 
 
 def _service(program: str) -> str:
-    return ENGINES if program.startswith(_ENGINE) else _PARTS.get(program, program)
+    return ENGINES if program.startswith(_ENGINE) else _SERVICE_BY_PROGRAM.get(program, program)

@@ -17,19 +17,19 @@ from canopsis.ops.prefix import Prefix
 from canopsis.ops.wait import until
 
 START_TIMEOUT = 120.0
-"""Seconds a service may take to come up."""
+"""Seconds to wait for a service to become ready."""
 
 _ATTEMPTS = 3
-_EXITED_FOR_GOOD = 2
+_RESTART_GRACE_SECONDS = 2
 _TAIL_LINES = 15
 _TAIL_BYTES = 16384
-_LINE = 300
+_MAX_WIDTH = 300
 _REPORT_EVERY = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What became of one program: ``changed`` says whether anything was done, ``seconds`` how long it took."""
+    """The result of starting or stopping a program. ``changed`` is False if it was already in that state."""
 
     program: str
     text: str
@@ -39,7 +39,7 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """One program now. ``ok`` means that it runs."""
+    """The current supervisord state of a program. ``ok`` is True if it is running."""
 
     program: str
     state: str
@@ -56,27 +56,27 @@ def known(prefix: Prefix) -> list[str]:
 def start(
     prefix: Prefix, service: str, say: Say, timeout: float = START_TIMEOUT, *, fresh: bool = False
 ) -> list[Outcome]:
-    """Start every program of ``service`` and wait until it is ready; one that runs already is fine.
+    """Start the programs of ``service`` that are not running yet, and wait until all are ready.
 
-    ``fresh`` says that supervisord was started just now, so nothing ran before.
-    Raises SiteError with the last lines of its log when one does not come up within ``timeout``.
+    Pass ``fresh`` if supervisord has just started, so that no program is reported as "already running". Raises
+    SiteError, with the end of the program's log, if a program is not ready within ``timeout``.
     """
     files = programs.read_all(prefix)
     names = programs.members(service, files)
     fresh = daemon.ensure(prefix, say, everything=False) or fresh
     supervisor = Supervisor(prefix.socket)
-    stale = _bring_up_to_date(supervisor, names)
+    stale = _reload_stopped(supervisor, names)
     before = {program.name: program for program in supervisor.programs()}
     running = {name for name in names if not fresh and _state(before, name) == RUNNING}
-    _request(supervisor, before, [name for name in names if name not in running])
+    _request_start(supervisor, before, [name for name in names if name not in running])
     watches = {name: Watch(prefix, files[name], name in running, stale=name in stale) for name in names}
-    return _watch(supervisor, watches, say, timeout)
+    return _await_ready(supervisor, watches, say, timeout)
 
 
 def stop(prefix: Prefix, service: str, say: Say) -> list[Outcome]:
-    """Stop every program of ``service`` and wait for its end; one that is down already is fine.
+    """Stop the running programs of ``service``, and wait for them to exit.
 
-    Raises SiteError when one does not end in the time its file gives it.
+    Raises SiteError if a program is still running after its configured stop timeout.
     """
     files = programs.read_all(prefix)
     daemon.settle(prefix, say)
@@ -85,8 +85,8 @@ def stop(prefix: Prefix, service: str, say: Say) -> list[Outcome]:
         ended = orphans.end(prefix, files, say, only=names)
         return [_stopped(name, name in ended, 0.0) for name in names]
     supervisor = Supervisor(prefix.socket)
-    # One that was killed just now cannot be stopped, and comes back a moment later.
-    until(lambda: not any(_ended_just_now(program) for program in supervisor.programs()), _EXITED_FOR_GOOD + 1)
+    # A program that has just been killed cannot be stopped, and supervisord would restart it a moment later.
+    until(lambda: not any(_just_exited(program) for program in supervisor.programs()), _RESTART_GRACE_SECONDS + 1)
     before = {program.name: program for program in supervisor.programs()}
     names = programs.members(service, files.keys() | before.keys())
     begin = time.monotonic()
@@ -100,16 +100,16 @@ def stop(prefix: Prefix, service: str, say: Say) -> list[Outcome]:
 
 
 def restart(prefix: Prefix, service: str, say: Say, timeout: float = START_TIMEOUT) -> list[Outcome]:
-    """Stop ``service``, put its files into effect, start it. Raises SiteError as those do."""
+    """Stop ``service``, reload its supervisord configuration and start it again. Raises SiteError."""
     for outcome in stop(prefix, service, say):
         say(outcome.text)
     return start(prefix, service, say, timeout)
 
 
 def status(prefix: Prefix, service: str | None = None) -> list[State]:
-    """Return the state of every program of ``service`` (None: of this host). Starts nothing.
+    """Return the state of each program of ``service``, or of all services if None. Does not start supervisord.
 
-    Raises InputError when there is no such service.
+    Raises InputError if there is no such service.
     """
     files = programs.read_all(prefix)
     if not daemon.answers(prefix):
@@ -117,14 +117,14 @@ def status(prefix: Prefix, service: str | None = None) -> list[State]:
     found = {program.name: program for program in Supervisor(prefix.socket).programs()}
     names = files.keys() | found.keys()
     wanted = programs.members(service, names) if service else sorted(names)
-    return [_shown(name, found.get(name)) for name in wanted]
+    return [_to_state(name, found.get(name)) for name in wanted]
 
 
 def _without_supervisord(prefix: Prefix, files: Mapping[str, ProgramFile], service: str | None) -> list[State]:
     wanted = programs.members(service, files) if service else sorted(files)
-    silent = daemon.hanging(prefix)
-    if silent:
-        why = f"supervisord (pid {silent}) is shutting down or does not answer"
+    hung_pid = daemon.hanging(prefix)
+    if hung_pid:
+        why = f"supervisord (pid {hung_pid}) is shutting down or does not answer"
         return [State(name, "UNKNOWN", why, False) for name in wanted]
     left = {p.environment.get(orphans.PROCESS_NAME): p.pid for p in orphans.heads(orphans.find(prefix))}
     return [
@@ -135,23 +135,23 @@ def _without_supervisord(prefix: Prefix, files: Mapping[str, ProgramFile], servi
     ]
 
 
-def _shown(name: str, program: Program | None) -> State:
+def _to_state(name: str, program: Program | None) -> State:
     if program is None:
         return State(name, "STOPPED", "new, not in effect yet; start it", False)
     return State(name, program.state, program.error or program.description, program.state == RUNNING, program.pid)
 
 
-def _ended_just_now(program: Program) -> bool:
-    """Whether supervisord may be about to start ``program`` again."""
-    return program.state == "EXITED" and program.now - program.stop < _EXITED_FOR_GOOD
+def _just_exited(program: Program) -> bool:
+    """Return whether ``program`` exited so recently that supervisord may be about to restart it."""
+    return program.state == "EXITED" and program.now - program.stop < _RESTART_GRACE_SECONDS
 
 
 def _state(found: Mapping[str, Program], name: str) -> str:
     return found[name].state if name in found else "STOPPED"
 
 
-def _bring_up_to_date(supervisor: Supervisor, names: Iterable[str]) -> set[str]:
-    """Put new and changed files of stopped programs into effect; return those that run with an old one."""
+def _reload_stopped(supervisor: Supervisor, names: Iterable[str]) -> set[str]:
+    """Reload the configuration of stopped programs. Return the running programs whose configuration is outdated."""
     reread = supervisor.reread()
     states = {program.name: program.state for program in supervisor.programs()}
     stale = set()
@@ -169,20 +169,20 @@ def _bring_up_to_date(supervisor: Supervisor, names: Iterable[str]) -> set[str]:
     return stale
 
 
-def _request(supervisor: Supervisor, before: Mapping[str, Program], names: Iterable[str]) -> None:
+def _request_start(supervisor: Supervisor, before: Mapping[str, Program], names: Iterable[str]) -> None:
     for name in names:
         program = before.get(name)
         if program is not None and program.state == "BACKOFF":
-            supervisor.stop(program.full_name)  # else the next attempt may be minutes away
+            supervisor.stop(program.full_name)  # Otherwise the next attempt may be minutes later.
         if program is not None and program.state in ("STOPPING", "BACKOFF"):
-            # Or another command starts it meanwhile, which is as good.
+            # Also accept a start by a concurrent command.
             supervisor.wait(program.full_name, DOWN | {RUNNING, "STARTING"}, START_TIMEOUT)
         supervisor.start(name)
 
 
 @dataclass(slots=True)
 class Watch:
-    """A program on its way up. ``attempts`` are the starts seen, by their time."""
+    """Tracks a starting program until it is ready or fails. ``attempts`` holds the start time of each try."""
 
     prefix: Prefix
     file: ProgramFile
@@ -192,7 +192,7 @@ class Watch:
     missing: str = "it does not run"
 
     def verdict(self, program: Program, probe: Probe | None) -> bool:
-        """Return whether ``program`` is ready. Raises SiteError when it will not be."""
+        """Return whether ``program`` is ready. Raises SiteError if it has failed to start."""
         if program.state == RUNNING:
             self.missing = probe() if probe else ""
             if not self.missing:
@@ -207,11 +207,11 @@ class Watch:
     def _has_failed(self, program: Program) -> bool:
         # The current start may still succeed, unless supervisord already counts it as failed.
         failed = len(self.attempts) - (program.state in (RUNNING, "STARTING"))
-        for_good = program.state == "EXITED" and not _ended_just_now(program)
-        return failed >= _ATTEMPTS or for_good or program.state in ("FATAL", "UNKNOWN")
+        exited_permanently = program.state == "EXITED" and not _just_exited(program)
+        return failed >= _ATTEMPTS or exited_permanently or program.state in ("FATAL", "UNKNOWN")
 
     def failure(self, program: Program) -> str:
-        """Return why the program is not up, with the end of its log."""
+        """Return an error message that explains why the program did not start, with the end of its log."""
         tries = f" ({len(self.attempts)} attempts)" if len(self.attempts) > 1 else ""
         why = program.error or (self.missing if program.state == RUNNING else program.description) or "no reason given"
         head = f"{program.name} failed to start: {program.state}{tries}, {why}"
@@ -221,7 +221,6 @@ class Watch:
         return f"{head}\n  log: {log}, which ends with:\n" + "\n".join(f"    | {line}" for line in tail(log))
 
     def outcome(self, program: Program, seconds: float) -> Outcome:
-        """Return what to tell when the program is ready."""
         note = "; its file has changed: restart it to apply the change" if self.stale else ""
         if self.was_running:
             return Outcome(program.name, f"{program.name}: already running (pid {program.pid}){note}", False)
@@ -229,12 +228,12 @@ class Watch:
         return Outcome(program.name, text, True, seconds)
 
 
-def _watch(supervisor: Supervisor, watches: Mapping[str, Watch], say: Say, timeout: float) -> list[Outcome]:
+def _await_ready(supervisor: Supervisor, watches: Mapping[str, Watch], say: Say, timeout: float) -> list[Outcome]:
     begin = time.monotonic()
     left = {name: (watch, probe_of(watch.prefix, watch.file)) for name, watch in watches.items()}
     ready: dict[str, Outcome] = {}
 
-    def look() -> bool:
+    def all_ready() -> bool:
         found = {program.name: program for program in supervisor.programs()}
         for name, (watch, probe) in list(left.items()):
             program = found.get(name) or Program(name, name, "UNKNOWN", "no longer known to supervisord")
@@ -243,19 +242,19 @@ def _watch(supervisor: Supervisor, watches: Mapping[str, Watch], say: Say, timeo
                 del left[name]
         return not left
 
-    if not until(look, timeout, tick=_reporter(left, say)):
+    if not until(all_ready, timeout, tick=_reporter(left, say)):
         name, (watch, _) = next(iter(left.items()))
         raise SiteError(f"after {timeout:g} s: {watch.failure(supervisor.program(name))}")
     return [ready[name] for name in watches]
 
 
 def _reporter(left: Mapping[str, object], say: Say) -> Callable[[float], None]:
-    said = 0.0
+    last_report = 0.0
 
     def tick(waited: float) -> None:
-        nonlocal said
-        if waited - said >= _REPORT_EVERY:
-            said = waited
+        nonlocal last_report
+        if waited - last_report >= _REPORT_EVERY:
+            last_report = waited
             say(f"still waiting for {', '.join(left)} ({waited:.0f} s)")
 
     return tick
@@ -264,16 +263,16 @@ def _reporter(left: Mapping[str, object], say: Say) -> Callable[[float], None]:
 def _await_stop(
     supervisor: Supervisor, before: Mapping[str, Program], files: Mapping[str, ProgramFile], name: str, begin: float
 ) -> Outcome:
-    patience = files[name].stop_wait if name in files else 10.0
+    stop_wait = files[name].stop_wait if name in files else 10.0
     old = before[name]
-    if not until(lambda: _has_ended(old, supervisor.program(old.full_name)), patience + 30.0):
+    if not until(lambda: _has_exited(old, supervisor.program(old.full_name)), stop_wait + 30.0):
         program = supervisor.program(old.full_name)
         raise SiteError(f"{name} does not stop: {program.state}, pid {program.pid}; see {' '.join(program.logs)}")
     return _stopped(name, True, time.monotonic() - begin)
 
 
-def _has_ended(old: Program, now: Program) -> bool:
-    """Whether the process of ``old`` is gone; another command may have started the program again."""
+def _has_exited(old: Program, now: Program) -> bool:
+    """Return whether the earlier process has exited, even if another command has since restarted the program."""
     return now.state in DOWN or bool(old.pid and now.pid not in (0, old.pid))
 
 
@@ -283,10 +282,7 @@ def _stopped(name: str, changed: bool, seconds: float) -> Outcome:
 
 
 def newest_log(prefix: Prefix, file: ProgramFile, program: Program) -> Path | None:
-    """Return the log that says most: that of errors if this start wrote to it, else the one written to last.
-
-    None when there is none.
-    """
+    """Return the program's stderr log if this start wrote to it, else its most recently modified log, or None."""
     candidates = {*program.logs, file.log, str(prefix.log / f"{program.name}.log")}
     paths = [path for path in map(Path, filter(None, candidates)) if path.is_file() and path.stat().st_size]
     written = {str(path): path.stat().st_mtime for path in paths}
@@ -300,4 +296,4 @@ def tail(path: Path, lines: int = _TAIL_LINES) -> list[str]:
     with path.open("rb") as file:
         file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
         text = file.read().decode(errors="replace")
-    return [line if len(line) <= _LINE else line[: _LINE - 1] + "…" for line in text.splitlines()[-lines:]]
+    return [line if len(line) <= _MAX_WIDTH else line[: _MAX_WIDTH - 1] + "…" for line in text.splitlines()[-lines:]]

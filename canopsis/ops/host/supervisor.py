@@ -27,9 +27,9 @@ _TIMEOUT = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """A program as supervisord sees it. ``start``, ``stop`` and ``now`` are its clock in seconds.
+    """A program as reported by supervisord. ``start``, ``stop`` and ``now`` are Unix timestamps.
 
-    ``logs`` are the files of its output; ``error_log`` is one of them when it has one for errors alone.
+    ``logs`` lists its stdout and stderr log files. ``error_log`` is the stderr log, if it has a separate one.
     """
 
     name: str
@@ -46,13 +46,13 @@ class Program:
 
     @property
     def full_name(self) -> str:
-        """How supervisord is asked for it: ``group:name``, or the name alone."""
+        """The name to use in supervisord calls: ``group:name``, or just the name if both are equal."""
         return self.name if self.name == self.group else f"{self.group}:{self.name}"
 
 
 @dataclass(frozen=True, slots=True)
 class Reread:
-    """Program groups whose files are not the ones in effect."""
+    """The supervisord program groups that differ between the files and the loaded configuration."""
 
     added: frozenset[str] = frozenset()
     changed: frozenset[str] = frozenset()
@@ -60,9 +60,9 @@ class Reread:
 
 
 class Supervisor:
-    """One connection to the supervisord behind ``path``; not to be shared by threads.
+    """A connection to supervisord's Unix socket. Not thread-safe.
 
-    Every method raises SiteError when supervisord ends just now, or does not answer within ``timeout`` seconds (10).
+    Methods raise SiteError if supervisord is shutting down or does not respond within ``timeout`` (default 10 s).
     """
 
     def __init__(self, path: Path, timeout: float | None = None) -> None:
@@ -73,7 +73,7 @@ class Supervisor:
         self._proxy = ServerProxy("http://127.0.0.1", transport=transport)
 
     def call(self, method: str, *params: object) -> Any:  # noqa: ANN401 - whatever the method returns
-        """Return the answer of ``supervisor.METHOD``. Raises Fault when supervisord refuses."""
+        """Call the XML-RPC method ``supervisor.METHOD`` and return its result. Raises Fault if the call is rejected."""
         try:
             return self._exchange(method, *params)
         except Fault as fault:
@@ -85,12 +85,12 @@ class Supervisor:
         try:
             return getattr(self._proxy.supervisor, method)(*params)
         except (OSError, http.client.HTTPException) as error:
-            # A connection that failed once gives nothing but errors after: begin anew.
+            # A failed connection cannot be reused. Close it, so that the next call reconnects.
             self._proxy("close")()
             raise SiteError(f"supervisord does not answer on {self._path} ({error or type(error).__name__})") from error
 
     def answers(self) -> bool:
-        """Whether supervisord answers and is not about to end."""
+        """Return whether supervisord responds and is not shutting down."""
         try:
             self.call("getState")
         except SiteError:
@@ -98,7 +98,7 @@ class Supervisor:
         return True
 
     def is_ending(self) -> bool:
-        """Whether supervisord answers that it ends: it refuses every question then, even that for its state."""
+        """Return whether supervisord is shutting down, which it signals by rejecting every call."""
         try:
             self._exchange("getState")
         except Fault as fault:
@@ -108,15 +108,13 @@ class Supervisor:
         return False
 
     def pid(self) -> int:
-        """Return the process id of supervisord."""
         return int(self.call("getPID"))
 
     def programs(self) -> list[Program]:
-        """Return every program there is."""
         return [_program(info) for info in self.call("getAllProcessInfo")]
 
     def program(self, name: str) -> Program:
-        """Return the program called ``name`` (full name); UNKNOWN when it is gone."""
+        """Return the program with the full name ``name``. Its state is UNKNOWN if supervisord no longer has it."""
         try:
             return _program(self.call("getProcessInfo", name))
         except Fault as fault:
@@ -125,30 +123,30 @@ class Supervisor:
             return Program(name, name, "UNKNOWN", "no longer known to supervisord")
 
     def start(self, name: str) -> None:
-        """Have ``name`` started, without waiting. A program that runs already is fine.
+        """Start a program without waiting. It is not an error if it is already running.
 
-        Raises SiteError when its command is missing or may not be run.
+        Raises SiteError if its command is missing or not executable.
         """
-        self._ask("startProcess", name, Faults.ALREADY_STARTED, Faults.SPAWN_ERROR, Faults.ABNORMAL_TERMINATION)
+        self._request("startProcess", name, Faults.ALREADY_STARTED, Faults.SPAWN_ERROR, Faults.ABNORMAL_TERMINATION)
 
     def hurry(self, waited: float) -> None:
-        """Have each program started now whose last start failed, ``waited`` seconds ago or more."""
+        """Immediately retry each program in BACKOFF whose last start was at least ``waited`` seconds ago."""
         for program in self.programs():
             if program.state == "BACKOFF" and program.now - program.start >= waited and self._has_command(program):
                 self.stop(program.full_name)
                 self.start(program.full_name)
 
     def _has_command(self, program: Program) -> bool:
-        """Whether its command can be run: supervisord refuses to start another, and once stopped never tries again."""
+        """Return whether the program's executable exists. Without it, a stopped program would never be retried."""
         own = (each for each in self.call("getAllConfigInfo") if each["name"] == program.name)
         return any(shutil.which(shlex.split(each["command"])[0]) for each in own)
 
     def stop(self, name: str) -> None:
-        """Have ``name`` stopped, without waiting. A program that is down already is fine."""
-        self._ask("stopProcess", name, Faults.NOT_RUNNING, Faults.BAD_NAME)
+        """Stop a program without waiting. It is not an error if it is already stopped."""
+        self._request("stopProcess", name, Faults.NOT_RUNNING, Faults.BAD_NAME)
 
     def reread(self) -> Reread:
-        """Have the files read again; returns what differs. Raises SiteError when a file is wrong."""
+        """Make supervisord reread its files, and return the differences. Raises SiteError if a file is invalid."""
         try:
             added, changed, removed = self.call("reloadConfig")[0]
         except Fault as fault:
@@ -156,15 +154,15 @@ class Supervisor:
         return Reread(frozenset(added), frozenset(changed), frozenset(removed))
 
     def add(self, group: str) -> None:
-        """Put a group from the files into effect."""
-        self._call_unless(Faults.ALREADY_ADDED, "addProcessGroup", group)
+        """Activate a program group from the reread configuration."""
+        self._call_ignoring(Faults.ALREADY_ADDED, "addProcessGroup", group)
 
     def remove(self, group: str) -> None:
-        """Take a group whose programs are down out of effect."""
-        self._call_unless(Faults.BAD_NAME, "removeProcessGroup", group)
+        """Remove a stopped program group from supervisord's active configuration."""
+        self._call_ignoring(Faults.BAD_NAME, "removeProcessGroup", group)
 
     def shutdown(self) -> None:
-        """Have supervisord stop every program and end, without waiting."""
+        """Ask supervisord to stop all programs and exit, without waiting."""
         try:
             self._exchange("shutdown")
         except Fault as fault:
@@ -172,29 +170,29 @@ class Supervisor:
                 raise SiteError(f"supervisord on {self._path} refuses to shut down: {fault.faultString}") from fault
 
     def wait(self, name: str, states: frozenset[str], timeout: float) -> Program:
-        """Return ``name`` once its state is among ``states``, or as it is after ``timeout`` seconds."""
+        """Wait up to ``timeout`` seconds for a program to reach one of ``states``, and return it either way."""
         until(lambda: self.program(name).state in states, timeout)
         return self.program(name)
 
-    def _ask(self, method: str, name: str, *fine: int) -> None:
+    def _request(self, method: str, name: str, *ignored_fault: int) -> None:
         try:
             self.call(method, name, False)
         except Fault as fault:
-            if fault.faultCode not in fine:
+            if fault.faultCode not in ignored_fault:
                 raise SiteError(f"{name}: supervisord refuses: {fault.faultString}") from fault
 
-    def _call_unless(self, fine: int, method: str, *params: object) -> None:
+    def _call_ignoring(self, ignored_fault: int, method: str, *params: object) -> None:
         try:
             self.call(method, *params)
         except Fault as fault:
-            if fault.faultCode != fine:
+            if fault.faultCode != ignored_fault:
                 raise SiteError(
                     f"supervisord refuses {method} {' '.join(map(str, params))}: {fault.faultString}"
                 ) from fault
 
 
 class _Connection(http.client.HTTPConnection):
-    """HTTP over a unix socket, with a time-out (supervisor's own waits for ever)."""
+    """An HTTP connection over a Unix socket with a timeout, which supervisor's own class lacks."""
 
     def __init__(self, path: Path, timeout: float) -> None:
         super().__init__("localhost", timeout=timeout)

@@ -1,4 +1,4 @@
-"""The system's own ``service``, which ours hides where ``bin/`` is first in the PATH."""
+"""Delegates to the operating system's ``service`` command, which ours shadows when it comes first in PATH."""
 
 from __future__ import annotations
 
@@ -19,36 +19,36 @@ _UNITS = tuple(Path(folder) / "systemd/system" for folder in ("/etc", "/run", "/
 
 
 def hand_on(argv: Sequence[str]) -> None:
-    """Become the system's ``service`` when ``argv`` names a service of the system that is none of the site.
+    """Exec the operating system's ``service`` command if ``argv`` names a system service rather than one of ours.
 
-    Called with the rights of who types it: root does not give them up for what is not ours.
+    Call this before dropping root privileges, because system services need them.
     """
     if not argv or argv[0].startswith("-") or not os.environ.get(VARIABLE):
         return
     prefix = Prefix.find()
-    if argv[0] in _ours(prefix) or not _of_the_system(argv[0]):
+    if argv[0] in _canopsis_services(prefix) or not _is_system_service(argv[0]):
         return
     found = _system_command(prefix)
     if found:
-        os.execv(found, [found, *argv])  # noqa: S606  what the user typed, to the command that was meant
+        os.execv(found, [found, *argv])  # noqa: S606 - forwards the user's own arguments
 
 
-def _ours(prefix: Prefix) -> set[str]:
-    """Return all names of the site: where its files cannot be read, none."""
+def _canopsis_services(prefix: Prefix) -> set[str]:
+    """Return the names of all Canopsis services and programs, or an empty set if their files are unreadable."""
     with suppress(CanopsisError):
         files = programs.read_all(prefix)
         return {programs.ENGINES, *files, *programs.services(files)}
     return set()
 
 
-def _of_the_system(name: str) -> bool:
+def _is_system_service(name: str) -> bool:
     if "/" in name:
         return False
     return (_SCRIPTS / name).exists() or any((folder / f"{name}.service").exists() for folder in _UNITS)
 
 
 def _system_command(prefix: Prefix) -> str:
-    """Return the path of a ``service`` outside the prefix, empty when there is none."""
+    """Return the path of the operating system's ``service`` command, or an empty string if there is none."""
     folders = [*os.environ.get("PATH", "").split(os.pathsep), *_USUAL]
     found = (shutil.which(COMMAND, path=folder) for folder in folders if folder)
     return next((path for path in found if path and not _inside(Path(path), prefix)), "")

@@ -1,1 +1,1 @@
-"""Measures what can run out on this host, and tells the site."""
+"""Measures this host's disks, memory, queues and certificates, and forecasts when they run out."""

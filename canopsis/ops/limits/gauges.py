@@ -1,4 +1,4 @@
-"""Reads how much is left of this host's disks and memory, and of the site's queues."""
+"""Measures the remaining capacity of this host's disks and memory, and of the site's queues."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from canopsis.ops.prefix import Prefix
 MEMINFO = Path("/proc/meminfo")
 
 _DISK_RESERVE = 500_000_000
-"""Free bytes at which the broker stops taking events, by default."""
+"""RabbitMQ blocks publishers when free disk space falls to this many bytes, by default."""
 
 _MEMORY_RESERVE = 0.05
-"""Share of the memory without which a host only swaps, or kills programs."""
+"""The fraction of memory that must stay available. Below it, a host swaps or kills processes."""
 
 _KILOBYTES = re.compile(r"^(MemTotal|MemAvailable):\s+(\d+)", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)
 class Gauge:
-    """How much ``room`` is left of something, in bytes or messages; 0 or less when it has run out."""
+    """A capacity measurement. ``room`` is the remaining bytes or messages, and is 0 or less when exhausted."""
 
     kind: Kind
     name: str
@@ -33,7 +33,7 @@ class Gauge:
 
 
 def read(prefix: Prefix, status: Mapping[str, Any] | None) -> list[Gauge]:
-    """Return all that can be measured now. ``status`` is what the API says, None if it does not answer."""
+    """Measure the free disk, memory and queue capacity. ``status`` is the API's status response, if available."""
     disks = [Gauge("disk", prefix.shown(path), free - _DISK_RESERVE) for path, free in free_disk.disks(prefix)]
     return [*disks, *_memory(), *_queues(status or {})]
 
@@ -43,7 +43,7 @@ def _memory() -> Iterator[Gauge]:
         found = {name: int(size) * 1024 for name, size in _KILOBYTES.findall(MEMINFO.read_text())}
         yield Gauge("memory", "", found["MemAvailable"] - int(found["MemTotal"] * _MEMORY_RESERVE))
     except (OSError, KeyError):
-        return  # a sandbox may hide it
+        return  # A sandbox may hide /proc/meminfo.
 
 
 def _queues(status: Mapping[str, Any]) -> Iterator[Gauge]:

@@ -1,4 +1,4 @@
-"""The past of this host's gauges. It is a file of fixed size, so it can be read while every server is down."""
+"""Stores this host's capacity measurements in a file of bounded size, which is readable while servers are down."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from canopsis.ops.prefix import Prefix
 
 
 class Series(msgspec.Struct):
-    """The least room of each hour, the newest first."""
+    """The lowest remaining capacity of one resource in each hour, newest first."""
 
     kind: Kind
     name: str
@@ -24,34 +24,38 @@ class Series(msgspec.Struct):
 
 
 class History(msgspec.Struct):
-    """``at`` is when it was last measured, in seconds since the epoch. ``raised`` are the subjects with an alarm."""
+    """A host's capacity measurements.
+
+    Attributes:
+        at: The Unix time of the last measurement.
+        raised: The resources that currently have a forecast alarm.
+    """
 
     at: float = 0.0
     series: list[Series] = []
     raised: list[str] = []
 
     def with_(self, gauges: Sequence[Gauge], now: float) -> History:
-        """Return the history with a measurement. A clock that was set back adds to the newest hour."""
+        """Return a copy with the measurements added. If the clock went back, they count toward the newest hour."""
         passed = max(int(now // trend.HOUR - self.at // trend.HOUR), 0)
         past = {(each.kind, each.name): each.hours for each in self.series}
         series = [Series(g.kind, g.name, trend.noted(past.pop((g.kind, g.name), []), passed, g.room)) for g in gauges]
-        # What cannot be measured now, like the queues while the API is down, keeps its past.
+        # Keep the history of resources that cannot be measured now, such as queues while the API is down.
         missed = [Series(*key, trend.aged(hours, passed)) for key, hours in past.items()]
         series += [each for each in missed if any(room is not None for room in each.hours)]
         return History(now, series, self.raised)
 
     def limits(self) -> list[Limit]:
-        """Return when each gauge runs out."""
+        """Estimate the time left until each resource is exhausted."""
         return [Limit(each.kind, each.name, trend.seconds_left(each.hours)) for each in self.series]
 
 
 def path_of(prefix: Prefix) -> Path:
-    """Return where the history is kept."""
     return prefix.path / "var" / "lib" / "forecasts.json"
 
 
 def load(prefix: Prefix) -> History:
-    """Return the history; one that is missing or damaged begins anew."""
+    """Load the measurement history, or return an empty one if the file is missing or damaged."""
     try:
         return msgspec.json.decode(path_of(prefix).read_bytes(), type=History)
     except (OSError, msgspec.DecodeError):
@@ -59,7 +63,7 @@ def load(prefix: Prefix) -> History:
 
 
 def save(prefix: Prefix, history: History) -> None:
-    """Replace the file, or leave it as it is. Raises SiteError."""
+    """Atomically replace the history file. Raises SiteError."""
     path = path_of(prefix)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""Makes this host's forecasts, tells the site of them, and opens and ends their alarms."""
+"""Computes this host's capacity forecasts, reports them to the API, and opens and resolves their alarms."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ _STATES = {"ok": 0, "warning": 1, "critical": 2}
 
 
 def look(prefix: Prefix, status: Mapping[str, Any] | None, now: float) -> list[Forecast]:
-    """Return the forecasts of this host as of now, and those of the others in the API's ``status``. Writes nothing."""
+    """Return fresh capacity forecasts for this host, plus other hosts' from the API's ``status``. Saves nothing."""
     past, host = history.load(prefix).with_(gauges.read(prefix, status), now), socket.gethostname()
     own = [forecast.of(host, each) for each in (*past.limits(), *certificates.limits(prefix, now))]
-    told = msgspec.convert((status or {}).get("forecasts", []), list[Forecast])
-    return forecast.soonest_first([*own, *(each for each in told if each.host != host)])
+    reported = msgspec.convert((status or {}).get("forecasts", []), list[Forecast])
+    return forecast.soonest_first([*own, *(each for each in reported if each.host != host)])
 
 
 def record(prefix: Prefix, now: float) -> None:
-    """Measure, and report to the site. Raises SiteError or ConfigError, but only after it has done what it can."""
+    """Measure capacity and report it to the API. Raises SiteError or ConfigError, but saves the measurement first."""
     past = history.load(prefix).with_(gauges.read(prefix, ask(prefix)), now)
     try:
         if prefix.etc("client.conf").exists():
@@ -40,7 +40,7 @@ def record(prefix: Prefix, now: float) -> None:
 
 
 def ask(prefix: Prefix) -> dict[str, Any] | None:
-    """Return the API's status, or None: a host measures itself most of all while the site is down."""
+    """Return the API's status, or None if it is unavailable, so that measuring continues during an outage."""
     with suppress(SiteError, ConfigError):
         found: dict[str, Any] = Api(client(prefix)).data("GET", f"{PREFIX}/status")[0]
         return found
@@ -48,7 +48,10 @@ def ask(prefix: Prefix) -> dict[str, Any] | None:
 
 
 def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now: float) -> list[str]:
-    """Return the subjects that have an alarm now. A site without any gets no event, and so no entity."""
+    """Send the forecasts to the API, and return the resources that now have an alarm.
+
+    Events are sent only to raise or clear an alarm, so a healthy site gets no forecast entities.
+    """
     api, host = Api(client(prefix)), socket.gethostname()
     api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
     found = [forecast.of(host, each) for each in limits]
@@ -58,7 +61,7 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
 
 
 def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
-    """Return an alert: its alarm ends by itself if the host goes away, and its source is never called silent."""
+    """Build a forecast's alert event. The alarm expires unless renewed, and the source is never reported as silent."""
     return {
         "connector": "canopsis",
         "connector_name": "forecasts",

@@ -1,6 +1,6 @@
-"""``canopsis prove``: sends events during outages and compares the results with a simple model.
+"""``canopsis prove``: sends events while injecting faults, and compares the results with a reference model.
 
-``plan`` says what is sent, ``model`` and ``operator_actions`` what must result, ``explain`` what timers did
-meanwhile, ``compare`` what differs: these are pure, and know nothing of the engines' own life cycle. ``sender``,
-``bulk``, ``outages`` and ``observe`` touch the site: over its public API, and by signals.
+``plan`` generates the events, ``model`` and ``operator_actions`` compute the expected alarms, ``explain`` accounts for
+timers, and ``compare`` lists the differences. These modules are pure and share no code with the engines. ``sender``,
+``bulk``, ``outages`` and ``observe`` act on the site through its public API and through signals.
 """

@@ -1,4 +1,4 @@
-"""The compared fields of an alarm, in one form for expected and observed alarms."""
+"""A common representation of expected and observed alarms, so that they can be compared."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Any, NamedTuple
 RESOLVE = "resolve"
 UNSNOOZE = "unsnooze"
 SYSTEM = "canopsis"
-"""Author of what the site does by itself: it resolves alarms, and ends a snooze whose time is over."""
+"""The author of automatic steps, such as resolving an alarm or ending an expired snooze."""
 
 APPLIED = "applied"
-"""Outcome of an action that changed its alarm; any other text says why it did not."""
+"""The logged outcome of an action that changed its alarm. Any other outcome is the reason why it did not."""
 
 Fields = Mapping[str, Any]
 
 
 class Step(NamedTuple):
-    """One thing that happened to an alarm; ``t`` in seconds since the epoch, ``e`` the id of the event that did it."""
+    """An entry in an alarm's history. ``t`` is its Unix time, and ``e`` is the id of the event that caused it."""
 
     type: str
     value: int
@@ -29,7 +29,7 @@ class Step(NamedTuple):
 
 
 class Mark(NamedTuple):
-    """Who acknowledged, cancelled, commented or set the state, with which words and when."""
+    """The author, message and time of an acknowledgement, cancellation, comment or manual state change."""
 
     author: str
     message: str
@@ -37,7 +37,7 @@ class Mark(NamedTuple):
 
 
 class Snooze(NamedTuple):
-    """Who put the alarm off, and until when."""
+    """The author, message, start and end time of an alarm's snooze."""
 
     author: str
     message: str
@@ -46,7 +46,7 @@ class Snooze(NamedTuple):
 
 
 class Ticket(NamedTuple):
-    """A ticket of another system."""
+    """A ticket in an external system that is linked to an alarm."""
 
     author: str
     message: str
@@ -57,13 +57,13 @@ class Ticket(NamedTuple):
 
 
 class Count(NamedTuple):
-    """How many checks an alarm may count: programs that die lose some, and count some again."""
+    """The expected range of an alarm's event count. It is inexact, because crashes can lose or repeat increments."""
 
     least: int = 0
     most: int = 0
 
     def allows(self, seen: Count) -> bool:
-        """Tell whether the count that is ``seen`` is possible."""
+        """Return whether the observed count is plausible: from the minimum up to twice the maximum."""
         return self.least <= seen.least and seen.most <= 2 * self.most
 
 
@@ -72,11 +72,14 @@ NO_CHECKS = Count()
 
 @dataclass(frozen=True, slots=True)
 class Alarm:
-    """An alarm; ``updated`` is the time of its last change of state or status.
+    """An alarm, either as the reference model predicts it or as the API returns it.
 
-    ``id`` is the site's, and not compared. ``lock`` is who set the state. ``tickets`` are the newest, oldest first.
-    ``marked_at`` has the state at which ``ack``, ``snooze`` and ``cancel`` were last set, and ``until_ok`` is the
-    option of the last ``ack``. Only the model uses these two: the site is judged by the marks that it ends.
+    Attributes:
+        updated: The time of the last change of state or status.
+        lock: The manual state change that is in force.
+        tickets: The most recent tickets, oldest first.
+        marked_at: The alarm's state when it was last acknowledged, snoozed or cancelled. Model only.
+        until_ok: Whether the acknowledgement lasts until the alarm is OK. Model only.
     """
 
     open: bool
@@ -100,7 +103,7 @@ class Alarm:
     until_ok: bool = field(default=False, compare=False)
 
     def differing(self, seen: Alarm) -> list[str]:
-        """Return the names of what is other in ``seen`` than it must be, steps included."""
+        """Return the names of the fields in which the observed alarm ``seen`` differs from this expected one."""
         return [name for name in _COMPARED if getattr(self, name) != getattr(seen, name)] + (
             [] if self.count.allows(seen.count) else ["count"]
         )

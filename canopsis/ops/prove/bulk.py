@@ -15,25 +15,27 @@ from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.plan import Bulk, Event
 
 _SOURCE = {"connector": "canopsis", "connector_name": "api"}
-"""The source of the events that the API makes."""
+"""The connector fields of events that the API generates."""
 
 
 class Caller(Protocol):
-    """Asks the API. Raises SiteError when nobody answers."""
+    """A function that sends an API request. Raises SiteError if no server responds."""
 
     def __call__(
         self, method: str, path: str, body: bytes | None = None, *, query: Mapping[str, object] | None = None
     ) -> Answer:
-        """Return the answer, whatever it is."""
+        """Return the response, even for an error status."""
         ...
 
 
 @dataclass(slots=True)
 class Asked:
-    """An action as it was asked for: ``ids`` are the alarms, by script, in their order.
+    """A request for one action on many alarms, and the API's reply to it.
 
-    ``author`` is who the answer says did it, empty until it was accepted. ``refused`` are ids of alarms that the API
-    made no event for.
+    Attributes:
+        ids: The target alarm ids, keyed by the index of each entity's test script.
+        author: The author that the API recorded. Empty until the request is accepted.
+        refused: The ids of alarms for which the API generated no event.
     """
 
     wanted: Bulk
@@ -42,67 +44,67 @@ class Asked:
     refused: set[str] = field(default_factory=set)
 
     def events(self) -> Iterator[tuple[int, Event]]:
-        """Yield script and event for each alarm, without the time, which the API gives it.
+        """Yield the script index and expected event for each alarm, without the timestamp that the API assigns.
 
-        ``optional``: there need be none, since the API refused; asked twice, it may have made one all the same.
+        Events for rejected alarms are marked ``optional``, because an earlier attempt may still have created them.
         """
-        said = {name: value for name, value in self.wanted.parameters.items() if name != "message"}
-        said["output"] = self.wanted.parameters.get("message", "")
+        rest = {name: value for name, value in self.wanted.parameters.items() if name != "message"}
+        rest["output"] = self.wanted.parameters.get("message", "")
         if self.author:
             for number, (script, alarm_id) in enumerate(self.ids.items()):
                 event_id = f"{self.wanted.task_id}.{number}"
                 head = {"event_type": self.wanted.action, "event_id": event_id, "alarm_id": alarm_id}
-                yield script, {**head, **_SOURCE, "author": self.author, "optional": alarm_id in self.refused, **said}
+                yield (script, {**head, **_SOURCE, "author": self.author, "optional": alarm_id in self.refused, **rest})
 
 
 def chosen(call: Caller, wanted: Bulk, entities: Mapping[int, str]) -> Asked:
-    """Return an action on those alarms of ``entities`` that are open. Raises SiteError."""
+    """Look up the open alarms of ``entities``, and return a bulk request that targets them. Raises SiteError."""
     found = {script: _read(call, "alarms", {"entity_id": entity_id}) for script, entity_id in entities.items()}
     return Asked(wanted, {script: str(alarms[0]["_id"]) for script, alarms in found.items() if alarms})
 
 
 def _read(call: Caller, path: str, query: Mapping[str, object] | None = None) -> Sequence[Fields]:
-    answer = call("GET", f"{PREFIX}/{path}", query=query)
-    if not answer.good:
-        raise SiteError(f"GET {PREFIX}/{path}: {answer.problem()}")
-    found: Sequence[Fields] = answer.json()["data"]
+    response = call("GET", f"{PREFIX}/{path}", query=query)
+    if not response.good:
+        raise SiteError(f"GET {PREFIX}/{path}: {response.problem()}")
+    found: Sequence[Fields] = response.json()["data"]
     return found
 
 
 def ask(call: Caller, asked: Asked) -> str:
-    """Ask for an action; return why it was refused, an empty text when it was accepted.
+    """Submit a bulk action. Return the reason if it was rejected, or an empty string if it was accepted.
 
-    Raises SiteError when it is to be asked for again: then what it made already counts once.
+    Raises SiteError if the request should be retried. The API deduplicates retries by task id.
     """
     wanted = asked.wanted
     given = {"action": wanted.action, "parameters": wanted.parameters, "alarm_ids": list(asked.ids.values())}
-    answer = call("POST", f"{PREFIX}/alarms/actions", json.dumps({**given, "task_id": wanted.task_id}).encode())
-    if answer.status > HTTPStatus.INTERNAL_SERVER_ERROR or answer.status == HTTPStatus.TOO_MANY_REQUESTS:
-        raise SiteError(answer.problem())
-    if answer.status != HTTPStatus.ACCEPTED:
-        return f"task {wanted.task_id} was refused: {answer.problem()}"
-    task = answer.json()["data"][0]
+    response = call("POST", f"{PREFIX}/alarms/actions", json.dumps({**given, "task_id": wanted.task_id}).encode())
+    if response.status > HTTPStatus.INTERNAL_SERVER_ERROR or response.status == HTTPStatus.TOO_MANY_REQUESTS:
+        raise SiteError(response.problem())
+    if response.status != HTTPStatus.ACCEPTED:
+        return f"task {wanted.task_id} was refused: {response.problem()}"
+    task = response.json()["data"][0]
     asked.author = str(task["author"])
     asked.refused = {each["alarm_id"] for each in task["failures"] if not each["event_id"]}
     return ""
 
 
 def complete(events: Sequence[Event], logged: Sequence[Fields]) -> list[Event]:
-    """Return ``events``, those that the API made with the time that the log has of them, if it has them."""
+    """Fill in missing event timestamps from the event log, and drop optional events that were never logged."""
     times = {str(each["_id"]): each["timestamp"] for each in logged}
-    made = [{"timestamp": times.get(each["event_id"]), **each} for each in events]
-    return [each for each in made if each["timestamp"] is not None or not each.get("optional")]
+    stamped = [{"timestamp": times.get(each["event_id"]), **each} for each in events]
+    return [each for each in stamped if each["timestamp"] is not None or not each.get("optional")]
 
 
 def of_task(call: Caller, asked: Asked) -> Differences:
-    """Return what the API tells wrongly of an action whose events are all handled."""
+    """Check that the API reports a fully processed bulk action as finished, and return any differences."""
     task_id = asked.wanted.task_id
     try:
         (task,) = _read(call, f"alarms/actions/{task_id}")
     except SiteError as error:
         return Differences(wrong=1, texts=(f"task {task_id} cannot be read: {error}",))
-    told = {name: task[name] for name in ("action", "sent", "total", "pending")}
-    must = {"action": asked.wanted.action, "sent": True, "total": len(asked.ids), "pending": 0}
-    if told == must and task["applied"] + task["failed"] == task["total"]:
+    reported = {name: task[name] for name in ("action", "sent", "total", "pending")}
+    expected = {"action": asked.wanted.action, "sent": True, "total": len(asked.ids), "pending": 0}
+    if reported == expected and task["applied"] + task["failed"] == task["total"]:
         return Differences()
-    return Differences(wrong=1, texts=(f"task {task_id} is {told}, must be {must}",))
+    return Differences(wrong=1, texts=(f"task {task_id} is {reported}, must be {expected}",))

@@ -1,7 +1,7 @@
-"""Finds the history that fits the observations, because the model does not fix when timers fire.
+"""Fits timer-driven steps into the expected history of an alarm.
 
-It resolves alarms that are over, and ends a snooze whose time is over, whenever it looks for them. So every place where
-it may have done so is tried against what is seen.
+The site resolves alarms and ends snoozes on a timer, so these steps have no fixed position among the events. Every
+valid position is tried against the observed history.
 """
 
 from __future__ import annotations
@@ -15,9 +15,12 @@ from canopsis.ops.prove.model import Entity
 
 @dataclass(frozen=True, slots=True)
 class Delays:
-    """Seconds after which an alarm that is OK, or cancelled, may be resolved; not before.
+    """The site's alarm timers, in seconds.
 
-    ``wake``: seconds after the end of a snooze within which the alarm must be back.
+    Attributes:
+        ok: The minimum time before an alarm in state OK is resolved.
+        cancelled: The minimum time before a cancelled alarm is resolved.
+        wake: The maximum time that an alarm may stay snoozed after its snooze expires.
     """
 
     ok: float = 0.0
@@ -26,23 +29,21 @@ class Delays:
 
 
 def may_resolve(alarm: Alarm, t: float, delays: Delays) -> bool:
-    """Tell whether the site may resolve ``alarm`` at ``t``: it is OK, or cancelled, for long enough."""
-    over = alarm.state == 0 and t >= alarm.updated + delays.ok
-    return over or (alarm.cancel is not None and t >= alarm.cancel.t + delays.cancelled)
+    """Return whether ``alarm`` has been OK or cancelled for long enough to be resolved at time ``t``."""
+    ok_long_enough = alarm.state == 0 and t >= alarm.updated + delays.ok
+    return ok_long_enough or (alarm.cancel is not None and t >= alarm.cancel.t + delays.cancelled)
 
 
 def is_overdue(alarm: Alarm, now: float, delays: Delays) -> bool:
-    """Tell whether ``alarm`` is snoozed at ``now`` though it must be back."""
+    """Return whether ``alarm`` is still snoozed although its snooze and the grace period have expired."""
     return alarm.open and alarm.snooze is not None and now > alarm.snooze.until + delays.wake
 
 
 def resolved(entity: Entity, step: Step) -> Entity:
-    """Return the entity after the site resolved its open alarm in ``step``."""
     return _with_step(entity, replace(entity.alarms[-1], open=False), step)
 
 
 def awake(entity: Entity, step: Step) -> Entity:
-    """Return the entity after the site ended the snooze of its open alarm in ``step``."""
     return _with_step(entity, replace(entity.alarms[-1], snooze=None), step)
 
 
@@ -51,46 +52,46 @@ def _with_step(entity: Entity, alarm: Alarm, step: Step) -> Entity:
 
 
 def explain(events: Iterable[Fields], seen: Sequence[Alarm], delays: Delays) -> Entity:
-    """Return what must be after ``events``, with what the site did by itself where ``seen`` says so, if that can be.
+    """Return the expected entity after ``events``, including the valid timer steps in the observed alarms.
 
-    What is seen may fit no place: then it is told as if the site had done nothing more by itself.
+    A timer step is an automatic resolve or unsnooze. One that fits nowhere is left out, and so shows up as a mismatch.
     """
     steps = Entity(tuple(seen)).steps
-    ways = [Entity(ids=tuple(alarm.id for alarm in seen))]
+    candidates = [Entity(ids=tuple(alarm.id for alarm in seen))]
     for event in events:
-        tried = [way.take(event) for way in _with_own(ways, steps, delays)]
-        ways = list(dict.fromkeys(way for way in tried if way.steps == steps[: len(way.steps)])) or tried[:1]
-    found = _with_own(ways, steps, delays)
-    # Ways may differ in what leaves no step, such as a check in other words before or after the resolve.
-    exact = [way for way in found if _is(way, seen)]
-    # Else the longest one: a resolve after the last event is in it too.
-    return exact[0] if exact else max(found, key=lambda way: len(way.steps))
+        tried = [each.take(event) for each in _with_timer_steps(candidates, steps, delays)]
+        candidates = list(dict.fromkeys(each for each in tried if each.steps == steps[: len(each.steps)])) or tried[:1]
+    found = _with_timer_steps(candidates, steps, delays)
+    # Candidates can differ in changes that add no step, such as a new output before or after the resolve.
+    exact = [each for each in found if _matches(each, seen)]
+    # Otherwise take the longest history, which includes a resolve after the last event.
+    return exact[0] if exact else max(found, key=lambda each: len(each.steps))
 
 
-def _is(way: Entity, seen: Sequence[Alarm]) -> bool:
-    return len(way.alarms) == len(seen) and not any(map(Alarm.differing, way.alarms, seen))
+def _matches(each: Entity, seen: Sequence[Alarm]) -> bool:
+    return len(each.alarms) == len(seen) and not any(map(Alarm.differing, each.alarms, seen))
 
 
-def _with_own(ways: Iterable[Entity], steps: Sequence[tuple[int, Step]], delays: Delays) -> list[Entity]:
-    """Return ``ways``, and each with what the site does by itself where this is what is seen next."""
+def _with_timer_steps(candidates: Iterable[Entity], steps: Sequence[tuple[int, Step]], delays: Delays) -> list[Entity]:
+    """Return the candidate histories, plus each one extended by the automatic steps that were observed next."""
     found = []
-    for way in ways:
-        after: Entity | None = way
+    for each in candidates:
+        after: Entity | None = each
         while after is not None:
             found.append(after)
-            after = _own(after, steps, delays)
+            after = _apply_timer_step(after, steps, delays)
     return found
 
 
-def _own(way: Entity, steps: Sequence[tuple[int, Step]], delays: Delays) -> Entity | None:
-    """Return ``way`` after the step that is seen next, None unless it is one that the site may make by itself then."""
-    alarm, at = way.open_alarm(), len(way.steps)
-    if alarm is None or at >= len(steps) or way.steps != steps[:at]:
+def _apply_timer_step(each: Entity, steps: Sequence[tuple[int, Step]], delays: Delays) -> Entity | None:
+    """Apply the next observed step if it is a valid automatic resolve or unsnooze. Otherwise return None."""
+    alarm, at = each.open_alarm(), len(each.steps)
+    if alarm is None or at >= len(steps) or each.steps != steps[:at]:
         return None
     _, step = steps[at]
     if (step.author, step.value) != (SYSTEM, alarm.state):
         return None
     if step.type == RESOLVE and may_resolve(alarm, step.t, delays):
-        return resolved(way, step)
-    is_awake = step.type == UNSNOOZE and alarm.snooze is not None and step.t >= alarm.snooze.until
-    return awake(way, step) if is_awake else None
+        return resolved(each, step)
+    is_valid_unsnooze = step.type == UNSNOOZE and alarm.snooze is not None and step.t >= alarm.snooze.until
+    return awake(each, step) if is_valid_unsnooze else None

@@ -1,4 +1,4 @@
-"""What operators do to an open alarm, each by the type of its event. See docs/how-it-works.md."""
+"""The reference model of operator actions, such as acknowledge and snooze. See docs/how-it-works.md."""
 
 from __future__ import annotations
 
@@ -8,14 +8,13 @@ from dataclasses import replace
 from canopsis.ops.prove.alarm import Alarm, Fields, Mark, Snooze, Ticket
 
 MOST_TICKETS = 20
-"""Tickets that an alarm shows; the others are in its steps alone."""
+"""The maximum length of an alarm's ticket list. Older tickets appear only in its history."""
 
 Act = Callable[[Alarm, Fields, float], Alarm | None]
-"""Returns the alarm after the event, at the time of its step, without the step; None where nothing is to be done."""
+"""Applies an action event to an alarm at a given time, without adding a history step. Returns None for a no-op."""
 
 
 def author_of(event: Fields) -> str:
-    """Return who says so."""
     return str(event.get("author") or f"{event['connector']}.{event['connector_name']}")
 
 
@@ -87,10 +86,10 @@ ACTS: dict[str, Act] = {
 
 
 def value_of(event: Fields, after: Alarm) -> int:
-    """Return the value of the step of an action that left ``after``: when a snooze ends, else the state."""
+    """Return the value of an action's history step: the end time for a snooze, else the alarm's state."""
     return int(after.snooze.until) if event["event_type"] == "snooze" and after.snooze else after.state
 
 
 def message_of(event: Fields) -> str:
-    """Return the message of the step of an action: of a ticket with its number."""
+    """Return the message of an action's history step, prefixed with the ticket number if there is one."""
     return ": ".join(text for text in (event.get("ticket", ""), event.get("output", "")) if text)

@@ -1,4 +1,4 @@
-"""Causes outages: kills or freezes local programs, or runs commands that cut off hosts."""
+"""Injects faults ("strikes"): kills or freezes local programs, or runs custom commands."""
 
 from __future__ import annotations
 
@@ -22,36 +22,36 @@ KINDS = {
     "broker": "rabbitmq-server",
     "database": "mongodb",
 }
-"""Kinds of strikes on programs, each with its service."""
+"""Maps each value of ``--strikes`` to the service that it kills."""
 
 FREEZE = "freeze"
-"""The kind that freezes what the others kill."""
+"""The ``--strikes`` value that also freezes the selected services with SIGSTOP."""
 
 _COMMAND_SECONDS = 120.0
 _THAW_AFTER = 60.0
-"""Seconds after which what is frozen goes on, whatever became of us."""
+"""Seconds after which frozen processes are resumed, even if this process has died."""
 
-_MOST_AT_ONCE = 2
-_MOST_VOLLEYS = 2
+_MAX_SIMULTANEOUS = 2
+_MAX_GROUPS_PER_ROUND = 2
 
 
 class Strike(Protocol):
-    """One thing that is done. ``lasts``: it goes on until ``end``."""
+    """A fault that can be injected. If ``lasts`` is true, it stays in effect until ``end`` is called."""
 
     name: str
     lasts: bool
 
     def begin(self) -> bool:
-        """Do it; return whether there was anything to do it to. Raises SiteError."""
+        """Inject the fault. Return False if its target was not running. Raises SiteError."""
         ...
 
     def end(self) -> None:
-        """Undo it; may be called again, and when it was not begun. Raises SiteError."""
+        """Undo the fault. This is safe to call twice, or without ``begin``. Raises SiteError."""
         ...
 
 
 def tree_of(pid: int) -> list[int]:
-    """Return ``pid`` and every process below it, parents first."""
+    """Return ``pid`` and the pids of all its descendants, parents first."""
     children: dict[int, list[int]] = {}
     for process in all_processes():
         children.setdefault(process.parent, []).append(process.pid)
@@ -62,14 +62,14 @@ def tree_of(pid: int) -> list[int]:
 
 
 def pid_of(supervisor: Supervisor, program: str) -> int:
-    """Return the process of a program that runs, 0 when it does not. Raises SiteError."""
+    """Return the pid of a supervisord program, or 0 if it is not running. Raises SiteError."""
     found = supervisor.program(program)
     return found.pid if found.state == RUNNING else 0
 
 
 @dataclass
 class Kill:
-    """``kill -9`` for a program and all that it started."""
+    """A fault that sends SIGKILL to a program and all of its descendants."""
 
     program: str
     supervisor: Supervisor
@@ -80,7 +80,6 @@ class Kill:
         self.name = f"kill {self.program}"
 
     def begin(self) -> bool:
-        """Kill it."""
         pid = pid_of(self.supervisor, self.program)
         for each in tree_of(pid) if pid else ():
             with suppress(ProcessLookupError):
@@ -88,31 +87,30 @@ class Kill:
         return bool(pid)
 
     def end(self) -> None:
-        """Nothing to undo: supervisord starts it again."""
+        """Do nothing, because supervisord restarts the killed program."""
 
 
 @dataclass
 class Freeze:
-    """SIGSTOP for a program and all that it started, SIGCONT at the end.
+    """A fault that suspends a program and its descendants with SIGSTOP, and later resumes them with SIGCONT.
 
-    A process of its own thaws them too, should we be killed meanwhile.
+    A separate guard process resumes them if this process is killed first.
     """
 
     program: str
     supervisor: Supervisor
     lasts: bool = True
     name: str = field(init=False)
-    _held: ExitStack = field(default_factory=ExitStack, init=False)
+    _cleanup: ExitStack = field(default_factory=ExitStack, init=False)
 
     def __post_init__(self) -> None:
         self.name = f"freeze {self.program}"
 
     def begin(self) -> bool:
-        """Stop its processes."""
         pid = pid_of(self.supervisor, self.program)
         if pid:
             frozen = tree_of(pid)
-            self._held.callback(_end_guard, _guard(frozen))
+            self._cleanup.callback(_end_guard, _guard(frozen))
             for each in frozen:
                 self._stop(each)
         return bool(pid)
@@ -120,12 +118,11 @@ class Freeze:
     def _stop(self, pid: int) -> None:
         with suppress(ProcessLookupError):
             descriptor = os.pidfd_open(pid)
-            self._held.callback(_thaw, descriptor)
+            self._cleanup.callback(_thaw, descriptor)
             signal.pidfd_send_signal(descriptor, signal.SIGSTOP)
 
     def end(self) -> None:
-        """Let them go on."""
-        self._held.close()
+        self._cleanup.close()
 
 
 def _thaw(descriptor: int) -> None:
@@ -148,25 +145,23 @@ def _end_guard(guard: subprocess.Popen[bytes]) -> None:
 
 @dataclass
 class Command:
-    """A command of the operator's that strikes, and one that takes it back."""
+    """A custom fault, defined by one shell command that injects it and another that undoes it."""
 
     name: str
     strike: str
-    mend: str
+    undo: str
     lasts: bool = True
-    _struck: bool = field(default=False, init=False)
+    _is_active: bool = field(default=False, init=False)
 
     def begin(self) -> bool:
-        """Run the first command."""
-        self._struck = True
+        self._is_active = True
         _run(self.name, self.strike)
         return True
 
     def end(self) -> None:
-        """Run the second one."""
-        if self._struck:
-            _run(self.name, self.mend)
-            self._struck = False
+        if self._is_active:
+            _run(self.name, self.undo)
+            self._is_active = False
 
 
 def _run(name: str, command: str) -> None:
@@ -181,14 +176,14 @@ def _run(name: str, command: str) -> None:
 
 
 def refuse_unknown(kinds: Sequence[str]) -> None:
-    """Raise InputError for a kind of strike that is not there."""
+    """Raise InputError if a value of ``--strikes`` is unknown."""
     for kind in kinds:
         if kind not in (*KINDS, FREEZE):
             raise InputError("--strikes", kind, f"{', '.join((*KINDS, FREEZE))}, several with commas")
 
 
 def of_programs(kinds: Sequence[str], supervisor: Supervisor) -> list[Strike]:
-    """Return the strikes on programs of this host that ``kinds`` name. Raises InputError, SiteError."""
+    """Return the kill and freeze faults that ``kinds`` selects among local programs. Raises InputError, SiteError."""
     refuse_unknown(kinds)
     here = {program.name for program in supervisor.programs()}
     wanted = [KINDS[kind] for kind in kinds if kind != FREEZE] or list(KINDS.values())
@@ -199,7 +194,7 @@ def of_programs(kinds: Sequence[str], supervisor: Supervisor) -> list[Strike]:
 
 
 def _members(service: str, here: set[str]) -> list[str]:
-    """Return the programs of ``service`` that this host has; a host of many need not have every one."""
+    """Return the local programs of ``service``, or an empty list if it runs only on other hosts."""
     try:
         return members(service, here)
     except (InputError, SiteError):
@@ -208,7 +203,7 @@ def _members(service: str, here: set[str]) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class Volley:
-    """Strikes that begin together. ``after`` and ``lasting`` are in seconds."""
+    """Faults that are injected together, after a delay of ``after`` seconds and for ``lasting`` seconds."""
 
     strikes: tuple[Strike, ...]
     after: float
@@ -216,12 +211,12 @@ class Volley:
 
 
 def volleys(rng: Random, strikes: Sequence[Strike], number: int, freeze: float) -> list[Volley]:
-    """Return what is done in round ``number`` (from 0): each strike alone once, one after the other, then at random."""
+    """Choose the faults for round ``number`` (from 0). Each first gets a round alone, then they are mixed randomly."""
     if number < len(strikes):
         return [Volley((strikes[number],), rng.uniform(0.05, 0.2) * freeze, rng.uniform(0.25, 1.0) * freeze)]
-    return [_any(rng, strikes, freeze) for _ in range(rng.randint(1, _MOST_VOLLEYS))]
+    return [_random_group(rng, strikes, freeze) for _ in range(rng.randint(1, _MAX_GROUPS_PER_ROUND))]
 
 
-def _any(rng: Random, strikes: Sequence[Strike], freeze: float) -> Volley:
-    chosen = rng.sample(list(strikes), min(len(strikes), rng.randint(1, _MOST_AT_ONCE)))
+def _random_group(rng: Random, strikes: Sequence[Strike], freeze: float) -> Volley:
+    chosen = rng.sample(list(strikes), min(len(strikes), rng.randint(1, _MAX_SIMULTANEOUS)))
     return Volley(tuple(chosen), rng.uniform(0.0, 0.4) * freeze, rng.uniform(0.1, 1.0) * freeze)

@@ -1,4 +1,4 @@
-"""Reports the results as a table or as data."""
+"""Formats the results of ``canopsis prove`` as a table or as JSON."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from dataclasses import asdict
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.run import Round
 
-_SHOWN = 5
-"""Differences that are told below the line of their round; the others come at the end."""
+_MAX_TEXTS_PER_ROW = 5
+"""The number of mismatches printed under a round's table row. The final verdict lists the others."""
 
 HEADER = "ROUND  EVENTS  RETRIES  OUTAGE  LOST  DOUBLED  DISORDERED  WRONG  SECONDS  STRIKES"
 
 
 def row(found: Round) -> str:
-    """Return the line of a round under ``HEADER``."""
+    """Return the table row for a test round, followed by its first mismatches."""
     line = f"{_row(str(found.number), [found], found.differences)}  {found.strikes}"
-    return "\n".join((line, *(f"       {text}" for text in found.differences.texts[:_SHOWN])))
+    return "\n".join((line, *(f"       {text}" for text in found.differences.texts[:_MAX_TEXTS_PER_ROW])))
 
 
 def _row(name: str, rounds: Sequence[Round], found: Differences) -> str:
@@ -28,12 +28,12 @@ def _row(name: str, rounds: Sequence[Round], found: Differences) -> str:
 
 
 def total(rounds: Sequence[Round], again: Differences) -> str:
-    """Return the last line: sums, the longest outage, and what a second look at everything found."""
+    """Return the table's totals row. ``again`` holds the mismatches from the final recheck of all rounds."""
     return _row("all", rounds, sum((each.differences for each in rounds), Differences()) + again)
 
 
 def verdict(rounds: Sequence[Round], wrong: Sequence[str]) -> str:
-    """Return the verdict with everything that is ``wrong``."""
+    """Return the final message: the list of errors, or a confirmation that the test passed."""
     events = sum(each.events for each in rounds)
     if wrong:
         return "\n".join(("what is wrong:", *(f"  {text}" for text in wrong)))
@@ -41,7 +41,6 @@ def verdict(rounds: Sequence[Round], wrong: Sequence[str]) -> str:
 
 
 def facts(rounds: Sequence[Round], again: Differences, wrong: Sequence[str], seed: int) -> dict[str, object]:
-    """Return everything as data for a program."""
     return {
         "proved": not wrong,
         "seed": seed,

@@ -1,4 +1,4 @@
-"""Runs the rounds: send, cause outages, wait for the site to catch up, compare."""
+"""Runs the test rounds. Each sends events, injects faults, waits for the site to catch up and compares results."""
 
 from __future__ import annotations
 
@@ -24,23 +24,23 @@ from canopsis.ops.prove.sender import Sender, Tally, caller
 from canopsis.ops.wait import until
 
 LANES = 4
-"""Senders side by side."""
+"""The number of parallel senders."""
 
 _IN_VAIN = 10.0
-"""Seconds that what cannot become right is looked at again: it was read while it changed."""
+"""Seconds to keep rechecking a mismatch that looks permanent, in case the data was read while it changed."""
 
 _REMEMBERED = 300.0
-"""Seconds that a site holds deaths against a program: those that it died by us are to be over at the end."""
+"""Seconds for which the site's status reports a crashed program. The final health check must wait this out."""
 
-_SECOND_LOOK = 30.0
-"""Seconds that the last comparison of all rounds waits; the site has caught up long before."""
+_RECHECK_TIMEOUT = 30.0
+"""Timeout in seconds for the final recheck of all rounds. The site has normally caught up long before."""
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """How much is done. ``events`` are those of a round, ``rate`` is a second; ``freeze`` and ``patience`` are seconds.
+    """The options of ``canopsis prove``. ``events`` is per round, ``rate`` is per second, and times are in seconds.
 
-    ``name`` is part of every name and id, and unlike that of any other run.
+    ``name`` is unique to the run, and is part of every generated name and id.
     """
 
     name: str
@@ -56,9 +56,12 @@ class Options:
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """The site as it is needed here. ``apis`` makes the ways to it, for one thread each time it is called.
+    """The installation that ``canopsis prove`` tests.
 
-    ``problems`` tells what is wrong with it now. ``delays`` are those after which it resolves alarms.
+    Attributes:
+        apis: Creates new API clients. Call it once per thread.
+        problems: Returns the current health problems.
+        delays: The timers for resolving and unsnoozing alarms.
     """
 
     apis: Callable[[], Sequence[Api]]
@@ -68,7 +71,7 @@ class Site:
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """What a round came to. ``outage`` is the longest time in seconds that a request waited to be accepted."""
+    """The result of a test round. ``outage`` is the longest wait, in seconds, for a request to be accepted."""
 
     number: int
     strikes: str
@@ -80,9 +83,7 @@ class Round:
 
 
 @dataclass(slots=True)
-class _Made:
-    """What a round made: its scripts and senders."""
-
+class _RoundData:
     scripts: list[Script]
     senders: list[Sender]
 
@@ -94,13 +95,13 @@ class _Made:
 
 
 @dataclass(slots=True)
-class _Doubt:
-    """Tells when waiting is in vain: what is missing may still come, what should not be there does not go away."""
+class _MismatchTimer:
+    """Decides when to stop waiting for the site: missing data may still arrive, but surplus data never disappears."""
 
     index: int = -1
     since: float = 0.0
 
-    def is_certain(self, index: int, found: Differences) -> bool:
+    def is_permanent(self, index: int, found: Differences) -> bool:
         if not found.for_good:
             self.index = -1
         elif index != self.index:
@@ -109,7 +110,7 @@ class _Doubt:
 
 
 class Proof:
-    """Proves one site. ``say`` gets lines of progress."""
+    """Runs the fault-injection test against one site. ``say`` receives progress messages."""
 
     def __init__(self, site: Site, found: Sequence[Strike], options: Options, say: Callable[[str], None]) -> None:
         self._site = site
@@ -117,25 +118,25 @@ class Proof:
         self._options = options
         self._say = say
         self._stop = threading.Event()
-        self._made: list[_Made] = []
+        self._rounds: list[_RoundData] = []
 
     def rounds(self) -> Iterator[Round]:
-        """Do the rounds, yield what each came to. Raises SiteError when a strike cannot be done."""
+        """Run the rounds and yield the result of each. Raises SiteError if a fault cannot be injected."""
         for number in range(self._options.rounds):
             yield self._round(number)
 
     def again(self) -> Differences:
-        """Compare everything that was sent once more: nothing may have come twice, or gone, since."""
-        patience = min(_SECOND_LOOK, self._options.patience)
-        looks = (self._compare(made, patience) for made in self._made)
-        return reduce(add, looks, Differences())
+        """Recheck all rounds, to detect events that were duplicated or lost after their round ended."""
+        patience = min(_RECHECK_TIMEOUT, self._options.patience)
+        rechecks = (self._compare(round_data, patience) for round_data in self._rounds)
+        return reduce(add, rechecks, Differences())
 
     def end(self) -> list[str]:
-        """Take every strike back, close what is open, wait until the site is well; return what is wrong with it."""
+        """Undo all faults, clear the test alarms and wait for the site to recover. Return the remaining problems."""
         self._stop.set()
-        wrong = [text for each in self._strikes for text in _undone(each)]
+        wrong = [text for each in self._strikes for text in _undo(each)]
         if not self._options.keep:
-            wrong += [text for made in self._made[-1:] for text in self._close(made)]
+            wrong += [text for round_data in self._rounds[-1:] for text in self._close(round_data)]
         until(lambda: not self._problems(), self._options.patience + _REMEMBERED)
         return [*wrong, *self._problems()]
 
@@ -145,85 +146,85 @@ class Proof:
         except SiteError as error:
             return [str(error)]
 
-    def _close(self, made: _Made) -> Iterator[str]:
-        """Close what an interrupted round left open."""
-        go_on = threading.Event()
-        for sender in made.senders:
+    def _close(self, round_data: _RoundData) -> Iterator[str]:
+        """Send OK events for the alarms that an interrupted round left open, and yield any errors."""
+        never_set = threading.Event()
+        for sender in round_data.senders:
             try:
-                sender.close(go_on)
+                sender.close(never_set)
             except SiteError as error:
                 yield f"alarms are left open: {error}"
 
     def _round(self, number: int) -> Round:
         options, begin = self._options, time.monotonic()
-        rng = Random(f"{options.seed}-{number}")  # noqa: S311 - nothing secret
+        rng = Random(f"{options.seed}-{number}")  # noqa: S311 - not cryptographic
         scripts = plan.scripts(rng, f"{options.name}-{number}", options.events, options.entities)
         lanes = plan.lanes(rng, f"{options.name}-{number}", scripts, LANES)
-        made = _Made(scripts, [self._sender(scripts) for _ in lanes])
-        self._made.append(made)
+        round_data = _RoundData(scripts, [self._sender(scripts) for _ in lanes])
+        self._rounds.append(round_data)
         volleys = outages.volleys(rng, self._strikes, number, options.freeze) if self._strikes else []
-        self._say(f"round {number + 1} of {options.rounds}: {_shown(volleys)}")
-        struck, wrong = self._under_fire(made, lanes, volleys)
-        wrong = wrong + self._compare(made, options.patience)
-        return self._result(number, struck, time.monotonic() - begin, made, wrong)
+        self._say(f"round {number + 1} of {options.rounds}: {_describe_strikes(volleys)}")
+        injected, wrong = self._send_during_faults(round_data, lanes, volleys)
+        wrong = wrong + self._compare(round_data, options.patience)
+        return self._result(number, injected, time.monotonic() - begin, round_data, wrong)
 
-    def _result(self, number: int, struck: str, seconds: float, made: _Made, wrong: Differences) -> Round:
-        tallies = [sender.tally for sender in made.senders]
-        wrong = reduce(add, map(_refusals, tallies), wrong)
+    def _result(self, number: int, injected: str, seconds: float, round_data: _RoundData, wrong: Differences) -> Round:
+        tallies = [sender.tally for sender in round_data.senders]
+        wrong = reduce(add, map(_rejections, tallies), wrong)
         sent, retries = sum(each.sent for each in tallies), sum(each.retries for each in tallies)
-        return Round(number + 1, struck, sent, retries, max(each.outage for each in tallies), seconds, wrong)
+        return Round(number + 1, injected, sent, retries, max(each.outage for each in tallies), seconds, wrong)
 
     def _sender(self, scripts: Sequence[Script]) -> Sender:
         return Sender(scripts, caller(self._site.apis()), self._stop, patience=self._options.patience)
 
-    def _under_fire(
-        self, made: _Made, lanes: Sequence[Sequence[Request]], volleys: Sequence[Volley]
+    def _send_during_faults(
+        self, round_data: _RoundData, lanes: Sequence[Sequence[Request]], volleys: Sequence[Volley]
     ) -> tuple[str, Differences]:
-        """Send all while the site is struck; return what was done to it, and what was not accepted in the end."""
+        """Send a round's events while injecting faults. Return a description of the faults, and any send failures."""
         seconds = self._options.events / self._options.rate
-        with ThreadPoolExecutor(len(lanes)) as pool, _ending(self._stop):
-            work = [pool.submit(self._send, *pair, seconds) for pair in zip(made.senders, lanes, strict=True)]
-            struck = ", ".join([text for volley in volleys for text in self._strike(volley)])
+        with ThreadPoolExecutor(len(lanes)) as pool, _stop_on_error(self._stop):
+            work = [pool.submit(self._send, *pair, seconds) for pair in zip(round_data.senders, lanes, strict=True)]
+            injected = ", ".join([text for group in volleys for text in self._strike(group)])
             wait(work)
-        return struck or "none", reduce(add, map(_unsent, work), Differences())
+        return injected or "none", reduce(add, map(_send_failures, work), Differences())
 
     def _send(self, sender: Sender, lane: Sequence[Request], seconds: float) -> None:
         sender.send_all(lane, seconds / len(lane))
         if not self._options.keep:
             sender.close(self._stop)
 
-    def _strike(self, volley: Volley) -> Iterator[str]:
-        self._stop.wait(volley.after)
+    def _strike(self, group: Volley) -> Iterator[str]:
+        self._stop.wait(group.after)
         try:
-            for each in volley.strikes:
+            for each in group.strikes:
                 done = each.begin()
-                yield f"{each.name}{f' {volley.lasting:.1f} s' if each.lasts else ''}{'' if done else ' (was down)'}"
-            if any(each.lasts for each in volley.strikes):
-                self._stop.wait(volley.lasting)
+                yield f"{each.name}{f' {group.lasting:.1f} s' if each.lasts else ''}{'' if done else ' (was down)'}"
+            if any(each.lasts for each in group.strikes):
+                self._stop.wait(group.lasting)
         finally:
-            for each in volley.strikes:
+            for each in group.strikes:
                 each.end()
 
-    def _compare(self, made: _Made, patience: float) -> Differences:
-        """Return what differs once all is as it must be, or after ``patience`` seconds."""
-        (api, *_), left, accepted = self._site.apis(), dict(enumerate(made.scripts)), made.accepted()
+    def _compare(self, round_data: _RoundData, patience: float) -> Differences:
+        """Wait up to ``patience`` seconds for the site to match the model, and return the remaining mismatches."""
+        (api, *_), left, accepted = self._site.apis(), dict(enumerate(round_data.scripts)), round_data.accepted()
 
-        doubt = _Doubt()
+        timer = _MismatchTimer()
 
-        def look() -> bool:
+        def is_settled() -> bool:
             for index, script in list(left.items()):
-                found = self._differ(api, script, accepted.get(index, []))
+                found = self._compare_entity(api, script, accepted.get(index, []))
                 if found:
-                    return doubt.is_certain(index, found)
+                    return timer.is_permanent(index, found)
                 del left[index]
             return True
 
-        until(look, patience)
-        found = [self._differ(api, script, accepted.get(index, [])) for index, script in left.items()]
-        found += [] if left else [bulk.of_task(api.call, asked) for asked in made.asked()]
+        until(is_settled, patience)
+        found = [self._compare_entity(api, script, accepted.get(index, [])) for index, script in left.items()]
+        found += [] if left else [bulk.of_task(api.call, asked) for asked in round_data.asked()]
         return reduce(add, found, Differences())
 
-    def _differ(self, api: Api, script: Script, accepted: Sequence[Event]) -> Differences:
+    def _compare_entity(self, api: Api, script: Script, accepted: Sequence[Event]) -> Differences:
         name, delays = script.entity_id, self._site.delays
         try:
             logged, alarms = observe.log(api, name), observe.alarms(api, name)
@@ -231,33 +232,33 @@ class Proof:
             return Differences(wrong=1, texts=(f"{name} cannot be read: {error}",))
         events = bulk.complete(accepted, logged)
         if any(event["timestamp"] is None for event in events):
-            # What comes of an event of the API's is known only with its time.
+            # The model needs the timestamps of API-generated events, and some are not in the log yet.
             return compare.of_log(name, events, logged)
         found = compare.of_entity(name, events, alarms, logged, delays)
         return found + compare.of_snoozes(name, alarms, delays, time.time())
 
 
 @contextmanager
-def _ending(stop: threading.Event) -> Iterator[None]:
-    """Set ``stop`` when something, Ctrl-C too, ends the block before its end: what runs beside ends with it."""
+def _stop_on_error(stop: threading.Event) -> Iterator[None]:
+    """Set ``stop`` if the block raises an exception, including Ctrl-C, so that the sender threads exit too."""
     with ExitStack() as unless_done:
         unless_done.callback(stop.set)
         yield
         unless_done.pop_all()
 
 
-def _shown(volleys: Sequence[Volley]) -> str:
-    return ", then ".join(" and ".join(each.name for each in volley.strikes) for volley in volleys) or "no strike"
+def _describe_strikes(volleys: Sequence[Volley]) -> str:
+    return ", then ".join(" and ".join(each.name for each in group.strikes) for group in volleys) or "no strike"
 
 
-def _undone(strike: Strike) -> Iterator[str]:
+def _undo(strike: Strike) -> Iterator[str]:
     try:
         strike.end()
     except SiteError as error:
         yield str(error)
 
 
-def _unsent(work: Future[None]) -> Differences:
+def _send_failures(work: Future[None]) -> Differences:
     try:
         work.result()
     except SiteError as error:
@@ -265,5 +266,5 @@ def _unsent(work: Future[None]) -> Differences:
     return Differences()
 
 
-def _refusals(tally: Tally) -> Differences:
+def _rejections(tally: Tally) -> Differences:
     return Differences(wrong=len(tally.refused), texts=tuple(tally.refused[:5]))

@@ -18,19 +18,21 @@ from canopsis.ops.prove.bulk import Asked, Caller
 from canopsis.ops.prove.plan import Bulk, Event, Request, Script, Turn
 
 CLOCKS_APART = 2.0
-"""Seconds that times are set back: hosts whose clocks differ by less see no event from the future."""
+"""Seconds by which timestamps are backdated, so that a host with a slow clock sees no events from the future."""
 
-_LATE = 60.0
+_LATE_SECONDS = 60.0
 _TICK = 0.001
 _PAUSES = (0.05, 1.0)
 
 
 @dataclass
 class Tally:
-    """What became of what was sent. ``accepted`` holds the events of each script in their order, once a sending.
+    """The results of one sender thread.
 
-    Those of actions on many alarms are among them, without their time, which the API gives them; ``asked`` are these
-    actions. ``outage`` is the longest time in seconds that a request waited to be accepted.
+    Attributes:
+        accepted: The accepted events by script index, in order, including resent ones and those of bulk actions.
+        asked: The accepted bulk actions.
+        outage: The longest wait, in seconds, for a request to be accepted.
     """
 
     accepted: dict[int, list[Event]] = field(default_factory=lambda: defaultdict(list))
@@ -42,7 +44,7 @@ class Tally:
 
 
 def caller(apis: Sequence[Api]) -> Caller:
-    """Return what asks the first of ``apis`` that answers; the next call begins with that one."""
+    """Return a function that sends requests to one of ``apis``, and switches to the next after a failure."""
     left = list(apis)
 
     def call(method: str, path: str, body: bytes | None = None, *, query: Mapping[str, object] | None = None) -> Answer:
@@ -56,7 +58,7 @@ def caller(apis: Sequence[Api]) -> Caller:
 
 
 class Sender:
-    """Sends the requests of one lane. ``stop`` ends it; so does an outage of more than ``patience`` seconds."""
+    """Sends one thread's test requests. It gives up when ``stop`` is set or after a ``patience``-second outage."""
 
     def __init__(
         self,
@@ -89,17 +91,17 @@ class Sender:
             self._wait(due - time.monotonic())
 
     def send(self, turns: Sequence[tuple[int, Turn]]) -> None:
-        """Send ``turns``, of a script each, until each is accepted. Raises SiteError."""
+        """Send (script index, planned event) pairs in one request, retrying until accepted. Raises SiteError."""
         left = [(script, self._stamp(script, turn)) for script, turn in turns]
 
         def attempt() -> bool:
             left[:] = self._attempt(left)
             return not left
 
-        self._persist(attempt, f"event {left[0][1]['event_id']} first")
+        self._retry(attempt, f"event {left[0][1]['event_id']} first")
 
     def act(self, wanted: Bulk) -> None:
-        """Do an action on many alarms, those that are open, until it is accepted. Raises SiteError."""
+        """Send a bulk action for the currently open alarms, retrying until it is accepted. Raises SiteError."""
         entities = {script: self._scripts[script].entity_id for script in wanted.scripts}
         found: list[Asked] = []
 
@@ -113,18 +115,18 @@ class Sender:
             self.tally.refused += [refused] if refused else []
             return True
 
-        self._persist(attempt, f"task {wanted.task_id}")
-        self._note(found[0])
+        self._retry(attempt, f"task {wanted.task_id}")
+        self._record_bulk(found[0])
 
-    def _note(self, asked: Asked) -> None:
+    def _record_bulk(self, asked: Asked) -> None:
         if asked.author:
             self.tally.asked.append(asked)
         for script, event in asked.events():
             self.tally.accepted[script].append(event)
             self.tally.sent += 1
 
-    def _persist(self, attempt: Callable[[], bool], what: str) -> None:
-        """Call ``attempt`` until it is done. Raises SiteError when it is not for too long."""
+    def _retry(self, attempt: Callable[[], bool], what: str) -> None:
+        """Retry ``attempt`` with exponential backoff until it returns True. Raises SiteError on timeout."""
         begin = time.monotonic()
         for number in range(1_000_000):
             done, waited = attempt(), time.monotonic() - begin
@@ -137,7 +139,7 @@ class Sender:
             self._wait(min(_PAUSES[0] * 2 ** min(number, 9), _PAUSES[1]))
 
     def close(self, stop: threading.Event) -> None:
-        """Bring what was begun back to OK, once; a set ``stop`` ends it. Raises SiteError."""
+        """Send a final OK event for each entity that still needs one. Setting ``stop`` aborts. Raises SiteError."""
         self._stop = stop
         begun = sorted(self._last.keys() - self._closed)
         if begun:
@@ -149,11 +151,11 @@ class Sender:
             raise SiteError("the sending was stopped")
 
     def _stamp(self, script: int, turn: Turn) -> Event:
-        """Return the event with its time: of one entity each is later than the one before, unless told otherwise."""
+        """Add a timestamp to a planned event. Timestamps increase per entity, except for late and resent events."""
         if turn.how == "again":
             return self._stamped[turn.event["event_id"]]
         if turn.how == "late":
-            t = self._first[script] - _LATE - _TICK * len(self._stamped)
+            t = self._first[script] - _LATE_SECONDS - _TICK * len(self._stamped)
         else:
             t = max(self._now() - CLOCKS_APART, self._last.get(script, 0.0) + _TICK)
             self._last[script] = t
@@ -163,32 +165,32 @@ class Sender:
         return event
 
     def _attempt(self, left: Sequence[tuple[int, Event]]) -> list[tuple[int, Event]]:
-        """Send once; return what is still to be sent."""
+        """Send the events once, and return those that must be retried."""
         events = [event for _, event in left]
         try:
             body = json.dumps(events[0] if len(events) == 1 else events).encode()
-            answer = self._call("POST", f"{PREFIX}/events", body)
+            response = self._call("POST", f"{PREFIX}/events", body)
         except SiteError:
             return list(left)
-        taken = _taken(answer, events)
+        accepted_ids = _accepted_ids(response, events)
         for script, event in left:
-            if event["event_id"] in taken:
+            if event["event_id"] in accepted_ids:
                 self.tally.accepted[script].append(event)
                 self.tally.sent += 1
-        if answer.status < HTTPStatus.INTERNAL_SERVER_ERROR and answer.status != HTTPStatus.TOO_MANY_REQUESTS:
-            refused = [each["event_id"] for each in events if each["event_id"] not in taken]
-            self.tally.refused += [f"event {each} was refused: {answer.problem()}" for each in refused]
+        if response.status < HTTPStatus.INTERNAL_SERVER_ERROR and response.status != HTTPStatus.TOO_MANY_REQUESTS:
+            refused = [each["event_id"] for each in events if each["event_id"] not in accepted_ids]
+            self.tally.refused += [f"event {each} was refused: {response.problem()}" for each in refused]
             return []
-        if answer.status == HTTPStatus.INTERNAL_SERVER_ERROR:
-            self.tally.refused.append(f"the API answered {answer.problem()}")
-        return [each for each in left if each[1]["event_id"] not in taken]
+        if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
+            self.tally.refused.append(f"the API answered {response.problem()}")
+        return [each for each in left if each[1]["event_id"] not in accepted_ids]
 
 
-def _taken(answer: Answer, events: Sequence[Event]) -> set[str]:
-    """Return the ids of the events that were accepted: all of them, or those that a 207 names."""
-    if answer.status == HTTPStatus.ACCEPTED:
+def _accepted_ids(response: Answer, events: Sequence[Event]) -> set[str]:
+    """Return the ids of the accepted events: all for HTTP 202, and those listed as accepted for HTTP 207."""
+    if response.status == HTTPStatus.ACCEPTED:
         return {event["event_id"] for event in events}
-    if answer.status != HTTPStatus.MULTI_STATUS:
+    if response.status != HTTPStatus.MULTI_STATUS:
         return set()
-    results: list[dict[str, Any]] = answer.json()["data"]
+    results: list[dict[str, Any]] = response.json()["data"]
     return {str(each["event_id"]) for each in results if each.get("status") == "accepted"}

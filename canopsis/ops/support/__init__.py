@@ -1,1 +1,1 @@
-"""Finds what is wrong with a site, and packs what somebody else needs to help."""
+"""Diagnostics for ``canopsis doctor`` and ``canopsis support-bundle``."""

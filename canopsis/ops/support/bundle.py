@@ -1,4 +1,4 @@
-"""Gathers what a support bundle holds of a host, and packs it. Only what is named here gets in, and all is masked."""
+"""Collects and packs a host's support bundle. Only explicitly listed data is included, and secrets are masked."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from canopsis.ops.support.masking import Mask
 from canopsis.store.mongo import client, figures
 
 LOG_BYTES = 256 << 10
-"""How much of the end of each log is taken."""
+"""The number of bytes to include from the end of each log."""
 
 MOST_LOGS = 60
 
-_OF_SERVERS = (
+_SERVER_CONFIG_FILES = (
     "supervisord.conf",
     "etc/mongodb.conf",
     "etc/collectd.conf",
@@ -42,7 +42,7 @@ _COMMENT = re.compile(r"^\s*[#;].*\n?", re.MULTILINE)
 
 @dataclass(slots=True)
 class Bundle:
-    """``parts`` are texts or plain data by file name. ``missing`` says what could not be had, and why."""
+    """A support bundle: text or JSON data by file name, notes on what could not be collected, and secrets to mask."""
 
     parts: dict[str, object] = field(default_factory=dict)
     missing: list[str] = field(default_factory=list)
@@ -50,7 +50,7 @@ class Bundle:
 
 
 def gather(prefix: Prefix, given: Mapping[str, object]) -> Bundle:
-    """Return the ``given`` parts and all that this host can tell besides, whatever is down."""
+    """Collect this host's diagnostics into a support bundle, along with ``given``. Works while servers are down."""
     bundle = Bundle(dict(given), secrets=secrets.of_files(prefix))
     bundle.parts |= {"host.json": _host(prefix), **dict(_configuration(prefix))}
     if past := secrets.read(history.path_of(prefix)):
@@ -61,7 +61,7 @@ def gather(prefix: Prefix, given: Mapping[str, object]) -> Bundle:
 
 
 def packed(bundle: Bundle, folder: str, now: float) -> bytes:
-    """Return a ``.tar.gz`` with the masked parts in ``folder``."""
+    """Return the support bundle as ``.tar.gz`` bytes, with secrets masked and all files under ``folder``."""
     mask, packing = Mask(bundle.secrets), io.BytesIO()
     parts = bundle.parts | ({"missing.txt": "".join(f"{each}\n" for each in bundle.missing)} if bundle.missing else {})
     with tarfile.open(fileobj=packing, mode="w:gz") as archive:
@@ -87,10 +87,10 @@ def _host(prefix: Prefix) -> dict[str, object]:
 
 
 def _configuration(prefix: Prefix) -> Iterator[tuple[str, object]]:
-    """Yield our files as ``config show`` has them, so no stray line gets in, and the servers' without comments."""
+    """Yield the configuration files for the bundle: parsed values for ours, and text without comments for servers'."""
     ours = (file for file in FILES.values() if prefix.etc(file.name).exists())
     yield "configuration.json", {file.name: explain.effective(files.look(prefix, file)) for file in ours}
-    for pattern in _OF_SERVERS:
+    for pattern in _SERVER_CONFIG_FILES:
         for path in prefix.path.glob(pattern):
             yield prefix.shown(path), _COMMENT.sub("", secrets.read(path))
 
@@ -117,19 +117,19 @@ def _queues(prefix: Prefix, bundle: Bundle) -> None:
 
 
 def _logs(prefix: Prefix, bundle: Bundle) -> None:
-    # A link could lead to any file, such as a key.
+    # Skip symlinks, which could point to any file, such as a private key.
     paths = sorted(each for each in prefix.log.rglob("*.log") if each.is_file() and not each.is_symlink())
     for path in paths[:MOST_LOGS]:
         try:
-            bundle.parts[prefix.shown(path)] = _end_of(path)
+            bundle.parts[prefix.shown(path)] = _read_tail(path)
         except OSError as error:
             bundle.missing.append(f"{prefix.shown(path)}: {error.strerror}")
     if len(paths) > MOST_LOGS:
         bundle.missing.append(f"var/log: {len(paths) - MOST_LOGS} more logs")
 
 
-def _end_of(path: Path) -> str:
-    """Return whole lines only: a part of a secret would not be recognised."""
+def _read_tail(path: Path) -> str:
+    """Return the end of a log as complete lines, because a secret that is cut in half would not be masked."""
     with path.open("rb") as file:
         start = file.seek(max(path.stat().st_size - LOG_BYTES, 0))
         text = file.read(LOG_BYTES).decode(errors="replace")

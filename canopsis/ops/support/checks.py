@@ -1,4 +1,4 @@
-"""What the doctor looks at besides the status: files, ports, and the servers behind an API that does not answer."""
+"""The checks that ``canopsis doctor`` adds to the status: configuration, ports, and database and broker logins."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from canopsis.transport.connection import connect
 
 
 def of_configuration(prefix: Prefix) -> Iterator[Problem]:
-    """Yield what ``canopsis config check`` finds, and program files that cannot be read."""
+    """Yield the errors from ``canopsis config check``, and an error if a supervisord program file is unreadable."""
     rewrite = "correct it, or have the files written again: ./build-install.sh, or canopsis-deploy site"
     for each in check.problems(prefix):
         what, _, command = each.text.partition("; do: ")
@@ -39,16 +39,16 @@ def of_configuration(prefix: Prefix) -> Iterator[Problem]:
 
 
 def of_supervisord(prefix: Prefix) -> list[Problem]:
-    """Return that supervisord hangs, or else which programs run without answering."""
+    """Report an unresponsive supervisord, or else the running programs that fail their readiness probe."""
     if pid := daemon.hanging(prefix):
         todo = f"unless it is shutting down; do: kill -9 {pid} && hypcontrol start"
         return [Problem("degraded", "supervisord", f"runs (pid {pid}) but does not answer", todo)]
     with suppress(SiteError):
-        return list(_deaf(prefix))
+        return list(_unresponsive_programs(prefix))
     return []
 
 
-def _deaf(prefix: Prefix) -> Iterator[Problem]:
+def _unresponsive_programs(prefix: Prefix) -> Iterator[Problem]:
     known = programs.read_all(prefix)
     for each in Supervisor(prefix.socket).programs():
         probe = probe_of(prefix, known[each.name]) if each.state == RUNNING and each.name in known else None
@@ -62,13 +62,12 @@ def _deaf(prefix: Prefix) -> Iterator[Problem]:
 
 
 def accounts(prefix: Prefix) -> list[str]:
-    """Return the services whose accounts this host has; none on a host that runs only servers."""
+    """Return the services (engines, webserver) that have database credentials on this host."""
     sections = files.look(prefix, STORAGE).sections
     return [each for each in ("engines", "webserver") if each in sections]
 
 
 def account(prefix: Prefix) -> str:
-    """Return a service whose accounts this host has; empty on a host that runs only servers."""
     return next(iter(accounts(prefix)), "")
 
 
@@ -137,7 +136,7 @@ def _broker(prefix: Prefix, service: str) -> None:
 
 
 def of_forecasts(prefix: Prefix, now: float) -> Iterator[Problem]:
-    """Yield that a host that has run for a while does not measure itself: a keeper outlives an upgrade."""
+    """Warn if capacity measurements have stopped, for example because the watchdog process predates an upgrade."""
     with suppress(OSError):
         keepers = " ".join(str(each.pid) for each in daemon.keepers(prefix))
         if keepers and now - max(prefix.pid_file.stat().st_mtime, history.load(prefix).at) > VALID:

@@ -1,4 +1,4 @@
-"""The doctor's checks that notifications can leave the site."""
+"""The checks of ``canopsis doctor`` for notification delivery."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def problems(prefix: Prefix, now: float) -> list[Problem]:
     if account(prefix) != "engines":
         return []
     try:
-        # An OAuth 2 login fetches its token the way the sender does.
+        # An OAuth 2 login must fetch its token through the same proxy as the notification sender.
         set_site_proxy(settings.proxy(prefix))
         with client.opened(settings.storage(prefix, "engines")) as db:
             return [*of_mail_servers(db), *of_destinations(db, now)]

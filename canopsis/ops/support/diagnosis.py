@@ -1,4 +1,4 @@
-"""Puts problems in order of importance: causes first, each with the problems that follow from it."""
+"""Sorts problems by importance, and groups each symptom under its root cause."""
 
 from __future__ import annotations
 
@@ -11,36 +11,35 @@ from canopsis.ops.host.programs import ENGINES
 from canopsis.ops.host.services import State
 from canopsis.ops.support.checks import ServerProblems
 
-_DO = "do: "
-"""In what there is to do about a problem, a command that mends it follows these words."""
+_COMMAND_MARKER = "do: "
+"""In a problem's advice, this marker precedes the shell command that fixes it."""
 
 _RESTORE = "restore"
-_OF_ENGINES = ("process ", "engines", "engine-", "queue ")
-_FOLLOW = {
-    "mongodb": ("mongodb", "the API", "the database", *_OF_ENGINES),
-    "rabbitmq-server": ("rabbitmq-server", *_OF_ENGINES),
-    ENGINES: _OF_ENGINES,
+_ENGINE_PREFIXES = ("process ", "engines", "engine-", "queue ")
+_SYMPTOMS = {
+    "mongodb": ("mongodb", "the API", "the database", *_ENGINE_PREFIXES),
+    "rabbitmq-server": ("rabbitmq-server", *_ENGINE_PREFIXES),
+    ENGINES: _ENGINE_PREFIXES,
     "webserver": ("the API",),
     _RESTORE: ("the database", "etc/client.conf"),
 }
-"""By service: how the places begin that have problems while it is down."""
+"""For each service, the prefixes of ``Problem.where`` that indicate a symptom of that service being down."""
 
 
 @dataclass(slots=True)
 class Finding:
-    """A problem, and the ``effects`` that should end with it."""
+    """A root cause, and the symptoms (``effects``) that should disappear once it is fixed."""
 
     problem: Problem
     effects: list[Problem] = field(default_factory=list)
 
     @property
     def severity(self) -> Severity:
-        """A cause is as bad as the worst that comes of it."""
         return min((each.severity for each in (self.problem, *self.effects)), key=SEVERITIES.index)
 
     def facts(self) -> dict[str, object]:
-        """Return it as plain data. ``command`` mends it, and is empty where a person must decide."""
-        advice, _, command = self.problem.todo.partition(_DO)
+        """Return the finding as a dict. Its ``command`` is the suggested fix, or empty if a person must decide."""
+        advice, _, command = self.problem.todo.partition(_COMMAND_MARKER)
         return {
             "severity": self.severity,
             "where": self.problem.where,
@@ -59,12 +58,12 @@ def ordered(
     states: Sequence[State],
     host: str,
 ) -> list[Finding]:
-    """Return the findings. The faults among ``first`` lead: no start succeeds on a full disk or a broken file.
+    """Group problems by root cause and sort them by severity.
 
-    A server that denies a login has the same effects on this host as a server that is down.
-    An unfinished restore explains the problems of the engines and the web server, which it stopped.
+    Faults in ``first`` (full disks, invalid files) come first, because they prevent any start. A server that denies a
+    login counts as down. An unfinished restore explains why the engines and the web server are stopped.
     """
-    broken = [(each, _services(each, states)) for each in others if _DO in each.todo]
+    broken = [(each, _services_down(each, states)) for each in others if _COMMAND_MARKER in each.todo]
     causes = [(Finding(each), [_RESTORE, ENGINES, "webserver"]) for each in servers.unfinished_restore]
     causes += [(Finding(each), [each.where]) for each in servers.denied]
     for each, down in broken:
@@ -73,7 +72,7 @@ def ordered(
     findings = [finding for finding, _ in causes]
     for each in others:
         if not any(each is finding.problem for finding in findings):
-            cause = next((finding for finding, down in causes if _follows(each, down, host)), None)
+            cause = next((finding for finding, down in causes if _is_symptom(each, down, host)), None)
             if cause is None:
                 findings.append(Finding(each))
             else:
@@ -83,19 +82,19 @@ def ordered(
     return [*(Finding(each) for each in first if each.is_fault), *findings]
 
 
-def _services(problem: Problem, states: Sequence[State]) -> list[str]:
-    """Return the services of this host that ``problem`` says are down."""
+def _services_down(problem: Problem, states: Sequence[State]) -> list[str]:
     if problem.where in ("this host", "supervisord"):
         return programs.services(each.program for each in states if not each.ok and each.state != "STARTING")
     return programs.services(each.program for each in states if each.program == problem.where)
 
 
-def _follows(problem: Problem, down: Collection[str], host: str) -> bool:
+def _is_symptom(problem: Problem, down: Collection[str], host: str) -> bool:
     if not problem.is_fault:
         return False
     if programs.services([problem.where])[0] in down or (problem.where == "this host" and len(down) > 1):
         return True
-    if f":{host}:" in problem.where or problem.where == f"host {host}":
+    is_about_local_engines = f":{host}:" in problem.where or problem.where == f"host {host}"
+    if is_about_local_engines:
         return any(each in down for each in ("mongodb", "rabbitmq-server", ENGINES))
-    # "mongodb on HOST" is one server of several, and may well be another host's.
-    return " on " not in problem.where and any(problem.where.startswith(_FOLLOW.get(each, ())) for each in down)
+    # "mongodb on HOST" refers to one member of a cluster, which may be on another host.
+    return " on " not in problem.where and any(problem.where.startswith(_SYMPTOMS.get(each, ())) for each in down)

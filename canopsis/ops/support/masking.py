@@ -1,4 +1,4 @@
-"""Takes secrets out of texts: those that are known, however they are written, and what looks like one."""
+"""Masks secrets in text: known secrets in their common encodings, and anything that looks like a secret."""
 
 from __future__ import annotations
 
@@ -11,35 +11,37 @@ from urllib.parse import quote, quote_plus, unquote
 from canopsis.api.http.masking import hide_keys
 from canopsis.notifiers.notifier import MASK, Settings, parts_of, without_secrets
 
-_SHAPES = tuple(
+_SECRET_PATTERNS = tuple(
     re.compile(each, re.IGNORECASE)
     for each in (
-        # Any address may be a receiver's, with its token in the path: one that was deleted is no longer known.
+        # Any URL path may contain the token of a deleted webhook receiver, whose secrets are no longer known.
         r"(https?://[^/\s\"']+/)(?!api/v1/|\*)[^\s\"']+",
         r"(\b(?:Bearer|Basic|GenieKey) )[\w.~+/=-]{8,}",
         r"((?:secret|token|_pass|passwd|cookie|api_?key)\\?[\"']?\s*[=:]\s*\\?[\"']?)[^\s\"'\\&,;]+",
-        # A fingerprint of a service's configuration is a hash of its passwords.
+        # A service's configuration fingerprint is a hash that covers its passwords.
         r"(CONFIGURATION=\")\w+",
-        # A word that was cut short may be the beginning of a secret.
+        # A truncated word may be the beginning of a secret.
         r"(?<!\S)()\S{4,}(?=…)",
     )
 )
 _COMMAND = re.compile(r'("(?:command|originatingCommand|cmd|commandArgs)":)\{.*?(?=,"planSummary"|,"numYields"|$)')
-"""MongoDB logs a slow command whole, with the rule or the user that it writes."""
+"""Matches the command in MongoDB's slow query log, which may contain the rule or user being written."""
 
 
 class Mask:
     """Masks ``secrets``, also where they are encoded for a URL, for JSON or in base64."""
 
     def __init__(self, secrets: Iterable[str]) -> None:
-        self._known = {form for each in secrets for part in parts_of(each) if len(part) > 1 for form in _forms(part)}
+        self._known = {
+            form for each in secrets for part in parts_of(each) if len(part) > 1 for form in _encodings(part)
+        }
 
     def text(self, text: str) -> str:
         """Return ``text`` without secrets."""
-        return "\n".join(map(_without_shapes, without_secrets(text, Settings(), self._known).split("\n")))
+        return "\n".join(map(_mask_patterns, without_secrets(text, Settings(), self._known).split("\n")))
 
     def data(self, value: object) -> object:
-        """Return plain data without secrets. Each text is masked by itself, so it stays valid JSON."""
+        """Mask the secrets in nested dicts and lists. Strings are masked one by one, so the structure is preserved."""
         if isinstance(value, dict):
             return {self.text(str(key)): self.data(each) for key, each in value.items()}
         if isinstance(value, list | tuple):
@@ -47,14 +49,14 @@ class Mask:
         return self.text(value) if isinstance(value, str) else value
 
 
-def _forms(secret: str) -> set[str]:
+def _encodings(secret: str) -> set[str]:
     raw = secret.encode(errors="replace")
     encoded = {quote(raw, safe=""), quote_plus(raw), b64encode(raw).decode()}
     return {secret, unquote(secret), json.dumps(secret)[1:-1], repr(secret)[1:-1], *encoded}
 
 
-def _without_shapes(line: str) -> str:
+def _mask_patterns(line: str) -> str:
     line = _COMMAND.sub(rf'\1"{MASK}"', line)
-    for shape in _SHAPES:
-        line = shape.sub(rf"\1{MASK}", line)
+    for pattern in _SECRET_PATTERNS:
+        line = pattern.sub(rf"\1{MASK}", line)
     return hide_keys(line)

@@ -1,4 +1,4 @@
-"""Collects the secrets that a host knows, so that they can be kept out of a bundle."""
+"""Collects the secrets in a host's files and in the database, so that they can be masked in a support bundle."""
 
 from __future__ import annotations
 
@@ -20,26 +20,26 @@ from canopsis.ops.prefix import Prefix
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 
-_WHOLE = ("etc/mongodb.key", "var/lib/rabbitmq/.erlang.cookie")
-"""Files that are nothing but a secret."""
+_SECRET_FILES = ("etc/mongodb.key", "var/lib/rabbitmq/.erlang.cookie")
+"""Files whose entire content is a secret."""
 
-_NAMED = re.compile(
+_SECRET_LINE = re.compile(
     r"^[\s#;]*[\w.-]*(?:pass(?:word|wd)?|secret|access_key(?:_id)?|authkey|token|cookie)"
     r"(?:[ \t]*[=:][ \t]*|[ \t]+(?=\"))(\S.*)$",
     re.IGNORECASE | re.MULTILINE,
 )
-"""A line that gives a secret, in any of the servers' formats; also in a broken file, or commented out."""
+"""Matches a line that sets a secret in any server's configuration format, even if it is commented out."""
 
 _PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(.*?)-----END", re.DOTALL)
-_LARGEST = 1 << 20
+_MAX_FILE_BYTES = 1 << 20
 
 
 def of_files(prefix: Prefix) -> set[str]:
     """Return the secrets in ``etc/``, Erlang's cookie, and the passphrase and keys of backups."""
-    found = {line for name in _WHOLE for line in read(prefix.path / name).split()}
+    found = {line for name in _SECRET_FILES for line in read(prefix.path / name).split()}
     for path in prefix.etc("").rglob("*"):
         text = read(path)
-        found.update(value.strip().strip("\"'") for value in _NAMED.findall(text))
+        found.update(value.strip().strip("\"'") for value in _SECRET_LINE.findall(text))
         found.update(line for key in _PRIVATE_KEY.findall(text) for line in key.split())
     with suppress(yaml.YAMLError):
         found.update(_texts(yaml.safe_load(read(prefix.etc("secrets.yml")))))
@@ -47,19 +47,19 @@ def of_files(prefix: Prefix) -> set[str]:
     if name := backup.get("passphrase_file"):
         found.update(read(prefix.path / name).splitlines()[:1])
     if name := backup.get("credentials_file"):
-        found.update(value.strip() for value in _NAMED.findall(read(prefix.path / name)))
-    return found | set(_declared(prefix))
+        found.update(value.strip() for value in _SECRET_LINE.findall(read(prefix.path / name)))
+    return found | set(_declared_secrets(prefix))
 
 
 def read(path: Path) -> str:
-    """Return the text of a file of settings; nothing of any other."""
+    """Return a file's text, or an empty string if it is missing, unreadable or larger than 1 MiB."""
     with suppress(OSError):
-        if path.is_file() and path.stat().st_size <= _LARGEST:
+        if path.is_file() and path.stat().st_size <= _MAX_FILE_BYTES:
             return path.read_text(errors="replace")
     return ""
 
 
-def _declared(prefix: Prefix) -> Iterator[str]:
+def _declared_secrets(prefix: Prefix) -> Iterator[str]:
     for file in FILES.values():
         for name, values in files.look(prefix, file).sections.items():
             section = section_of(file, name)
@@ -70,7 +70,7 @@ def _declared(prefix: Prefix) -> Iterator[str]:
 def of_database(db: Store) -> set[str]:
     """Return the secrets of receivers, mail servers and all other rules. Raises StoreError.
 
-    Of users' passwords and keys the site has only hashes.
+    User passwords and API keys are not included, because only their hashes are stored.
     """
     fields = {name: kind.secrets for name, kind in kinds().items() if kind.secrets}
     stored = rules.changed(db, fields, {})
@@ -79,12 +79,12 @@ def of_database(db: Store) -> set[str]:
         for kind, documents in (stored.of_kind if stored else {}).items()
         for document in documents
         for name in fields[kind]
-        for text in _texts(_hidden(document, name))
+        for text in _texts(_masked_values(document, name))
     }
 
 
-def _hidden(rule: Mapping[str, Any], field: str) -> object:
-    """Return what the API would not show of a field; all of it if its notifier is not known here."""
+def _masked_values(rule: Mapping[str, Any], field: str) -> object:
+    """Return the parts of a rule's field that the API masks, or the entire value if the notifier is unknown."""
     value = rule.get(field)
     if isinstance(value, dict):
         with suppress(InputError):
@@ -102,7 +102,7 @@ def _texts(value: object) -> Iterator[str]:
 
 
 def _without_host(text: str) -> list[str]:
-    """Return the parts of an address that may be secret, for logs need their hosts; of any other text, its lines."""
+    """Split a secret into the strings to mask: its lines, or a URL's parts except the host, which logs need."""
     with suppress(ValueError):
         parts = urlsplit(text)
         if parts.scheme in ("http", "https") and parts.hostname:

@@ -1,1 +1,1 @@
-"""What an upgrade does on one host: it looks at the broker, and moves it to a series that cannot read its data."""
+"""Upgrade steps that migrate RabbitMQ to a release that cannot read the old data."""

@@ -1,8 +1,7 @@
-"""Moves users, queues and messages from an old cluster of brokers to a new one on the same hosts.
+"""Migrates users, queues and messages from an old RabbitMQ cluster to a new one on the same hosts.
 
-RabbitMQ 4 cannot take over the data of 3.10, nor join its cluster. A broker that does not know a client's user turns
-it away, and the client tries the next: so users are what opens the new cluster and closes the old, also across reboots.
-Each step can be repeated.
+RabbitMQ 4 can neither read the data of 3.10 nor join its cluster. A client whose login is denied tries the next broker,
+so creating and deleting users switches clients over, even across reboots. Each step is safe to repeat.
 """
 
 from __future__ import annotations
@@ -31,9 +30,9 @@ from canopsis.transport.settings import AmqpSettings
 from canopsis.whole_files import write_whole
 
 FOLDER = "var/lib/rabbitmq/moving"
-_MOVER = "canopsis-moving"
-_ENGINES = "engines"
-_OF_ENGINES = "Engine_"
+_MIGRATION_USER = "canopsis-moving"
+_ENGINE_USER_PREFIX = "engines"
+_ENGINE_QUEUE_PREFIX = "Engine_"
 _DRAIN_SECONDS = 60.0
 _LOGINS = ("users", "permissions", "topic_permissions")
 
@@ -42,7 +41,7 @@ Definitions = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """The move as the broker of one host takes part in it; ``settings`` reach that broker alone, in any name."""
+    """The RabbitMQ migration steps for one host. ``settings`` must point to a single node, but needs no login."""
 
     prefix: Prefix
     settings: AmqpSettings
@@ -53,48 +52,49 @@ class Move:
 
     @contextmanager
     def alone(self) -> Iterator[None]:
-        """Wait for the step that a killed run left going on this host, and keep others out meanwhile."""
+        """Hold this host's migration lock, first waiting for any step that an interrupted run left running."""
         with (self.prefix.run / "moving.lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
 
     def note(self) -> list[str]:
-        """Keep the old cluster's definitions on this host, once: later it lacks its users."""
+        """Save the old cluster's definitions to disk, only once, because a later step deletes its users."""
         if (self._folder / "definitions.json").exists():
             return []
         self._folder.mkdir(mode=0o700, exist_ok=True)
-        self._keep("definitions.json")
+        self._save_definitions("definitions.json")
         return ["keep the definitions"]
 
     def open(self) -> list[str]:
-        """Give the new cluster its queues, and only then the users who publish to them."""
-        wanted = self._kept("definitions.json")
-        self._furnish(wanted)
-        broker.complete(self.prefix, wanted, remade=(_OF_ENGINES,))
+        """Create the queues in the new cluster, and only then the users who publish to them."""
+        wanted = self._load_definitions("definitions.json")
+        self._create_topology(wanted)
+        broker.complete(self.prefix, wanted, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
         return ["open the new cluster"]
 
     def close(self) -> list[str]:
-        """Send the old cluster's clients to the new one: the engines last, so that events keep their order."""
+        """Delete the old cluster's users, so that clients switch over. The engines go last, to keep events in order."""
         users = [each["name"] for each in rabbitmqctl.export_definitions(self.prefix)["users"]]
-        engines = [name for name in users if name.startswith(_ENGINES)]
+        engines = [name for name in users if name.startswith(_ENGINE_USER_PREFIX)]
         for name in sorted(set(users) - set(engines), reverse=True):
             rabbitmqctl.delete_user(self.prefix, name)
         if engines:
             self._drain()
         for name in engines:
             rabbitmqctl.delete_user(self.prefix, name)
-        return [f"turn away {', '.join(users)}"] if users else []
+        return [f"delete the old users {', '.join(users)}"] if users else []
 
     def pack(self) -> list[str]:
-        """Take every message that is left in the closed cluster to this host's disk."""
-        found, spool = self._keep("last.json"), Spool(self._folder)
-        with self._logged_in(found) as settings:
-            # A message that expires meanwhile may arrive in a queue that was emptied already.
-            counts = iter(lambda: sum(_take(settings, queue, spool) for queue in found["queues"]), 0)
+        """Move all remaining messages from the old cluster to files on this host."""
+        found, spool = self._save_definitions("last.json"), Spool(self._folder)
+        with self._temporary_user(found) as settings:
+            # Repeat until nothing is left: an expiring message may be dead-lettered to a queue that was already
+            # emptied.
+            counts = iter(lambda: sum(_spool_queue(settings, queue, spool) for queue in found["queues"]), 0)
             return [f"take {sum(counts)} messages out of the old cluster"]
 
     def retire(self) -> list[str]:
-        """Put the data of this host's old broker aside; it is stopped, and `pack` has taken its messages."""
+        """Move the old broker's data to var/backups. The broker must be stopped, and ``pack`` must have run."""
         data = self.prefix.path / "var/lib/rabbitmq/mnesia"
         if not data.exists():
             return []
@@ -103,72 +103,72 @@ class Move:
         return [f"move the old broker's data to {self.prefix.shown(kept)}"]
 
     def unpack(self) -> list[str]:
-        """Give the new cluster the messages on this host's disk, then whatever it lacks of the old one."""
+        """Publish the saved messages to the new cluster, then import any definitions that it still lacks."""
         if not all((self._folder / name).exists() for name in ("definitions.json", "last.json")):
             return []
-        wanted, count = self._kept("last.json"), 0
-        self._furnish(wanted)
-        with self._logged_in(wanted) as settings:
+        wanted, count = self._load_definitions("last.json"), 0
+        self._create_topology(wanted)
+        with self._temporary_user(wanted) as settings:
             for batch in Spool(self._folder).drain():
                 verbatim.put(replace(settings, vhost=batch.vhost), batch.queue, batch.messages)
                 count += len(batch.messages)
-        broker.complete(self.prefix, self._kept("definitions.json"), remade=(_OF_ENGINES,))
+        broker.complete(self.prefix, self._load_definitions("definitions.json"), skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
         return [f"put {count} messages into the new cluster"]
 
-    def _keep(self, name: str) -> Definitions:
+    def _save_definitions(self, name: str) -> Definitions:
         found = rabbitmqctl.export_definitions(self.prefix)
         write_whole(self._folder / name, json.dumps(found).encode())
         return found
 
-    def _kept(self, name: str) -> Definitions:
+    def _load_definitions(self, name: str) -> Definitions:
         found: Definitions = json.loads((self._folder / name).read_bytes())
         return found
 
     def _drain(self) -> None:
-        """Wait until the engines have emptied their queues, or have stopped getting anywhere."""
-        waiting = self._waiting()
+        """Wait until the engines have emptied their queues or have stopped making progress."""
+        waiting = self._queued_count()
         while waiting and until(partial(self._fewer_than, waiting), _DRAIN_SECONDS):
-            waiting = min(waiting - 1, self._waiting())
+            waiting = min(waiting - 1, self._queued_count())
 
     def _fewer_than(self, count: int) -> bool:
-        return self._waiting() < count
+        return self._queued_count() < count
 
-    def _waiting(self) -> int:
-        queues = rabbitmqctl.list_queues(self.prefix, patient=True)
-        return sum(each["messages"] or 0 for each in queues if each["name"].startswith(_OF_ENGINES))
+    def _queued_count(self) -> int:
+        queues = rabbitmqctl.list_queues(self.prefix, long_timeout=True)
+        return sum(each["messages"] or 0 for each in queues if each["name"].startswith(_ENGINE_QUEUE_PREFIX))
 
-    def _furnish(self, wanted: Definitions) -> None:
-        """Make all but the users. The chain's queues get the arguments that the new brokers know."""
+    def _create_topology(self, wanted: Definitions) -> None:
+        """Create all definitions except users. Engine queues are declared with arguments that suit the new brokers."""
         rabbitmqctl.import_definitions(self.prefix, {"vhosts": wanted["vhosts"], "policies": unmirrored(wanted)})
-        with self._logged_in(wanted) as settings, closing(connect(settings, _MOVER)) as connection:
+        with self._temporary_user(wanted) as settings, closing(connect(settings, _MIGRATION_USER)) as connection:
             topology.declare(connection, chain_of(wanted, settings.vhost))
         rest = {kind: found for kind, found in wanted.items() if kind not in _LOGINS}
-        broker.complete(self.prefix, rest, remade=(_OF_ENGINES,))
+        broker.complete(self.prefix, rest, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
 
     @contextmanager
-    def _logged_in(self, definitions: Definitions) -> Iterator[AmqpSettings]:
-        """Yield the login of a user who may do anything, for as long as it is needed."""
+    def _temporary_user(self, definitions: Definitions) -> Iterator[AmqpSettings]:
+        """Create a temporary RabbitMQ user with full permissions, and yield connection settings for it."""
         password = secrets.token_urlsafe()
-        everything = {"user": _MOVER, "configure": ".*", "write": ".*", "read": ".*"}
+        everything = {"user": _MIGRATION_USER, "configure": ".*", "write": ".*", "read": ".*"}
         login = {
-            # A message may name its sender, and the broker checks that.
-            "users": [{"name": _MOVER, "password": password, "tags": "impersonator"}],
+            # The impersonator tag allows republishing messages whose user-id names another user.
+            "users": [{"name": _MIGRATION_USER, "password": password, "tags": "impersonator"}],
             "permissions": [everything | {"vhost": each["name"]} for each in definitions["vhosts"]],
         }
         rabbitmqctl.import_definitions(self.prefix, login)
         try:
-            yield replace(self.settings, user=_MOVER, password=password)
+            yield replace(self.settings, user=_MIGRATION_USER, password=password)
         finally:
-            rabbitmqctl.delete_user(self.prefix, _MOVER)
+            rabbitmqctl.delete_user(self.prefix, _MIGRATION_USER)
 
 
-def _take(settings: AmqpSettings, queue: Definitions, spool: Spool) -> int:
+def _spool_queue(settings: AmqpSettings, queue: Definitions, spool: Spool) -> int:
     vhost, name = queue["vhost"], queue["name"]
     return verbatim.take(replace(settings, vhost=vhost), name, lambda taken: spool.add(Batch(vhost, name, taken)))
 
 
 def unmirrored(definitions: Definitions) -> list[Definitions]:
-    """Return the policies without the keys for mirrored queues, which RabbitMQ 4 refuses."""
+    """Return the policies without the keys for mirrored queues, which RabbitMQ 4 rejects."""
     kept = (
         {**policy, "definition": {k: v for k, v in policy["definition"].items() if not k.startswith("ha-")}}
         for policy in definitions["policies"]
@@ -177,7 +177,7 @@ def unmirrored(definitions: Definitions) -> list[Definitions]:
 
 
 def chain_of(definitions: Definitions, vhost: str) -> topology.Topology:
-    """Return the queues of the engines among ``definitions``."""
+    """Extract the engines' queues and their bindings from exported RabbitMQ definitions."""
     bound = {
         each["destination"]: (each["source"], each["routing_key"])
         for each in definitions["bindings"]
@@ -188,6 +188,6 @@ def chain_of(definitions: Definitions, vhost: str) -> topology.Topology:
         tuple(
             topology.Queue(name, bool(re.search(r"\.\d+$", name)), bound.get(name))
             for name in names
-            if name.startswith(_OF_ENGINES)
+            if name.startswith(_ENGINE_QUEUE_PREFIX)
         )
     )

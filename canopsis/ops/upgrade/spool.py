@@ -1,4 +1,4 @@
-"""Messages on the disk, between the broker that gave them up and the one that takes them."""
+"""Stores messages on disk while they are migrated from the old RabbitMQ cluster to the new one."""
 
 from __future__ import annotations
 
@@ -14,27 +14,25 @@ from canopsis.whole_files import write_whole
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """Messages of one queue, in their order."""
-
     vhost: str
     queue: str
     messages: Sequence[Verbatim]
 
 
 class Spool:
-    """A folder with one file a batch; a file is whole or not there."""
+    """An on-disk queue of message batches. Each batch is one file, written atomically."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._last = max((int(path.stem) for path in self._files()), default=0)
 
     def add(self, batch: Batch) -> None:
-        """Keep ``batch`` behind the others, also through a power cut."""
+        """Append ``batch`` and sync it to disk, so that it survives a power failure."""
         self._last += 1
         write_whole(self._folder / f"{self._last:012d}.batch", msgspec.msgpack.encode(batch))
 
     def drain(self) -> Iterator[Batch]:
-        """Yield each batch, the oldest first; it is deleted when the next is asked for."""
+        """Yield the batches, oldest first. Each file is deleted when the caller requests the next batch."""
         for path in self._files():
             yield msgspec.msgpack.decode(path.read_bytes(), type=Batch)
             path.unlink()

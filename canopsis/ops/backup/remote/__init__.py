@@ -1,1 +1,1 @@
-"""Archives on another host or in an S3 bucket."""
+"""Backup storage on an SFTP server or in an S3 bucket."""

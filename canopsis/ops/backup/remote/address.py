@@ -1,4 +1,4 @@
-"""Finds the place that an address names, with its credentials."""
+"""Parses sftp:// and s3:// backup URLs and loads their credentials."""
 
 from __future__ import annotations
 
@@ -32,14 +32,13 @@ _FILE = File(
 
 
 def is_remote(address: str) -> bool:
-    """Tell whether ``address`` is not a path of this host."""
     return "://" in address
 
 
 def place_of(address: str, credentials: Path | None) -> Place:
-    """Return the place at ``address``. Raises InputError, ConfigError and SiteError."""
+    """Return the SFTP or S3 storage for a URL. Raises InputError, ConfigError and SiteError."""
     found = _match(address)
-    sections, url = _read(credentials), address.rstrip("/")
+    sections, url = _read_credentials(credentials), address.rstrip("/")
     if found.re is _SFTP:
         given = SftpCredentials(**fields_of(SftpCredentials, sections["sftp"])) if sections else SftpCredentials()
         return Sftp(url, found["login"], f"{found['path']}/", given)
@@ -53,7 +52,7 @@ def place_of(address: str, credentials: Path | None) -> Place:
 
 
 def file_of(address: str, credentials: Path | None) -> tuple[Place, str]:
-    """Return the place and the name of the file at ``address``. Raises as ``place_of``."""
+    """Split an archive's URL into its storage and its file name. Raises InputError, ConfigError and SiteError."""
     if not _match(address)["path"]:
         raise InputError("archive", address, "an address that ends with the archive's name")
     folder, _, name = address.rstrip("/").rpartition("/")
@@ -63,18 +62,18 @@ def file_of(address: str, credentials: Path | None) -> tuple[Place, str]:
 def _match(address: str) -> re.Match[str]:
     if found := _SFTP.fullmatch(address) or _S3.fullmatch(address):
         return found
-    # What is before an @ or after a ? may be a secret.
+    # Mask the user info and the query string, which may contain secrets.
     raise InputError("address", re.sub(r"(?s)\?.*", "?…", re.sub(r"(?s)://.*@", "://…@", address)), _ALLOWED)
 
 
-def _read(path: Path | None) -> dict[str, ini.SectionValues]:
+def _read_credentials(path: Path | None) -> dict[str, ini.SectionValues]:
     if path is None:
         return {}
     try:
-        is_open = path.stat().st_mode & 0o007
+        is_world_accessible = path.stat().st_mode & 0o007
     except OSError as error:
         allowed = f"a file that {current_user()} can read ({error.strerror})"
         raise InputError("credentials file", str(path), allowed) from error
-    if is_open:
+    if is_world_accessible:
         raise InputError("credentials file", str(path), "a file that others cannot read; do: chmod 600 FILE")
     return ini.demand(ini.read(path, _FILE, str(path))).sections

@@ -1,4 +1,4 @@
-"""What a backup needs of a place that is no folder of this host."""
+"""The interface shared by the SFTP and S3 backup backends."""
 
 from __future__ import annotations
 
@@ -6,21 +6,21 @@ from typing import IO, Protocol
 
 
 class Place(Protocol):
-    """Holds files by name; ``url`` has no secret. Every method raises SiteError."""
+    """Remote storage for backup files. ``url`` contains no secrets. All methods raise SiteError on failure."""
 
     url: str
 
     def names(self) -> list[str]:
-        """Return the names of the files."""
+        """List the names of the stored files."""
 
     def put(self, name: str, file: IO[bytes]) -> str:
-        """Store ``file``; return the name that it has until ``publish``."""
+        """Upload ``file``, and return the temporary name that it has until ``publish`` is called."""
 
     def publish(self, stored: str, name: str) -> None:
-        """Give what ``put`` stored its ``name``."""
+        """Rename an uploaded file from its temporary name ``stored`` to its final ``name``."""
 
     def get(self, name: str, file: IO[bytes]) -> None:
-        """Write the file ``name`` into the empty ``file``."""
+        """Download the file ``name`` into ``file``, which must be empty."""
 
     def delete(self, name: str) -> None:
-        """Delete a file; one that is gone is as good."""
+        """Delete a file. A missing file is not an error."""

@@ -1,4 +1,4 @@
-"""A prefix in an S3 bucket, of Amazon or any service with its protocol."""
+"""Backup storage in Amazon S3 or a compatible service."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ if TYPE_CHECKING:
     from obstore.store import ClientConfig, S3Config
 
 _BLOCK = 8 << 20
-_MOST_PARTS = 9000
-"""S3 takes 10,000 parts of one object."""
+_MAX_PARTS = 9000
+"""S3 allows at most 10,000 parts in a multipart upload."""
 
 _RETRIES = 5
 
 _UNSUPPORTED_REQUEST = re.compile(r"\b(400 Bad Request|501 Not Implemented)\b")
-"""How services reject a header that they do not know. The library gives the status only in its message."""
+"""Matches the errors that S3 services return for an unknown header. obstore exposes the status only as text."""
 
 
 class S3:
-    """The objects below ``prefix``. Only the given keys are used: none is looked for on this host or its network."""
+    """Backup storage under a prefix in an S3 bucket. It uses only the given keys, never ambient AWS credentials."""
 
     def __init__(self, url: str, bucket: str, prefix: str, credentials: S3Credentials) -> None:
         self.url = url
@@ -44,7 +44,7 @@ class S3:
             # Google Cloud Storage has no bulk delete.
             "disable_bulk_delete": True,
         }
-        # One request reads a whole archive, so only silence counts as a failure.
+        # A single request downloads an entire archive, so only the read timeout is short.
         client: ClientConfig = {"timeout": "7d", "read_timeout": "5m"}
         client["allow_http"] = credentials.endpoint.startswith("http://")
         with self._errors("use"), _without_aws_variables():
@@ -61,12 +61,11 @@ class S3:
             self._store_with_checksums = open_store(config={**config, "checksum_algorithm": "SHA256"})
 
     def names(self) -> list[str]:
-        """Return the names of the objects."""
         with self._errors("list"):
             return [each["path"] for each in self._store.list_with_delimiter()["objects"]]
 
     def put(self, name: str, file: IO[bytes]) -> str:
-        """Store ``file`` under its name: S3 shows only whole objects, and cannot rename them."""
+        """Upload ``file`` directly under its final name, because S3 uploads are atomic and S3 cannot rename."""
         with self._errors("write to"):
             try:
                 # A bucket with Object Lock requires a checksum, and some other services reject one.
@@ -78,16 +77,14 @@ class S3:
         return name
 
     def publish(self, stored: str, name: str) -> None:
-        """Do nothing: the object has its name."""
+        """Do nothing, because ``put`` already uploaded the object under its final name."""
 
     def get(self, name: str, file: IO[bytes]) -> None:
-        """Write the object ``name`` into ``file``."""
         with self._errors(f"read {name} from"):
             file.writelines(self._store.get(name).stream(_BLOCK))
             file.flush()
 
     def delete(self, name: str) -> None:
-        """Delete an object."""
         with self._errors(f"delete {name} from"), suppress(FileNotFoundError):
             self._store.delete(name)
 
@@ -97,7 +94,7 @@ class S3:
             yield
         except (BaseError, OSError, ValueError) as error:
             why = " ".join(str(error).partition("Debug source:")[0].split())
-            # A server's answer may repeat the request.
+            # The server's response may echo the keys from the request.
             why = re.sub("|".join(map(re.escape, self._secrets)), "***", why)
             raise SiteError(f"cannot {what} {self.url}: {bounded(why)}; check the address and the keys") from None
 
@@ -105,14 +102,14 @@ class S3:
 def _upload(store: S3Store, name: str, file: IO[bytes]) -> None:
     size = file.seek(0, os.SEEK_END)
     file.seek(0)
-    store.put(name, file, chunk_size=max(_BLOCK, size // _MOST_PARTS), max_concurrency=2)
+    store.put(name, file, chunk_size=max(_BLOCK, size // _MAX_PARTS), max_concurrency=2)
 
 
 @contextmanager
 def _without_aws_variables() -> Iterator[None]:
-    """Hide ``AWS_*`` while a store is created.
+    """Temporarily remove the ``AWS_*`` environment variables while an S3 client is created.
 
-    The library always reads them then, and they can redirect an archive, add a token or turn off TLS checks.
+    obstore always reads them, and they could redirect a backup, add a token or disable TLS verification.
     """
     hidden = {name: os.environ.pop(name) for name in list(os.environ) if name.upper().startswith("AWS_")}
     try:

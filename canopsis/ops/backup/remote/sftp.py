@@ -1,4 +1,4 @@
-"""A folder of another host, through OpenSSH's ``sftp``: the user's keys, known hosts and SSH settings apply."""
+"""Backup storage through OpenSSH's ``sftp`` command. The user's keys, known hosts and SSH settings apply."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _OPTIONS = ("BatchMode=yes", "StrictHostKeyChecking=yes", "ConnectTimeout=20", "
 
 
 class Sftp:
-    """The folder ``path`` of ``login``, which is ``sftp://[USER@]HOST[:PORT]``. Paths hold no quote or backslash."""
+    """Backup storage in a folder on the server ``sftp://[USER@]HOST[:PORT]``. Paths must have no quote or backslash."""
 
     def __init__(self, url: str, login: str, path: str, credentials: SftpCredentials) -> None:
         self.url = url
@@ -27,28 +27,24 @@ class Sftp:
         self._command = ["sftp", "-b", "-", "-oLogLevel=ERROR", *(f"-o{option}" for option in options), login]
 
     def names(self) -> list[str]:
-        """Return the names of the files."""
         return self._run("list", f"cd {self._quoted('.')}", "ls -1").splitlines()
 
-    def put(self, name: str, file: IO[bytes]) -> str:  # noqa: ARG002 - as every place
-        """Store ``file`` under this host's hidden name, so the next run takes the place of one that was killed."""
+    def put(self, name: str, file: IO[bytes]) -> str:  # noqa: ARG002 - required by the protocol
+        """Upload ``file`` under a temporary name. It is fixed per host, so a killed run's leftover is replaced."""
         stored = f".unfinished-{socket.gethostname()}"
         folders = [f'-mkdir "{folder}"' for folder in reversed((self._path, *self._path.parents))]
-        # A new file: the sftp of a killed run may still write to the old one.
+        # Remove the old file first, because the sftp process of a killed run may still be writing to it.
         steps = (f"-rm {self._quoted(stored)}", f"put -f /dev/fd/{file.fileno()} {self._quoted(stored)}")
         self._run("write to", *folders, *steps, file=file)
         return stored
 
     def publish(self, stored: str, name: str) -> None:
-        """Give what ``put`` stored its ``name``."""
         self._run(f"name {name} in", f"rename {self._quoted(stored)} {self._quoted(name)}")
 
     def get(self, name: str, file: IO[bytes]) -> None:
-        """Write the file ``name`` into ``file``."""
         self._run(f"read {name} from", f"get {self._quoted(name)} /dev/fd/{file.fileno()}", file=file)
 
     def delete(self, name: str) -> None:
-        """Delete a file."""
         try:
             self._run(f"delete {name} from", f"rm {self._quoted(name)}")
         except SiteError:
@@ -67,7 +63,7 @@ class Sftp:
         except OSError as error:
             raise SiteError(f"sftp cannot run ({error.strerror}): install openssh-client") from error
         if done.returncode:
-            # Steps that may fail say so too; the last lines are of the one that may not.
+            # Optional steps print errors too. The last lines belong to the step that aborted the batch.
             why = bounded("; ".join(done.stderr.decode(errors="replace").strip().splitlines()[-3:]))
             raise SiteError(f"cannot {what} {self.url}: {why}; check the address, the key and the known hosts")
         return done.stdout.decode(errors="replace")
