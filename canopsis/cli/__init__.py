@@ -1,4 +1,4 @@
-"""The commands: one module each, with ``main(argv) -> exit code``.
+"""The command-line tools. Each command is a module whose ``main(argv)`` returns the exit code.
 
-Exit codes are 0 for done or healthy, 1 for not done or unhealthy, 2 for wrong usage or configuration.
+Exit codes are 0 for success or healthy, 1 for failure or unhealthy, and 2 for a usage or configuration error.
 """

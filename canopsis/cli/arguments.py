@@ -10,7 +10,7 @@ from canopsis.errors import InputError
 
 
 def seconds_argument(text: str) -> float:
-    """Return the seconds of an option such as ``--wait 2m``, for the ``type`` of an argparse argument."""
+    """Parse a duration such as ``2m`` into seconds. Use it as the ``type`` of an argparse argument."""
     try:
         # Scripts may use any number that Python reads, such as .5 or inf.
         return float(text)

@@ -28,7 +28,7 @@ Main = Callable[[Sequence[str] | None], int]
 
 
 def parser(prog: str, description: str, examples: str) -> argparse.ArgumentParser:
-    """Return a parser whose help ends with ``examples``, one a line."""
+    """Return an argument parser whose help ends with ``examples``, which has one example per line."""
     epilog = "examples:\n" + "\n".join(f"  {line.strip()}" for line in examples.strip().splitlines())
     return argparse.ArgumentParser(
         prog=prog, description=description, epilog=epilog, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -36,12 +36,12 @@ def parser(prog: str, description: str, examples: str) -> argparse.ArgumentParse
 
 
 def command(main: Main) -> Main:
-    """Turn the errors of ``main``, and Ctrl-C, into a line on standard error and an exit code."""
+    """Decorate a command's ``main`` so that errors and Ctrl-C become a message on stderr and an exit code."""
     return _guarded(main, "interrupted")
 
 
 def command_that_goes_on(main: Main) -> Main:
-    """Like ``command``, for one that looks at what is there first and does the rest."""
+    """Like the ``command`` decorator, but after Ctrl-C it advises running the command again to resume."""
     return _guarded(main, "interrupted: run the same command again to continue")
 
 
@@ -49,7 +49,7 @@ def _guarded(main: Main, interrupted: str) -> Main:
     @functools.wraps(main)
     def guarded(argv: Sequence[str] | None = None) -> int:
         if isinstance(sys.stdout, io.TextIOWrapper):
-            # A name that this terminal has no letters for is written as Python writes it: é is \xe9.
+            # Escape characters that the terminal's encoding lacks, so that é is printed as \xe9.
             sys.stdout.reconfigure(errors="backslashreplace")
         try:
             return main(argv)
@@ -60,7 +60,7 @@ def _guarded(main: Main, interrupted: str) -> Main:
             murmur(interrupted)
             return 128 + signal.SIGINT
         except BrokenPipeError:
-            # The reader went away (a pager, head): nothing more can be said to it.
+            # The reader, such as a pager or head, has exited. Discard any remaining output.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             return 128 + signal.SIGPIPE
 
@@ -68,7 +68,7 @@ def _guarded(main: Main, interrupted: str) -> Main:
 
 
 def own_prefix() -> Prefix:
-    """Return the prefix, having become its owner. Raises SiteError when that cannot be."""
+    """Find the installation directory, switch to the user that owns it, and return it. Raises SiteError."""
     prefix = Prefix.find()
     become_owner(prefix)
     return prefix
@@ -83,25 +83,25 @@ def read_text(name: str) -> str:
 
 
 def escape_controls(text: str) -> str:
-    """Return ``text`` with each control character spelled out, so that a terminal shows it instead of obeying it.
+    """Escape control characters, so that a terminal displays them instead of interpreting them.
 
-    The spelling is that of JSON, so a JSON document keeps its meaning.
+    The escapes are those of JSON, so a JSON document keeps its meaning.
     """
     return _CONTROL_CHARACTER.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
 
 
 def say(line: str) -> None:
-    """Show a line at once."""
+    """Print a line to standard output, with control characters escaped, and flush it."""
     print(escape_controls(line), flush=True)
 
 
 def murmur(line: str) -> None:
-    """Show a line of progress beside the output that a program reads."""
+    """Print a progress message to standard error, so that it stays out of output that scripts parse."""
     print(escape_controls(line), file=sys.stderr, flush=True)
 
 
 def complain(text: str) -> None:
-    """Show an error."""
+    """Print an error message to standard error."""
     murmur(f"error: {text}")
 
 
@@ -120,7 +120,7 @@ def clear_screen() -> None:
 
 
 def show_json(data: object, *, lines: bool = False) -> None:
-    """Print ``data`` as JSON for a program to read, on one line with ``lines``."""
+    """Print ``data`` as JSON: indented by default, or on a single line if ``lines`` is true."""
     is_unicode = (sys.stdout.encoding or "").lower().startswith("utf")
     say(json.dumps(data, indent=None if lines else 2, ensure_ascii=not is_unicode))
 

@@ -1,4 +1,4 @@
-"""``canopsis-deploy``: deploy a site from the controller. Each playbook is a verb that runs ansible-playbook."""
+"""``canopsis-deploy``: deploy a site with Ansible. Most sub-commands run the playbook of the same name."""
 
 from __future__ import annotations
 
@@ -36,13 +36,12 @@ canopsis-deploy secrets init                    generate missing secrets, keep e
 canopsis-deploy secrets check                   list missing or unknown secrets; exit code 1 if there are any
 canopsis-deploy secrets init --vault-password-file ~/.canopsis-vault
 """
-_ONLY_LOOKS = frozenset({"--syntax-check", "--list-hosts", "--list-tasks", "--list-tags", "--version"})
+_READ_ONLY_OPTIONS = frozenset({"--syntax-check", "--list-hosts", "--list-tasks", "--list-tags", "--version"})
 _USAGE = "usage: canopsis-deploy VERB [ARGUMENT…]      canopsis-deploy VERB --help shows details"
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis-deploy``; return its exit code."""
     arguments = list(sys.argv[1:] if argv is None else argv)
     verb, rest = (arguments[0] if arguments else ""), arguments[1:]
     if verb == "init":
@@ -90,39 +89,38 @@ def _unknown(verb: str, verbs: Sequence[str]) -> str:
 
 
 def _play(playbook: Playbook, arguments: Sequence[str]) -> int:
-    """Become ansible-playbook: its exit code and its signals are the true ones."""
+    """Replace this process with ansible-playbook, so that exit codes and signals pass through unchanged."""
     if "-h" in arguments or "--help" in arguments:
         usage = f"usage: canopsis-deploy {playbook.verb} [ARGUMENT OF ansible-playbook…]"
         say(f"{usage}\n\n{playbook.about}\n\n{playbook.path}")
         return DONE
     site = Site.find(Path.cwd())
     site.check(find_home())
-    if playbook.verb == ROTATE and not _ONLY_LOOKS.intersection(arguments):
+    if playbook.verb == ROTATE and not _READ_ONLY_OPTIONS.intersection(arguments):
         return _rotate(site, playbook, arguments)
-    made = call(site, playbook, arguments)
-    murmur(str(made))
-    return become(made, site.environ())
+    invocation = call(site, playbook, arguments)
+    murmur(str(invocation))
+    return become(invocation, site.environ())
 
 
 def _rotate(site: Site, playbook: Playbook, arguments: Sequence[str]) -> int:
-    """Run the playbook between the making of new secrets and the forgetting of the old."""
+    """Rotate secrets: generate the new values, run the playbook, then delete the old values."""
     parse = argparse.ArgumentParser(prog=f"canopsis-deploy {ROTATE}", add_help=False, allow_abbrev=False)
     _add_inventory_and_vault(parse)
     args, _ = parse.parse_known_args(arguments)
     file = file_of(args.inventory or site.inventory())
-    made = call(site, playbook, arguments)
-    murmur(str(made))
+    invocation = call(site, playbook, arguments)
+    murmur(str(invocation))
     planning = call(site, replace(playbook, path=find_home() / PLANNING), arguments)
-    return Rotation(find_home(), _vault(site, args), file, planning, made, murmur).run()
+    return Rotation(find_home(), _vault(site, args), file, planning, invocation, murmur).run()
 
 
-def become(made: Call, environ: Mapping[str, str]) -> NoReturn:
-    """Replace this process by the program called."""
-    os.execve(made.arguments[0], made.arguments, environ)  # noqa: S606 - no shell is wanted
+def become(invocation: Call, environ: Mapping[str, str]) -> NoReturn:
+    os.execve(invocation.arguments[0], invocation.arguments, environ)  # noqa: S606 - no shell is wanted
 
 
 def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
-    """Lay the folder of a local site, and deploy it."""
+    """Create the inventory folder for a site on this machine, and deploy the site."""
     about = "Build and start a site on this machine. Run it again to repair or update it."
     parse = parser("canopsis-deploy local", about, LOCAL_EXAMPLES)
     where = "folder for the inventory and ansible.cfg; created if missing (%(default)s)"
@@ -146,10 +144,10 @@ def _init(argv: Sequence[str]) -> int:
     parse.add_argument("--inventory", default="small", metavar="SAMPLE", help="small, large or local (%(default)s)")
     parse.add_argument("--user", default="", metavar="NAME", help="SSH user, if not root; needs sudo on the hosts")
     args = parse.parse_args(argv)
-    laid = init(find_home(), args.folder, args.inventory, args.user)
-    for name in laid.wrote:
+    result = init(find_home(), args.folder, args.inventory, args.user)
+    for name in result.wrote:
         say(f"wrote  {args.folder / name}")
-    for name in laid.kept:
+    for name in result.kept:
         say(f"kept   {args.folder / name}")
     if user := logs_in_as(args.folder):
         say(f"SSH:  as {user} (ansible_user in {args.folder / VARIABLES}){'' if user == 'root' else ', with sudo'}")
@@ -161,7 +159,7 @@ def _secrets(argv: Sequence[str]) -> int:
     args = _parse_secrets(argv)
     site, home = Site.find(Path.cwd()), find_home()
     secrets = Secrets(home, _vault(site, args), args.inventory or site.inventory())
-    return _check(secrets, as_json=args.json) if args.verb == "check" else _make(secrets, as_json=args.json)
+    return _check(secrets, as_json=args.json) if args.verb == "check" else _generate_secrets(secrets, as_json=args.json)
 
 
 def _parse_secrets(argv: Sequence[str]) -> argparse.Namespace:
@@ -186,7 +184,7 @@ def _vault(site: Site, args: argparse.Namespace) -> Vault:
     return Vault(site, tuple(options))
 
 
-def _make(secrets: Secrets, *, as_json: bool) -> int:
+def _generate_secrets(secrets: Secrets, *, as_json: bool) -> int:
     made = secrets.init()
     if as_json:
         show_json({"file": str(secrets.file), "made": made})

@@ -18,7 +18,6 @@ hypcontrol stop       everything in reverse, then supervisord
 
 @command_that_goes_on
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``hypcontrol``; return its exit code."""
     parse = parser("hypcontrol", "Start, stop or check all services of this host.", EXAMPLES)
     parse.add_argument("verb", choices=("start", "stop", "restart", "status"), metavar="start|stop|restart|status")
     parse.add_argument(

@@ -14,7 +14,7 @@ _LOG = logging.getLogger(__name__)
 
 
 def main() -> None:
-    """Keep the supervisord of the prefix that is named."""
+    """Watch the supervisord of the installation given on the command line, and restart it if it is killed."""
     (path,) = sys.argv[1:]
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     prefix = Prefix(Path(path))

@@ -1,4 +1,4 @@
-"""``canopsis``: its sub-commands, each in a module of its own."""
+"""The ``canopsis`` command, which dispatches to one module for each sub-command."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from canopsis.cli.common import DONE, USAGE, Main, complain, say
 
 @dataclass(frozen=True, slots=True)
 class SubCommand:
-    """A sub-command: the module that has its ``main``, and its line in the help."""
+    """A sub-command of ``canopsis``: the module that implements it, and its one-line help."""
 
     module: str
     help: str
@@ -21,15 +21,15 @@ class SubCommand:
 
 COMMANDS = {
     "status": SubCommand("admin.status", "show running services and problems"),
-    "doctor": SubCommand("admin.doctor", "say what is wrong, the most important first, and what mends it"),
+    "doctor": SubCommand("admin.doctor", "list problems, the most important first, and how to fix them"),
     "support-bundle": SubCommand("admin.support_bundle", "pack status, configuration and logs, without secrets"),
     "forecast": SubCommand("admin.forecast", "show when disks, memory, queues and certificates run out"),
     "alarms": SubCommand("daily.alarms", "list alarms; --watch refreshes the list"),
     "act": SubCommand("daily.act", "acknowledge, snooze, cancel … alarms, one or many"),
     "ticket": SubCommand("daily.ticket", "make a ticket of an alarm, or send it to another receiver"),
-    "why": SubCommand("daily.why.command", "show who was told of an alarm, who was not and why, and who is next"),
+    "why": SubCommand("daily.why.command", "show who was notified of an alarm, who was not and why, and who is next"),
     "maintenance": SubCommand("daily.maintenance.verbs", "plan, preview, list or end maintenance windows"),
-    "on-call": SubCommand("daily.on_call", "show who is on call; stand in; import or export shifts"),
+    "on-call": SubCommand("daily.on_call", "show who is on call; override; import or export shifts"),
     "availability": SubCommand("daily.availability", "show how long a host or service was in each state"),
     "entities": SubCommand("daily.entities", "list, change, import or export hosts and services"),
     "check": SubCommand("daily.check", "run a Nagios plugin and send its result"),
@@ -55,7 +55,6 @@ _USAGE = "usage: canopsis COMMAND [OPTION…]      canopsis COMMAND --help shows
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis``; return its exit code."""
     arguments = list(sys.argv[1:] if argv is None else argv)
     name = arguments[0] if arguments else ""
     if name in ("-h", "--help", "help"):
@@ -70,7 +69,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def load(name: str) -> Main:
-    """Return the ``main`` of the sub-command ``name``; only its own imports are paid for."""
+    """Import a sub-command and return its ``main``. The others are not imported, which keeps startup fast."""
     found: Main = importlib.import_module(f"canopsis.cli.{COMMANDS[name].module}").main
     return found
 

@@ -1,4 +1,4 @@
-"""``send-event``: events from flags, JSON or CSV."""
+"""``send-event``: send events to Canopsis from command-line flags, JSON or CSV."""
 
 from __future__ import annotations
 
@@ -56,8 +56,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         elif not args.quiet:
             say(f"{accepted} accepted")
         return DONE
-    good = _send(sender, _events(args), args)
-    return DONE if good else NOT_DONE
+    all_accepted = _send(sender, _events(args), args)
+    return DONE if all_accepted else NOT_DONE
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -84,7 +84,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def given(args: argparse.Namespace) -> Event:
-    """Return the fields that flags give. Raises InputError for a ``--field`` without a name."""
+    """Return the event fields set by command-line flags. Raises InputError for a malformed ``--field``."""
     event: Event = {}
     for name in _FIELDS:
         field = name.replace("-", "_")
@@ -107,7 +107,7 @@ def _events(args: argparse.Namespace) -> Iterator[Found]:
         yield defaults
         return
     for found in _read(args):
-        # What an event says itself goes before what the flags say for all.
+        # An event's own fields override the flags, which are defaults for all events.
         yield found if isinstance(found, Unreadable) else defaults | found
 
 
@@ -122,21 +122,21 @@ def _read(args: argparse.Namespace) -> Iterator[Found]:
 
 def _send(sender: Sender | Spool, events: Iterable[Found], args: argparse.Namespace) -> bool:
     counts = {"accepted": 0, "refused": 0, "spooled": 0}
-    good = True
+    all_accepted = True
     for chunk in chunks(enumerate(events), args.batch):
         sendable = [found for _, found in chunk if not isinstance(found, Unreadable)]
         results = iter(sender.send(sendable) if sendable else ())
         for index, found in chunk:
-            told = _told(found) if isinstance(found, Unreadable) else _result(next(results))
-            counts[told["status"]] += 1
-            good = good and not told["error"]
-            _show(index, told, args)
+            outcome = _unreadable_result(found) if isinstance(found, Unreadable) else _result(next(results))
+            counts[outcome["status"]] += 1
+            all_accepted = all_accepted and not outcome["error"]
+            _show(index, outcome, args)
     if not args.json and sum(counts.values()) != 1:
         murmur(", ".join(f"{count} {status}" for status, count in counts.items() if count or status != "spooled"))
-    return good
+    return all_accepted
 
 
-def _told(found: Unreadable) -> dict[str, Any]:
+def _unreadable_result(found: Unreadable) -> dict[str, Any]:
     error = f"line {found.line}: {found.reason}"
     return {"status": "refused", "event_id": "", "error": error, "field": "", "warnings": []}
 
@@ -152,14 +152,14 @@ def _result(result: Result) -> dict[str, Any]:
     }
 
 
-def _show(index: int, told: dict[str, Any], args: argparse.Namespace) -> None:
+def _show(index: int, outcome: dict[str, Any], args: argparse.Namespace) -> None:
     if args.json:
-        show_json({"index": index} | told, lines=True)
+        show_json({"index": index} | outcome, lines=True)
         return
-    if told["error"]:
-        complain(f"event {index}: {told['status']}: {told['error']}")
+    if outcome["error"]:
+        complain(f"event {index}: {outcome['status']}: {outcome['error']}")
         return
-    for text in told["warnings"]:
+    for text in outcome["warnings"]:
         murmur(f"warning: event {index}: {text}")
     if not args.quiet:
-        say(f"event {index}: {told['status']} {told['event_id']}")
+        say(f"event {index}: {outcome['status']} {outcome['event_id']}")

@@ -15,24 +15,24 @@ from canopsis.ops.prefix import Prefix
 
 
 def add_options(parse: argparse.ArgumentParser) -> None:
-    """Add the options that ``sender_of`` reads."""
+    """Add the ``--retry-for`` and ``--spool`` options to a command that sends events."""
     add_retry(parse)
     spool = "keep unsent events in this folder; the next run sends them first"
     parse.add_argument("--spool", type=Path, metavar="DIR", help=spool)
 
 
 def add_retry(parse: argparse.ArgumentParser) -> None:
-    """Add the option that ``direct_sender_of`` reads."""
+    """Add the ``--retry-for`` option to a command that sends events."""
     retry = f"retry this long if the site is unavailable (default: {PATIENCE:g}, and only after a Retry-After)"
     parse.add_argument("--retry-for", type=seconds_argument, metavar="SECONDS", help=retry)
 
 
 def direct_sender_of(args: argparse.Namespace) -> Sender:
-    """Return what sends to the site without a spool. Raises ConfigError."""
+    """Return an event sender that posts directly to the API, without a spool. Raises ConfigError."""
     return Sender(Api(files.client(Prefix.find())), args.retry_for)
 
 
 def sender_of(args: argparse.Namespace) -> Sender | Spool:
-    """Return what sends events to the site. Raises ConfigError, SiteError."""
+    """Return an event sender, wrapped in a disk spool if ``--spool`` is given. Raises ConfigError, SiteError."""
     sender = direct_sender_of(args)
     return Spool(args.spool, sender, lambda text: murmur(f"warning: {text}")) if args.spool else sender

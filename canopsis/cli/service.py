@@ -25,7 +25,6 @@ _VERBS = {"start": services.start, "restart": services.restart}
 
 @command_that_goes_on
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``service``; return its exit code."""
     system_service.hand_on(sys.argv[1:] if argv is None else argv)
     args = _parse(argv)
     prefix = own_prefix()
@@ -49,26 +48,28 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     )
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    if args.status_all == bool(args.name) or (args.name and not args.verb):
+    has_one_target = args.status_all != bool(args.name)
+    if not has_one_target or (args.name and not args.verb):
         parse.error("give NAME and start, stop, restart or status; or --status-all alone")
     return args
 
 
 def _act(prefix: Prefix, args: argparse.Namespace) -> int:
-    tell = murmur if args.json else say
+    report = murmur if args.json else say
     if args.verb == "stop":
-        outcomes = services.stop(prefix, args.name, tell)
+        outcomes = services.stop(prefix, args.name, report)
     else:
-        outcomes = _VERBS[args.verb](prefix, args.name, tell, args.timeout)
+        outcomes = _VERBS[args.verb](prefix, args.name, report, args.timeout)
     if args.json:
         show_json([asdict(outcome) for outcome in outcomes])
-    for outcome in outcomes if not args.json else ():
-        say(outcome.text)
+    else:
+        for outcome in outcomes:
+            say(outcome.text)
     return DONE
 
 
 def show(states: Sequence[State], *, as_json: bool) -> int:
-    """Print ``states``; return whether all run, as an exit code."""
+    """Print the state of each service. Return exit code 0 if all are running, and 1 otherwise."""
     if as_json:
         show_json([asdict(state) for state in states])
     else:

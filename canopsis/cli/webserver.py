@@ -1,6 +1,6 @@
 """WSGI entry point: ``gunicorn -c python:canopsis.api.gunicorn_conf 'canopsis.cli.webserver:application()'``.
 
-``stream()`` in place of ``application()`` serves live streams alone.
+Use ``stream()`` instead of ``application()`` for the server that handles only live streams.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 SERVICE = "webserver"
-"""Our section in ``amqp.conf`` and ``storage.conf``."""
+"""The web server's section in ``amqp.conf`` and ``storage.conf``."""
 
 _LOG = logging.getLogger(__name__)
 
@@ -34,7 +34,7 @@ Create = Callable[[WebSettings, StoreSettings, AmqpSettings], Flask]
 
 
 def application(create: Create = create_app) -> Flask:
-    """Return the application of this site; a configuration that is wrong ends the process with its reason."""
+    """Return the Flask application of this site. Exit with an error message if the configuration is invalid."""
     try:
         return make(Prefix.find(), create)
     except CanopsisError as error:
@@ -42,12 +42,12 @@ def application(create: Create = create_app) -> Flask:
 
 
 def stream() -> Flask:
-    """Return the application of this site that serves live streams."""
+    """Return the Flask application that serves only the live streams."""
     return application(create_stream)
 
 
 def make(prefix: Prefix, create: Create = create_app) -> Flask:
-    """Return the application of the site in ``prefix``. Raises ConfigError."""
+    """Create the Flask application from the configuration files in ``prefix``. Raises ConfigError."""
     web = settings.webserver(prefix)
     set_site_proxy(settings.proxy(prefix))
     handler = logging.StreamHandler()
@@ -58,7 +58,7 @@ def make(prefix: Prefix, create: Create = create_app) -> Flask:
 
 
 def chain(prefix: Prefix) -> tuple[Process, ...]:
-    """Return the engine processes of the site; none on a host that does not know the chain."""
+    """Return the configured engine processes, or an empty tuple if this host has no valid engine configuration."""
     try:
         found = settings.chain(prefix)
         found.check(registry.registry())

@@ -1,4 +1,4 @@
-"""Lets root become the site's user without a terminal."""
+"""An Ansible become plugin that lets root switch to the site's user with runuser, which needs no terminal."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from ansible.plugins.become import BecomeBase
 
 DOCUMENTATION = """
 name: canopsis_runuser
-short_description: root becomes another user by runuser
+short_description: Switch from root to another user with runuser
 description:
-  - For a login as root, on hosts that need not have sudo.
+  - For connections as root. The host does not need sudo.
   - su may ask for a password, so Ansible gives it a terminal and copies each module to a file, in six round trips.
-    runuser never asks, and a task takes one.
+    runuser never asks, so a task takes one round trip.
 options:
   become_user:
     description: The user to become.
@@ -26,13 +26,11 @@ options:
 """
 
 
-class BecomeModule(BecomeBase):  # type: ignore[misc]  # it has no types
-    """Runs a command as the user of the task."""
-
+class BecomeModule(BecomeBase):  # type: ignore[misc]  # Ansible has no type hints
     name = "canopsis_runuser"
 
     def build_become_command(self, cmd: str, shell: object) -> str:
-        """Return the command line that runs ``cmd`` as that user."""
+        """Return the command line that runs ``cmd`` as the task's ``become_user``."""
         super().build_become_command(cmd, shell)
         if not cmd:
             return cmd

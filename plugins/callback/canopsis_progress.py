@@ -1,4 +1,4 @@
-"""Shows, while a task takes long, that it still runs, for how long, and on which hosts."""
+"""An Ansible callback that prints, during a long task, its elapsed time and the hosts it still runs on."""
 
 from __future__ import annotations
 
@@ -12,33 +12,33 @@ from ansible.plugins.callback import CallbackBase
 DOCUMENTATION = """
 name: canopsis_progress
 type: aggregate
-short_description: says that a long task still runs
+short_description: reports the progress of long tasks
 description:
-  - Ansible shows a task when it is done on a host; to lay the packages takes minutes without a word.
+  - Ansible prints nothing until a task finishes on a host, and installing the packages takes minutes.
 requirements:
   - callbacks_enabled in ansible.cfg names it
 """
 
 EVERY = 15.0
-"""Seconds without a word, at most."""
-_NAMED = 5
+"""Seconds between two progress lines."""
+_MAX_LISTED_HOSTS = 5
 
 
 class Named(Protocol):
-    """A host or a task."""
+    """An Ansible host or task."""
 
     def get_name(self) -> str:
-        """Return its name."""
+        """Return the name of the host or task."""
 
 
 class Result(Protocol):
-    """What came of a task on a host."""
+    """Ansible's result of one task on one host."""
 
     _host: Named
 
 
-class CallbackModule(CallbackBase):  # type: ignore[misc]  # it has no types
-    """Prints a line every 15 s that a task takes."""
+class CallbackModule(CallbackBase):  # type: ignore[misc]  # Ansible has no type hints
+    """Prints a progress line every 15 seconds while an Ansible task is running."""
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "aggregate"
@@ -50,36 +50,30 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # it has no types
         self._lock = threading.Lock()
         self._over = threading.Event()
         self._task, self._since = "", 0.0
-        self._left: set[str] = set()
+        self._running: set[str] = set()
         self._clock: Callable[[], float] = time.monotonic
 
     def v2_playbook_on_start(self, playbook: object) -> None:  # noqa: ARG002  Ansible's own signature, here and below
-        """Begin to watch."""
         threading.Thread(target=self._watch, daemon=True).start()
 
     def v2_playbook_on_stats(self, stats: object) -> None:  # noqa: ARG002
-        """Watch no more."""
         self._over.set()
 
     def v2_playbook_on_task_start(self, task: Named, is_conditional: bool) -> None:  # noqa: ARG002
-        """Forget the task before."""
         with self._lock:
-            self._task, self._since, self._left = task.get_name(), self._clock(), set()
+            self._task, self._since, self._running = task.get_name(), self._clock(), set()
 
     def v2_runner_on_start(self, host: Named, task: Named) -> None:  # noqa: ARG002
-        """Note a host that works."""
         with self._lock:
-            self._left.add(host.get_name())
+            self._running.add(host.get_name())
 
     def v2_runner_on_ok(self, result: Result) -> None:
-        """Note a host that is done, however it ended."""
         with self._lock:
-            self._left.discard(result._host.get_name())
+            self._running.discard(result._host.get_name())
 
     v2_runner_on_skipped = v2_runner_on_unreachable = v2_runner_on_ok
 
     def v2_runner_on_failed(self, result: Result, ignore_errors: bool = False) -> None:  # noqa: ARG002
-        """Note a host that failed."""
         self.v2_runner_on_ok(result)
 
     def _watch(self) -> None:
@@ -89,10 +83,10 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # it has no types
                 self._display.display(line)
 
     def line(self) -> str:
-        """Return what to say now, empty while nothing takes long."""
+        """Return the progress line for the current task, or '' if it is finished or has only just started."""
         with self._lock:
-            seconds, left = self._clock() - self._since, sorted(self._left)
-        if not left or seconds < EVERY / 2:
+            seconds, running = self._clock() - self._since, sorted(self._running)
+        if not running or seconds < EVERY / 2:
             return ""
-        more = f" and {len(left) - _NAMED} more" if len(left) > _NAMED else ""
-        return f"  {self._task}: {seconds:.0f} s, still running on {', '.join(left[:_NAMED])}{more}"
+        more = f" and {len(running) - _MAX_LISTED_HOSTS} more" if len(running) > _MAX_LISTED_HOSTS else ""
+        return f"  {self._task}: {seconds:.0f} s, still running on {', '.join(running[:_MAX_LISTED_HOSTS])}{more}"

@@ -1,4 +1,4 @@
-"""Filters of the roles. Those with arithmetic call the planners in plugins/module_utils."""
+"""Jinja filters for the Ansible roles. Most of them wrap the planners in plugins/module_utils."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ import yaml
 from ansible.errors import AnsibleError, AnsibleFilterError, AnsibleUndefinedVariable
 from jinja2 import Undefined
 
-# On the controller Ansible finds our module_utils for modules only; filters use the same planners.
-_OURS = str(Path(__file__).resolve().parents[1] / "module_utils")
-if _OURS not in ansible.module_utils.__path__:
-    ansible.module_utils.__path__.append(_OURS)
+# Ansible adds our module_utils to the import path only for modules, but the filters need them too.
+_MODULE_UTILS = str(Path(__file__).resolve().parents[1] / "module_utils")
+if _MODULE_UTILS not in ansible.module_utils.__path__:
+    ansible.module_utils.__path__.append(_MODULE_UTILS)
 
 from ansible.module_utils import (  # noqa: E402
     canopsis_chain,
@@ -35,29 +35,29 @@ from ansible.module_utils.canopsis_certificates import blocks  # noqa: E402
 from ansible.module_utils.canopsis_endpoint import parse  # noqa: E402
 from ansible.module_utils.canopsis_secrets import names_for, needed  # noqa: E402
 
-# What a run itself makes of a host and no inventory gives.
+# Variables that the playbooks set at run time, which are not part of the inventory.
 RUNTIME = ("preflight_host", "preflight_seen", "preflight_findings", "preflight_site", "rabbitmq_seen")
 ROLES = Path(__file__).resolve().parents[2] / "roles"
 CONFIG_SUFFIXES = (".yml", ".yaml", ".json", ".csv", ".tsv")
-ANSWERED = (0, 1, 3)
-"""The exit codes with which ``canopsis status`` has printed its answer."""
+STATUS_EXIT_CODES = (0, 1, 3)
+"""The exit codes with which ``canopsis status`` still prints a valid report."""
 
 
 def site_user(default: str) -> str:
-    """Return who a local site runs as: ``default`` when root deploys it, else whoever does."""
+    """Return the user that a local site runs as: ``default`` when root deploys it, else the current user."""
     return default if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
 
 
 def chain_of(
     chain: Iterable[Mapping[str, Any]], instances: Mapping[str, int], settings: Mapping[str, Mapping[str, Any]]
 ) -> list[dict[str, Any]]:
-    """Return the chain with what the inventory changes of it; see canopsis_chain."""
-    made: list[dict[str, Any]] = canopsis_chain.changed(chain, instances, settings)
-    return made
+    """Return the engine chain with the inventory's per-engine settings and instance counts applied."""
+    engines: list[dict[str, Any]] = canopsis_chain.changed(chain, instances, settings)
+    return engines
 
 
 def engine_programs(chain: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Return the supervisord programs of a chain: ``{program, process, instance, engines}`` each."""
+    """Return one supervisord program for each instance of each engine process in the chain."""
     processes: dict[str, list[Mapping[str, Any]]] = {}
     for engine in chain:
         processes.setdefault(engine.get("process", "worker"), []).append(engine)
@@ -74,7 +74,7 @@ def engine_programs(chain: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
 
 
 def members(hosts: Iterable[str], hostvars: Mapping[str, Any], port: int, first: str = "") -> list[str]:
-    """Return ``address:port`` of each host: its variable ``first``, else canopsis_address, ansible_host, its name."""
+    """Return ``address:port`` for each host. The variable named by ``first``, if set, overrides the usual address."""
     found = []
     for host in hosts:
         known = hostvars[host]
@@ -83,7 +83,7 @@ def members(hosts: Iterable[str], hostvars: Mapping[str, Any], port: int, first:
 
 
 def nodes(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]:
-    """Return the broker's node on each host: rabbitmq_nodename, else rabbit@ and its name; see canopsis_inventory."""
+    """Return each host's RabbitMQ node name: ``rabbitmq_nodename`` if set, else ``rabbit@`` and its host name."""
     return [
         hostvars[host].get("rabbitmq_nodename") or f"rabbit@{canopsis_inventory.node_host_of(host, hostvars[host])}"
         for host in hosts
@@ -91,32 +91,32 @@ def nodes(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]:
 
 
 def primary_last(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]:
-    """Return the pattern of a play that restarts the members: the primary last, so that it changes only once."""
+    """Order MongoDB hosts for a rolling restart, with the primary last so that only one election is needed."""
 
     def leads(host: str) -> bool:
         return host in hostvars and "primary" in hostvars[host].get("mongodb_own", {}).get("states", {}).values()
 
-    # Ansible refuses a play whose pattern is empty.
+    # Ansible rejects a play with an empty host pattern.
     return sorted(hosts, key=leads) or ["mongodb"]
 
 
 def broker_to_force(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> str:
-    """Return the host whose broker boots without the others, from what each has ``seen``; '' when none has to."""
+    """Return the host whose RabbitMQ node must be force-booted after a full outage, or '' if none must."""
     seen = {host: hostvars[host]["rabbitmq_seen"] for host in hosts}
     chosen: str = canopsis_rabbitmq_cluster.force_choice(seen)
     return chosen
 
 
 def secret_findings(host: str, names: Iterable[str], known: Mapping[str, Any]) -> list[dict[str, str]]:
-    """Return a finding for each of the secrets ``names`` that ``host`` has not among its variables ``known``."""
+    """Return a finding for each required secret that has no value in the host's variables."""
     lacking = [name for name in sorted(names) if not _value(known, name)]
     needed = "a value: `canopsis-deploy secrets init` makes it"
     rows: list[dict[str, str]] = as_rows(Finding(host, "secret", "no value", needed, name) for name in lacking)
     return rows
 
 
-def _value(known: Mapping[str, Any], name: str) -> Any:  # noqa: ANN401 - whatever the inventory says
-    """Return a variable, None where it is not given or refers to something that is not given."""
+def _value(known: Mapping[str, Any], name: str) -> Any:  # noqa: ANN401 - any inventory value
+    """Return the value of a host variable, or None if it is undefined or refers to an undefined variable."""
     try:
         value = known.get(name)
     except AnsibleUndefinedVariable:
@@ -125,12 +125,12 @@ def _value(known: Mapping[str, Any], name: str) -> Any:  # noqa: ANN401 - whatev
 
 
 def secret_names(own: Iterable[str], amqp_url: str = "", mongodb_url: str = "") -> list[str]:
-    """Return the secrets of a host in the groups ``own``; a URL with a password is one for its cluster."""
+    """Return the names of the secrets that a host needs, except for a cluster whose URL includes credentials."""
     return list(needed(own, amqp_url, mongodb_url))
 
 
 def endpoint(url: str, kind: str) -> dict[str, Any]:
-    """Return the parts of the URL of a cluster that is not ours; see canopsis_endpoint. Raises AnsibleFilterError."""
+    """Parse the URL of an external RabbitMQ or MongoDB cluster. Raises AnsibleFilterError if it is invalid."""
     try:
         parts: dict[str, Any] = parse(url, kind)
     except ValueError as error:
@@ -140,9 +140,9 @@ def endpoint(url: str, kind: str) -> dict[str, Any]:
 
 
 def config_contents(paths: Iterable[str]) -> list[dict[str, str]]:
-    """Return name and content, in Base64, of the controller's files; of a folder, those that ``canopsis config`` reads.
+    """Read files on the Ansible controller, and return the name and Base64 content of each.
 
-    Raises AnsibleFilterError.
+    A folder stands for the files in it that ``canopsis config`` would read. Raises AnsibleFilterError.
     """
     try:
         files = [file for path in paths for file in _config_files(Path(path).expanduser())]
@@ -162,14 +162,14 @@ def _config_files(path: Path) -> list[Path]:
 
 
 def quoted(value: object) -> str:
-    """Return a value as collectd reads it between quotes: there a backslash takes the meaning from what follows."""
+    """Quote a value for collectd's configuration file, escaping backslashes and double quotes."""
     text = str(value).replace("\\", "\\\\").replace('"', '\\"')
     return f'"{text}"'
 
 
 @cache
 def _options() -> dict[str, Any]:
-    """Return what each variable of ours may be, from the specs of all roles."""
+    """Return the type and choices of every Canopsis variable, read from the roles' argument_specs."""
     specs = [yaml.safe_load(path.read_text()) for path in sorted(ROLES.glob("*/meta/argument_specs.yml"))]
     options: dict[str, Any] = canopsis_inventory.options_of(specs)
     return options
@@ -177,7 +177,7 @@ def _options() -> dict[str, Any]:
 
 @cache
 def _default_chain() -> list[dict[str, Any]]:
-    """Return the chain of an inventory that gives none."""
+    """Return the default engine chain, read from the defaults of the ``engines`` role."""
     chain: list[dict[str, Any]] = yaml.safe_load((ROLES / "engines/defaults/main.yml").read_text())["engines_chain"]
     return chain
 
@@ -185,7 +185,7 @@ def _default_chain() -> list[dict[str, Any]]:
 def inventory_findings(
     groups: Mapping[str, list[str]], hostvars: Mapping[str, Any], even: bool
 ) -> list[dict[str, str]]:
-    """Return what is wrong with the inventory as a whole; ``even`` says that even member counts are meant."""
+    """Validate the inventory and return the findings. ``even`` allows an even number of cluster members."""
     found = {host: _variables(hostvars[host]) for host in groups.get("canopsis", [])}
     inventory = canopsis_inventory.Inventory(
         groups=groups,
@@ -204,18 +204,19 @@ def inventory_findings(
 def _absent(
     found: Iterable[tuple[Mapping[str, Any], object]], name: str, is_there: Callable[[Path], bool]
 ) -> frozenset[str]:
-    """Return the values of ``name`` that this controller does not find; it looks for none where it was started."""
+    """Return the paths in variable ``name`` that do not exist on the controller. Relative paths count as missing."""
     paths = {str(values.get(name) or "") for values, _ in found} - {""}
     known = {path: Path(path).expanduser() for path in paths}
     return frozenset(path for path, place in known.items() if not (place.is_absolute() and is_there(place)))
 
 
 def _variables(known: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, str]]:
-    """Return the variables of a host that the inventory gives and that are ours, and why others cannot be computed."""
+    """Return a host's Canopsis variables, and the error for each variable that cannot be templated."""
     values: dict[str, Any] = {}
     broken: dict[str, str] = {}
     for name in known:
-        if name in canopsis_inventory.TOLD or (name not in RUNTIME and canopsis_inventory.is_ours(name, _options())):
+        is_connection_variable = name in canopsis_inventory.CONNECTION_VARIABLES
+        if is_connection_variable or (name not in RUNTIME and canopsis_inventory.is_ours(name, _options())):
             try:
                 value = _value(known, name)
             except AnsibleError as error:
@@ -226,10 +227,10 @@ def _variables(known: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, str]
 
 
 def host_findings(hosts: Iterable[str], hostvars: Mapping[str, Any], limits: Mapping[str, Any]) -> list[dict[str, str]]:
-    """Return what is wrong between ``hosts``, from what each was seen to be (``preflight_seen``)."""
-    looked = {host: hostvars[host].get("preflight_seen") for host in hosts}
-    seen = {host: canopsis_hosts.Seen(**each) for host, each in looked.items() if each}
-    asked = canopsis_hosts.Limits(
+    """Compare the facts that preflight collected from ``hosts``, and return the inconsistencies as findings."""
+    collected = {host: hostvars[host].get("preflight_seen") for host in hosts}
+    seen = {host: canopsis_hosts.Seen(**each) for host, each in collected.items() if each}
+    expected = canopsis_hosts.Limits(
         clock_seconds=float(limits["clock_seconds"]),
         systems=tuple(limits["systems"]),
         mirrored=limits["ha_mode"] == "classic",
@@ -238,24 +239,24 @@ def host_findings(hosts: Iterable[str], hostvars: Mapping[str, Any], limits: Map
         nodes={host: nodes([host], hostvars)[0] for host in seen if host in limits.get("brokers", ())},
         listens={host: _listens(hostvars[host]) for host in seen if host in limits.get("servers", ())},
     )
-    rows: list[dict[str, str]] = as_rows(canopsis_hosts.check(seen, asked))
+    rows: list[dict[str, str]] = as_rows(canopsis_hosts.check(seen, expected))
     return rows
 
 
 def _listens(known: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return where the servers of a host take connections."""
+    """Return the addresses that a host's servers listen on."""
     given = str(_value(known, "canopsis_listen") or "0.0.0.0")  # noqa: S104 - compared only
     return tuple(each.strip().replace("localhost", "127.0.0.1") for each in given.split(","))
 
 
 def reach_findings(result: Mapping[str, Any], host: str, known: Mapping[str, Any]) -> list[dict[str, str]]:
-    """Return what looking at a host found, or why it could not be looked at."""
+    """Return the findings from inspecting a host, or a finding that explains why the inspection failed."""
     rows: list[dict[str, str]] = as_rows(canopsis_reach.unseen(host, result, str(_value(known, "ansible_user") or "")))
     return rows + list(result.get("findings", ()))
 
 
 def seen_of(seen: Mapping[str, Any], after: float) -> dict[str, Any]:
-    """Return what module canopsis_capacity saw as the fields of Seen; ``after`` is the controller's time now."""
+    """Convert canopsis_capacity's host facts to ``HostFacts`` fields. ``after`` is the controller's current time."""
     return {
         "names": {name: tuple(addresses) for name, addresses in seen["names"].items()},
         "offset": canopsis_hosts.offset(seen["asked_at"], seen["clock"], after),
@@ -269,14 +270,14 @@ def seen_of(seen: Mapping[str, Any], after: float) -> dict[str, Any]:
 
 
 def names_of(groups: Mapping[str, list[str]], hostvars: Mapping[str, Any]) -> list[str]:
-    """Return the names that every host has to resolve alike: addresses of hosts, and hosts of node names."""
+    """Return the names that all hosts must resolve identically: host addresses and RabbitMQ node hosts."""
     names = {canopsis_inventory.address_of(host, hostvars[host]) for host in groups.get("canopsis", [])}
     nodes = {canopsis_inventory.node_host_of(host, hostvars[host]) for host in groups.get("rabbitmq", [])}
     return sorted(names | nodes)
 
 
 def certificate_names(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> dict[str, list[str]]:
-    """Return the names and addresses that the certificate of each host has to name."""
+    """Return the names and addresses that each host's TLS certificate must cover."""
     return {host: _names(host, hostvars[host]) for host in hosts}
 
 
@@ -288,7 +289,7 @@ def _names(host: str, known: Mapping[str, Any]) -> list[str]:
 
 
 def certificate_files(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> dict[str, dict[str, str]]:
-    """Return the files certificate and key that are given for each host, where any is."""
+    """Return the paths of the TLS certificate and key for each host that has either in the inventory."""
     found = {
         host: {part: str(hostvars[host].get(f"tls_{part}") or "") for part in ("certificate", "key")} for host in hosts
     }
@@ -296,23 +297,23 @@ def certificate_files(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> dict
 
 
 def pem_part(path: str, part: str) -> str:
-    """Return the ``key`` or the ``certificates`` of a PEM file; nothing when it is not there (a run in check mode)."""
+    """Return the ``key`` or ``certificates`` part of a PEM file, or '' if the file is missing, as in check mode."""
     file = Path(path)
     return blocks(file.read_text(encoding="utf-8"), key=part == "key") if file.is_file() else ""
 
 
 def findings_of(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the findings of every host."""
+    """Return the preflight findings of all hosts as one list."""
     return [row for host in hosts for row in hostvars[host].get("preflight_findings", [])]
 
 
 def health_findings(
     hosts: Iterable[str], hostvars: Mapping[str, Any], wanted: Mapping[str, list[str]]
 ) -> list[dict[str, str]]:
-    """Return what is wrong with the site, from what playbooks/health.yml registered of each host."""
+    """Return the site's problems, from the results that playbooks/health.yml registered on each host."""
     reports = {host: _report(hostvars[host]) for host in hosts}
-    asked = canopsis_health.Wanted(tuple(wanted["members"]), tuple(wanted["nodes"]))
-    rows: list[dict[str, str]] = as_rows(canopsis_health.check(reports, asked))
+    expected = canopsis_health.Wanted(tuple(wanted["members"]), tuple(wanted["nodes"]))
+    rows: list[dict[str, str]] = as_rows(canopsis_health.check(reports, expected))
     return rows
 
 
@@ -320,7 +321,7 @@ def _report(known: Mapping[str, Any]) -> canopsis_health.Report:
     status = known.get("health_status", {})
     if status.get("unreachable"):
         return canopsis_health.Report(silent=str(status.get("msg", "it cannot be reached")))
-    if status.get("rc") not in ANSWERED:
+    if status.get("rc") not in STATUS_EXIT_CODES:
         return canopsis_health.Report(
             silent=str(status.get("stderr") or status.get("msg") or "its services are not known")
         )
@@ -329,23 +330,23 @@ def _report(known: Mapping[str, Any]) -> canopsis_health.Report:
     return canopsis_health.Report(_json(status), members, cluster, queues)
 
 
-def _json(result: Mapping[str, Any]) -> Any:  # noqa: ANN401 - whatever was said
-    """Return what a command printed, None when it failed or was passed over."""
+def _json(result: Mapping[str, Any]) -> Any:  # noqa: ANN401 - any JSON value
+    """Parse the JSON output of a command task. Return None if the task failed or was skipped."""
     text = str(result.get("stdout", ""))
     begins = [at for at in (text.find("{"), text.find("[")) if at >= 0]
-    return json.loads(text[min(begins) :]) if result.get("rc") in ANSWERED and begins else None
+    return json.loads(text[min(begins) :]) if result.get("rc") in STATUS_EXIT_CODES and begins else None
 
 
 def doctor_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return what is wrong with the site, from what playbooks/doctor.yml registered of each host."""
+    """Merge the findings that playbooks/doctor.yml registered on each host into one list."""
     addresses = {host: canopsis_inventory.address_of(host, hostvars[host]) for host in hosts}
-    answers = {host: hostvars[host].get("doctor_answer", {}) for host in addresses}
-    found: list[dict[str, Any]] = canopsis_doctor.merged(answers, addresses)
+    results = {host: hostvars[host].get("doctor_answer", {}) for host in addresses}
+    found: list[dict[str, Any]] = canopsis_doctor.merged(results, addresses)
     return found
 
 
 def releases(text: str) -> dict[str, str]:
-    """Return release by package from what build-install.sh says (or lists as JSON)."""
+    """Parse the text or JSON output of build-install.sh into the installed release of each package."""
     if text.lstrip().startswith("["):
         return {row["name"]: row["version"] for row in json.loads(text) if row["installed"]}
     words = [line.split() for line in text.splitlines()]
@@ -353,10 +354,7 @@ def releases(text: str) -> dict[str, str]:
 
 
 class FilterModule:
-    """What Ansible loads."""
-
     def filters(self) -> dict[str, Callable[..., Any]]:
-        """Return the filters by name."""
         return {
             "canopsis_site_user": site_user,
             "canopsis_chain": chain_of,

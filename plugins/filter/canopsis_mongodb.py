@@ -1,4 +1,4 @@
-"""Filters that limit MongoDB's exposure, from what preflight has registered of each host."""
+"""Jinja filters that choose MongoDB's listen address and warn about insecure setups, using preflight's facts."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from typing import Any
 
 import ansible.module_utils
 
-# On the controller Ansible finds our module_utils for modules only; filters use the same planners.
-_OURS = str(Path(__file__).resolve().parents[1] / "module_utils")
-if _OURS not in ansible.module_utils.__path__:
-    ansible.module_utils.__path__.append(_OURS)
+# Ansible adds our module_utils to the import path only for modules, but the filters need them too.
+_MODULE_UTILS = str(Path(__file__).resolve().parents[1] / "module_utils")
+if _MODULE_UTILS not in ansible.module_utils.__path__:
+    ansible.module_utils.__path__.append(_MODULE_UTILS)
 
 from ansible.module_utils import canopsis_mongodb_exposure as exposure  # noqa: E402
 from ansible.module_utils.canopsis_capacity import Finding, as_rows  # noqa: E402
@@ -82,8 +82,5 @@ def _deployed_version(variables: Mapping[str, Any]) -> str:
 
 
 class FilterModule:
-    """What Ansible loads."""
-
     def filters(self) -> dict[str, Callable[..., Any]]:
-        """Return the filters by name."""
         return {"canopsis_mongodb_listen": listen_address, "canopsis_mongodb_findings": findings}

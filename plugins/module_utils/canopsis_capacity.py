@@ -1,4 +1,4 @@
-"""Checks that a host has the resources for its roles. Pure."""
+"""Checks that a host has the disk, memory, ports and software that its roles need. No I/O."""
 
 from __future__ import annotations
 
@@ -10,99 +10,91 @@ GB = 1024**3
 MB = 1024**2
 
 ASKS = {"mongodb": 384, "rabbitmq": 300, "engines": 250, "webserver": 200, "collectd": 30}
-"""Memory in MB that each role needs beside MongoDB's cache of what is read regularly."""
+"""Memory in MB that each role needs, not counting MongoDB's cache."""
 
-SYSTEM_ASK = 200
-LEAST_CACHE = 0.25
-LEAST_PYTHON = (3, 11)
+SYSTEM_MEMORY_MB = 200
+MIN_CACHE_GB = 0.25
+MIN_PYTHON = (3, 11)
 MACHINES = ("x86_64", "amd64")
-LEAST_OPEN_FILES = 4096
+MIN_OPEN_FILES = 4096
 
 
 @dataclass(frozen=True)
 class Listener:
-    """Who listens on a port. ``ours`` says that it belongs to this site."""
+    """A process that listens on a TCP port."""
 
     port: int
     process: str
-    ours: bool
+    ours: bool  # The process belongs to this Canopsis site.
 
 
 @dataclass(frozen=True)
 class Found:
-    """What a host is. Sizes in bytes; ``held`` is what the data path holds already.
-
-    ``database`` says that a database lives there, so that ``held`` is not somebody else's; ``venv`` that its Python can
-    make virtual environments, ``acl`` that files can be given to one user more.
-    """
+    """The measured resources of a host. Sizes are in bytes."""
 
     name: str
     memory: int
     free: int
-    held: int
+    held: int  # Size of the files already in MongoDB's data path.
     indexes: int
     mount: str
     open_files: int
     python: tuple[int, int]
     machine: str
     listeners: tuple[Listener, ...] = ()
-    database: bool = False
-    venv: bool = True
-    acl: bool = True
+    database: bool = False  # The data path contains a MongoDB database.
+    venv: bool = True  # Python can create virtual environments.
+    acl: bool = True  # setfacl is installed.
 
 
 @dataclass(frozen=True)
 class Needed:
-    """What is asked of a host. ``ports`` are names by number.
-
-    ``disk_gb`` is the floor for a new database, ``running_gb`` what one that is there has to have free; ``login`` is
-    who comes by SSH.
-    """
+    """The resources that a host needs for its roles."""
 
     roles: tuple[str, ...]
-    disk_gb: float
-    read_share: float
+    disk_gb: float  # Disk space for a new database.
+    read_share: float  # Fraction of the data that is read regularly.
     data_path: str
-    running_gb: float = 0.0
+    running_gb: float = 0.0  # Free disk space for an existing database.
     memory_mb: int = 0
-    login: str = "root"
-    ports: Mapping[int, str] = field(default_factory=dict)
+    login: str = "root"  # The SSH user.
+    ports: Mapping[int, str] = field(default_factory=dict)  # By port number, the variable that sets it.
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One line of the table. ``level`` is error or warning; ``variable`` is what changes it."""
+    """A problem found by a deployment check, shown to the operator as one row of a table."""
 
     host: str
     check: str
     found: str
     needed: str
-    variable: str
-    level: str = "error"
+    variable: str  # The inventory variable or other setting that fixes it.
+    level: str = "error"  # "error" or "warning".
 
 
 def memory_ask(roles: Iterable[str]) -> int:
-    """Return the memory in MB that ``roles`` need together with the system."""
-    return SYSTEM_ASK + sum(ASKS.get(role, 0) for role in roles)
+    """Return the memory in MB that ``roles`` and the operating system need together."""
+    return SYSTEM_MEMORY_MB + sum(ASKS.get(role, 0) for role in roles)
 
 
 def working_set(held: int, indexes: int, read_share: float) -> int:
-    """Return the bytes that MongoDB reads regularly: its indexes and a share of its data."""
+    """Return the size in bytes of MongoDB's working set: its indexes plus a fraction of its data."""
     return indexes + int(max(held - indexes, 0) * read_share)
 
 
-def cache_gb(memory: int, roles: Iterable[str], most: float = 0.0) -> float:
-    """Return WiredTiger's cache in GB: half of what the other roles leave of ``memory`` bytes.
+def cache_gb(memory: int, roles: Iterable[str], max_gb: float = 0.0) -> float:
+    """Return the WiredTiger cache size in GB: half of the memory that the host's other roles leave.
 
-    At least 0.25, in steps of 0.25; ``most`` (0: no limit) bounds it.
+    The size is a multiple of 0.25 and at least 0.25. ``max_gb`` caps it, unless that is 0.
     """
     left = memory / GB - memory_ask(role for role in roles if role != "mongodb") / 1024
-    size = max(int(left / 2 / LEAST_CACHE) * LEAST_CACHE, LEAST_CACHE)
-    return min(size, most) if most else size
+    size = max(int(left / 2 / MIN_CACHE_GB) * MIN_CACHE_GB, MIN_CACHE_GB)
+    return min(size, max_gb) if max_gb else size
 
 
 def check(found: Found, needed: Needed) -> list[Finding]:
-    """Return everything that is wrong with a host, errors and warnings."""
+    """Compare a host's resources with its requirements, and return all errors and warnings."""
     groups = (_disk, _memory, _working_set, _ports, _system)
     return [finding for group in groups for finding in group(found, needed)]
 
@@ -113,32 +105,32 @@ def _disk(found: Found, needed: Needed) -> list[Finding]:
     what = f"disk of {needed.data_path}"
     have = f"{found.free / GB:.1f} GB free and {found.held / GB:.1f} GB in use by it on {found.mount}"
     if found.database and found.free < needed.running_gb * GB:
-        ask = f"{needed.running_gb:g} GB free for an existing database"
-        return [Finding(found.name, what, have, ask, "preflight_disk_running_gb")]
+        required = f"{needed.running_gb:g} GB free for an existing database"
+        return [Finding(found.name, what, have, required, "preflight_disk_running_gb")]
     if not found.database and found.free + found.held < needed.disk_gb * GB:
         return [Finding(found.name, what, have, f"{needed.disk_gb:g} GB", "preflight_disk_gb")]
     return []
 
 
 def _memory(found: Found, needed: Needed) -> list[Finding]:
-    ask = needed.memory_mb or memory_ask(needed.roles)
-    if found.memory >= ask * MB:
+    required = needed.memory_mb or memory_ask(needed.roles)
+    if found.memory >= required * MB:
         return []
     what = f"memory of {', '.join(needed.roles)}"
-    return [Finding(found.name, what, f"{found.memory // MB} MB", f"{ask} MB", "preflight_memory_mb")]
+    return [Finding(found.name, what, f"{found.memory // MB} MB", f"{required} MB", "preflight_memory_mb")]
 
 
 def _working_set(found: Found, needed: Needed) -> list[Finding]:
-    """RAM against indexes and data that is read regularly: it only warns."""
+    """Warn if MongoDB's working set does not fit in the memory that the other roles leave."""
     if "mongodb" not in needed.roles:
         return []
     wanted = working_set(found.held, found.indexes, needed.read_share)
     left = found.memory - memory_ask(role for role in needed.roles if role != "mongodb") * MB
     if wanted <= max(left, 0):
         return []
-    ask = f"{wanted / GB:.1f} GB: indexes and {needed.read_share:.0%} of the data"
+    required = f"{wanted / GB:.1f} GB: indexes and {needed.read_share:.0%} of the data"
     have = f"{max(left, 0) / GB:.1f} GB left by the other roles"
-    return [Finding(found.name, "working set of mongodb", have, ask, "preflight_read_share", "warning")]
+    return [Finding(found.name, "working set of mongodb", have, required, "preflight_read_share", "warning")]
 
 
 def _ports(found: Found, needed: Needed) -> list[Finding]:
@@ -151,25 +143,26 @@ def _ports(found: Found, needed: Needed) -> list[Finding]:
 
 def _system(found: Found, needed: Needed) -> list[Finding]:
     findings = []
-    if found.python < LEAST_PYTHON:
-        have, ask = (".".join(map(str, version)) for version in (found.python, LEAST_PYTHON))
-        findings.append(Finding(found.name, "Python", have, f"{ask} or newer", "ansible_python_interpreter"))
+    if found.python < MIN_PYTHON:
+        have, required = (".".join(map(str, version)) for version in (found.python, MIN_PYTHON))
+        findings.append(Finding(found.name, "Python", have, f"{required} or newer", "ansible_python_interpreter"))
     elif not found.venv:
-        ask = "venv: apt-get update && apt-get install python3-venv"
-        findings.append(Finding(found.name, "Python", "no venv", ask, "packages of the host"))
+        required = "venv: apt-get update && apt-get install python3-venv"
+        findings.append(Finding(found.name, "Python", "no venv", required, "packages of the host"))
     if needed.login != "root" and not found.acl:
-        ask = f"setfacl, to hand files from {needed.login} to the site's user: apt-get update && apt-get install acl"
-        findings.append(Finding(found.name, "acl", "no setfacl", ask, "ansible_user"))
+        required = (
+            f"setfacl, to hand files from {needed.login} to the site's user: apt-get update && apt-get install acl"
+        )
+        findings.append(Finding(found.name, "acl", "no setfacl", required, "ansible_user"))
     if "mongodb" in needed.roles and found.machine not in MACHINES:
         findings.append(Finding(found.name, "processor", found.machine, "x86_64 for mongodb", "group mongodb"))
-    if found.open_files < LEAST_OPEN_FILES:
-        ask = f"{LEAST_OPEN_FILES} (ulimit -Hn)"
-        findings.append(Finding(found.name, "open files", str(found.open_files), ask, "limits of the host"))
+    if found.open_files < MIN_OPEN_FILES:
+        required = f"{MIN_OPEN_FILES} (ulimit -Hn)"
+        findings.append(Finding(found.name, "open files", str(found.open_files), required, "limits of the host"))
     return findings
 
 
 def as_rows(findings: Iterable[Finding]) -> list[dict[str, str]]:
-    """Return ``findings`` as plain dictionaries."""
     return [asdict(finding) for finding in findings]
 
 
@@ -177,11 +170,11 @@ COLUMNS = ("host", "check", "found", "needed", "variable")
 
 
 def table(rows: Iterable[Mapping[str, Any]]) -> str:
-    """Return ``rows`` as a table that people read, errors first; hosts of which the same is said share a line."""
+    """Format findings as a text table, errors first. Hosts with the same finding share a row."""
     hosts: dict[tuple[str, ...], list[str]] = {}
     for row in sorted(rows, key=lambda row: (row["level"] != "error", row["host"])):
         hosts.setdefault((*(str(row[column]) for column in COLUMNS[1:]), row["level"]), []).append(str(row["host"]))
-    lines = [(", ".join(names), *said) for said, names in hosts.items()]
+    lines = [(", ".join(names), *cells) for cells, names in hosts.items()]
     head = (*(column.upper() for column in COLUMNS), "")
     widths = [max(len(line[at]) for line in [head, *lines]) for at in range(len(head))]
     return "\n".join(

@@ -1,4 +1,4 @@
-"""Plans which certificates to create, and validates supplied ones. Pure."""
+"""Plans which TLS certificates to issue, and validates those that an operator supplies. No I/O."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 STEPS = ("", "trust", "sign", "retire")
-"""Steps of a change of the authority, in their order; each is one run."""
+"""The steps that replace the certificate authority, in order. Each takes one playbook run."""
 
 _BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----", re.DOTALL)
 _DAY = "%Y-%m-%d"
@@ -16,54 +16,47 @@ _DAY = "%Y-%m-%d"
 
 @dataclass(frozen=True)
 class Leaf:
-    """The certificate of a host as it was found.
-
-    ``issuer`` is the fingerprint of the trusted authority its chain ends at, empty when at none of them;
-    ``matches`` says whether the key beside it is its own.
-    """
+    """The existing TLS certificate of a host."""
 
     names: frozenset[str]
     begins: datetime
     ends: datetime
-    issuer: str
-    matches: bool = True
+    issuer: str  # Fingerprint of the trusted CA at the end of its chain; empty if there is none.
+    matches: bool = True  # The private key stored with it belongs to it.
 
 
 @dataclass(frozen=True)
 class Asked:
-    """``window`` is how long before its end a certificate is made anew; ``renew`` makes all anew.
-
-    ``blank`` are hosts that have no key: what was made for a host that is gone is not given to another.
-    What begins ``before`` is made anew: unlike ``renew``, that can be asked twice.
-    """
+    """The conditions under which a host's TLS certificate is reissued."""
 
     now: datetime
-    window: timedelta
-    renew: bool = False
-    blank: frozenset[str] = frozenset()
-    before: datetime | None = None
+    window: timedelta  # Reissue this long before expiry.
+    renew: bool = False  # Reissue all certificates.
+    blank: frozenset[str] = frozenset()  # Hosts without a key, which must not inherit a former host's certificate.
+    before: datetime | None = None  # Reissue certificates older than this. Unlike `renew`, it is idempotent.
 
 
 @dataclass(frozen=True)
 class Step:
-    """The certificate of ``host`` is to be made, because of ``why``."""
+    """A host that needs a new TLS certificate, and the reason."""
 
     host: str
     why: str
 
 
 def plan(
-    wanted: Mapping[str, Collection[str]], found: Mapping[str, Leaf | None], signer: str, asked: Asked
+    wanted: Mapping[str, Collection[str]], found: Mapping[str, Leaf | None], signer: str, policy: Asked
 ) -> list[Step]:
-    """Return the certificates to make. ``wanted`` is names by host, ``signer`` the fingerprint of the authority."""
-    whys = {
-        host: _why(found.get(host), names, signer, asked) or ("its host is new" if host in asked.blank else "")
+    """Return the certificates to issue. ``wanted`` has each host's names, and ``signer`` is the CA's fingerprint."""
+    reasons = {
+        host: _renewal_reason(found.get(host), names, signer, policy)
+        or ("its host is new" if host in policy.blank else "")
         for host, names in wanted.items()
     }
-    return [Step(host, why) for host, why in whys.items() if why]
+    return [Step(host, why) for host, why in reasons.items() if why]
 
 
-def _why(leaf: Leaf | None, names: Collection[str], signer: str, asked: Asked) -> str:
+def _renewal_reason(leaf: Leaf | None, names: Collection[str], signer: str, policy: Asked) -> str:
     if leaf is None:
         return "there is none"
     if not leaf.matches:
@@ -72,22 +65,23 @@ def _why(leaf: Leaf | None, names: Collection[str], signer: str, asked: Asked) -
         return "another authority signed it"
     if lacking := missing_names(leaf, names):
         return f"it does not name {', '.join(lacking)}"
-    if leaf.ends - asked.window <= asked.now:
+    if leaf.ends - policy.window <= policy.now:
         return f"it expires on {leaf.ends:{_DAY}}"
-    return "renewal was requested" if asked.renew or (asked.before and leaf.begins < asked.before) else ""
+    is_requested = policy.renew or (policy.before and leaf.begins < policy.before)
+    return "renewal was requested" if is_requested else ""
 
 
 def missing_names(leaf: Leaf, names: Collection[str]) -> list[str]:
-    """Return which of ``names`` a certificate does not name; ``*`` stands for one label."""
+    """Return the ``names`` that a certificate does not cover. A wildcard matches one label."""
     return [name for name in names if not leaf.names & {name.lower(), "*." + name.lower().partition(".")[2]}]
 
 
 def problems(wanted: Mapping[str, Collection[str]], given: Mapping[str, Leaf], now: datetime) -> list[str]:
-    """Return what is wrong with certificates that an operator gives, all at once."""
-    return [f"{host}: {what}" for host, leaf in given.items() for what in _wrong(leaf, wanted[host], now)]
+    """Validate the certificates that an operator supplied, and return all problems."""
+    return [f"{host}: {what}" for host, leaf in given.items() for what in _check_supplied(leaf, wanted[host], now)]
 
 
-def _wrong(leaf: Leaf, names: Collection[str], now: datetime) -> Iterator[str]:
+def _check_supplied(leaf: Leaf, names: Collection[str], now: datetime) -> Iterator[str]:
     if not leaf.matches:
         yield "tls_key is not the key of tls_certificate"
     if leaf.begins > now:
@@ -101,10 +95,10 @@ def _wrong(leaf: Leaf, names: Collection[str], now: datetime) -> Iterator[str]:
 
 
 def rotation(step: str, current: bool, following: bool, old: bool) -> str:
-    """Return what to do with the authorities: ``create``, ``add``, ``switch``, ``retire`` or nothing.
+    """Return the action for a step of a CA rotation: ``create``, ``add``, ``switch``, ``retire`` or ''.
 
-    ``current`` signs, ``following`` is trusted and will sign, ``old`` has signed. Raises ValueError for a step
-    that comes too early: a host would be refused by those that do not trust its authority yet.
+    The flags state whether the current, the next and the previous CA exist. Raises ValueError for a step out of order,
+    which would make hosts reject certificates from a CA that they do not trust yet.
     """
     if not current:
         if step:
@@ -123,19 +117,19 @@ def rotation(step: str, current: bool, following: bool, old: bool) -> str:
     return "retire" if step == "retire" and old else ""
 
 
-def authority_note(ends: datetime, asked: Asked, longest: timedelta) -> str:
-    """Return what is to be said of an authority that ends before a certificate of ``longest`` would."""
-    if ends <= asked.now:
+def authority_note(ends: datetime, policy: Asked, longest: timedelta) -> str:
+    """Return a warning if the CA expires before a new certificate would. Raises ValueError if it has expired."""
+    if ends <= policy.now:
         raise ValueError(
             f"the authority expired on {ends:{_DAY}}: remove authority.pem, and all hosts get new certificates"
         )
-    if ends - asked.now < longest:
+    if ends - policy.now < longest:
         return f"the authority expires on {ends:{_DAY}}: change it with tls_ca_step=trust, then sign, then retire"
     return ""
 
 
 def blocks(text: str, key: bool) -> str:
-    """Return the private key of a PEM text, or its certificates."""
+    """Extract the private key from PEM text if ``key`` is true, and the certificates otherwise."""
     found = [match[0] for match in _BLOCK.finditer(text) if (match[1].endswith("PRIVATE KEY")) is key]
     found = [block for block in found if key or block.startswith("-----BEGIN CERTIFICATE-----")]
     return "".join(f"{block}\n" for block in found)

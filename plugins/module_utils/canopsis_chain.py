@@ -1,4 +1,4 @@
-"""Builds and validates the chain of engines from the inventory. Pure."""
+"""Builds and validates the chain of event-processing engines from inventory variables. No I/O."""
 
 from __future__ import annotations
 
@@ -8,49 +8,55 @@ from typing import Any
 from ansible.module_utils.canopsis_core_chain import WORKER, Link, faults, nearest
 
 SETTINGS = ("process", "next", "beat_interval", "options")
-"""What may differ of one engine."""
-Wrong = tuple[str, str]
-"""What was found, and what is needed."""
+"""The keys that ``engines_settings`` can override for an engine."""
+Problem = tuple[str, str]
+"""A validation error, as (what was found, what is needed)."""
 
 
 def changed(
     chain: Iterable[Mapping[str, Any]], instances: Mapping[str, int], settings: Mapping[str, Mapping[str, Any]]
 ) -> list[dict[str, Any]]:
-    """Return ``chain`` with ``settings`` (by engine) laid over it, options one by one, and ``instances`` by process."""
-    made = []
+    """Return the engine chain with per-engine settings and per-process instance counts applied.
+
+    An engine's options are merged key by key.
+    """
+    engines = []
     for engine in chain:
         own = settings.get(str(engine.get("name")), {})
         options = {**engine.get("options", {}), **own.get("options", {})}
         entry = {**engine, **own, **({"options": options} if options else {})}
         process = str(entry.get("process", WORKER))
-        made.append({**entry, **({"instances": instances[process]} if process in instances else {})})
-    return made
+        engines.append({**entry, **({"instances": instances[process]} if process in instances else {})})
+    return engines
 
 
-def wrong_chain(chain: list[dict[str, Any]], known: Collection[str]) -> list[Wrong]:
-    """Return what is wrong with a chain; ``known`` are the engines there are."""
-    return [*_values(chain), *((fault.found, fault.needed) for fault in faults(list(map(_link, chain)), known))]
+def wrong_chain(chain: list[dict[str, Any]], known: Collection[str]) -> list[Problem]:
+    """Validate an engine chain against the ``known`` engine names, and return the errors."""
+    return [
+        *_check_value_types(chain),
+        *((fault.found, fault.needed) for fault in faults(list(map(_link, chain)), known)),
+    ]
 
 
-def wrong_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Wrong]:
-    """Return what is wrong with changes by engine: an engine that is not in the chain, or no dictionary."""
+def wrong_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
+    """Validate ``engines_settings``, which must map engines of the chain to dictionaries of known keys."""
     names = [str(entry.get("name", "")) for entry in chain]
     found = []
-    for name, said in settings.items():
+    for name, overrides in settings.items():
         if name not in names:
             found.append((f"unknown engine {name}", nearest(name, names)))
-        elif not isinstance(said, Mapping) or not isinstance(said.get("options", {}), Mapping):
-            found.append((f"{name}: {said!r}", "a dictionary of overrides, in which options is a dictionary too"))
-        elif set(said) - set(SETTINGS):
-            strange = ", ".join(sorted(map(str, set(said) - set(SETTINGS))))
+        elif not isinstance(overrides, Mapping) or not isinstance(overrides.get("options", {}), Mapping):
+            found.append((f"{name}: {overrides!r}", "a dictionary of overrides, in which options is a dictionary too"))
+        elif set(overrides) - set(SETTINGS):
+            unknown_keys = ", ".join(sorted(map(str, set(overrides) - set(SETTINGS))))
             found.append(
-                (f"{name} has {strange}", f"{', '.join(SETTINGS)}; instances in engines_instances, by process")
+                (f"{name} has {unknown_keys}", f"{', '.join(SETTINGS)}; instances in engines_instances, by process")
             )
     return found
 
 
-def wrong_instances(instances: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Wrong]:
-    """Return what is wrong with instances by process."""
+def wrong_instances(instances: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
+    """Validate ``engines_instances``, which must map process names to positive counts."""
     processes = {str(entry.get("name", "")): str(entry.get("process", WORKER)) for entry in chain}
     known = sorted(set(processes.values()))
     found = []
@@ -78,7 +84,7 @@ def _link(entry: Mapping[str, Any]) -> Link:
     )
 
 
-def _values(entries: list[dict[str, Any]]) -> Iterator[Wrong]:
+def _check_value_types(entries: list[dict[str, Any]]) -> Iterator[Problem]:
     for entry in entries:
         if not isinstance(entry.get("next", []), list):
             yield f"next of {entry.get('name')}: {entry['next']!r}", "a list of engines"

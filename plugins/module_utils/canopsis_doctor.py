@@ -1,4 +1,4 @@
-"""Puts together what ``canopsis doctor`` says on each host. Pure."""
+"""Merges the output of ``canopsis doctor`` from all hosts into one report. No I/O."""
 
 from __future__ import annotations
 
@@ -10,35 +10,35 @@ from typing import Any
 SEVERITIES = ("down", "degraded", "starting", "warning")
 
 _UNREACHED = "cannot be reached"
-_WHOLE_HOST = ("this host", "supervisord")
+_HOST_WIDE = ("this host", "supervisord")
 _SERVER = re.compile(r"(?:(?P<name>\S+) on |web server \w+://)\[?(?P<address>[^\s\]]+)]?:\d+")
-"""The place of a finding about a server that does not answer."""
+"""Matches the ``where`` field of a finding about an unreachable server, and captures its name and address."""
 
 Finding = dict[str, Any]
 
 
-def merged(answers: Mapping[str, Mapping[str, Any]], addresses: Mapping[str, str]) -> list[Finding]:
-    """Return the findings in the results of the command by host: each once, with the ``hosts`` that have it.
+def merged(results: Mapping[str, Mapping[str, Any]], addresses: Mapping[str, str]) -> list[Finding]:
+    """Merge each host's ``canopsis doctor`` output into one list, where each finding lists its ``hosts``.
 
-    A host without an answer leads, since it explains what the others miss. What a host found first stays first there.
-    ``addresses`` has the address of each host.
+    Hosts that did not respond come first, because they explain the findings of the others. Each host's findings keep
+    their order. ``addresses`` maps host names to addresses.
     """
     found: dict[tuple[str, ...], Finding] = {}
     ranks: dict[tuple[str, ...], int] = {}
-    for host, answer in answers.items():
-        told = _told(answer)
-        findings = [_silent(host, answer)] if told is None else told
-        for place, each in enumerate(findings):
-            # Hosts ask at different moments, so their counts and ages differ.
+    for host, result in results.items():
+        reported = _parse_findings(result)
+        findings = [_no_response_finding(host, result)] if reported is None else reported
+        for position, each in enumerate(findings):
+            # Ignore numbers: hosts run the check at different times, so their counts and ages differ.
             key = each["where"], re.sub(r"\b\d+\b", "", each["what"]), each["command"]
             found.setdefault(key, {**each, "hosts": []})["hosts"].append(host)
-            worst = min(SEVERITIES.index(later["severity"]) for later in findings[place:])
-            ranks.setdefault(key, -1 if told is None else worst)
-    return _causes([found[key] for key in sorted(found, key=ranks.__getitem__)], addresses)
+            worst = min(SEVERITIES.index(later["severity"]) for later in findings[position:])
+            ranks.setdefault(key, -1 if reported is None else worst)
+    return _group_by_cause([found[key] for key in sorted(found, key=ranks.__getitem__)], addresses)
 
 
-def _causes(findings: Sequence[Finding], addresses: Mapping[str, str]) -> list[Finding]:
-    """Put a server that others miss under the reason, which only its own host knows."""
+def _group_by_cause(findings: Sequence[Finding], addresses: Mapping[str, str]) -> list[Finding]:
+    """List each "server unreachable" finding as an effect of the cause that the server's own host reported."""
     kept: list[Finding] = []
     for each in findings:
         server = _SERVER.fullmatch(each["where"])
@@ -56,21 +56,21 @@ def _explains(finding: Finding, server: re.Match[str], addresses: Mapping[str, s
     hosts = [host for host in finding["hosts"] if addresses[host] == server["address"]]
     if any(finding["where"] == f"host {host}" for host in hosts):
         return bool(finding["what"].startswith(_UNREACHED))
-    return bool(hosts and finding["command"]) and finding["where"] in (server["name"] or "webserver", *_WHOLE_HOST)
+    return bool(hosts and finding["command"]) and finding["where"] in (server["name"] or "webserver", *_HOST_WIDE)
 
 
-def _told(answer: Mapping[str, Any]) -> list[Finding] | None:
+def _parse_findings(result: Mapping[str, Any]) -> list[Finding] | None:
     try:
-        findings: list[Finding] = json.loads(answer.get("stdout", ""))["findings"]
+        findings: list[Finding] = json.loads(result.get("stdout", ""))["findings"]
     except (ValueError, KeyError, TypeError):
         return None
     return findings
 
 
-def _silent(host: str, answer: Mapping[str, Any]) -> Finding:
-    why = str(answer.get("stderr") or answer.get("msg") or "it said nothing").strip().partition("\n")[0]
+def _no_response_finding(host: str, result: Mapping[str, Any]) -> Finding:
+    why = str(result.get("stderr") or result.get("msg") or "no output").strip().partition("\n")[0]
     what, advice = f"cannot run canopsis doctor: {why}", "install this release there: canopsis-deploy site"
-    if answer.get("unreachable"):
+    if result.get("unreachable"):
         what = f"{_UNREACHED}: {why}"
         advice = (
             "start it, and check its network and SSH; if it is gone for good, see: canopsis-deploy remove-host --help"
@@ -86,7 +86,7 @@ def _silent(host: str, answer: Mapping[str, Any]) -> Finding:
 
 
 def text(findings: Sequence[Finding]) -> str:
-    """Return the findings as people read them."""
+    """Format doctor findings as a numbered list, each with its effects, advice and repair command."""
     return "\n".join(line for each in enumerate(findings, 1) for line in _lines(*each)) or "all is well"
 
 

@@ -1,4 +1,4 @@
-"""Parses the URLs of external clusters: amqp://user:password@b1,b2:5672/vhost, mongodb://… Pure."""
+"""Parses the URLs of external RabbitMQ and MongoDB clusters, such as amqp://user:password@b1,b2:5672/vhost."""
 
 from __future__ import annotations
 
@@ -11,21 +11,20 @@ SCHEMES = {
     "amqps": ("amqp", 5671, True),
     "mongodb": ("mongodb", 27017, False),
 }
-"""Kind, port and whether it is encrypted, by scheme."""
+"""By URL scheme: the kind of cluster, its default port, and whether it uses TLS."""
 OPTIONS = {"amqp": set(), "mongodb": {"replicaSet", "authSource", "tls"}}
 HIGHEST_PORT = 65535
-ENCODE = (
+ENCODING_HINT = (
     "percent-encode special characters in the credentials: @ is %40, / is %2F, : is %3A, # is %23, ? is %3F, % is %25"
 )
 _URL = re.compile(r"(?P<cluster>[^/?#]*)(?:/(?P<name>[^?#]*))?(?:\?(?P<query>[^#]*))?(?P<fragment>#.*)?", re.DOTALL)
 
 
 def parse(url: str, kind: str) -> dict[str, Any]:
-    """Return what ``url`` says of a cluster of ``kind`` (amqp or mongodb).
+    """Parse the URL of an ``amqp`` or ``mongodb`` cluster into hosts, user, password, name, tls and options.
 
-    ``{hosts: [host:port], user, password, name, tls, options}``: ``name`` is the virtual host or the database, empty
-    when the URL has none. Raises ValueError saying what is wrong; its text quotes nothing of the URL, for a password
-    that is not percent-encoded may end up anywhere in it.
+    ``name`` is the virtual host or database, and may be empty. Raises ValueError. The message never quotes the URL,
+    because a password that is not percent-encoded can end up in any part of it.
     """
     scheme, separator, rest = url.partition("://")
     if not separator or scheme not in SCHEMES or SCHEMES[scheme][0] != kind:
@@ -33,7 +32,7 @@ def parse(url: str, kind: str) -> dict[str, Any]:
         raise ValueError(f"has the wrong scheme; allowed: {allowed}")
     found = _URL.fullmatch(rest)
     if not found or found["fragment"] is not None or "@" in f"{found['name']}{found['query']}":
-        raise ValueError(f"has a misplaced character; {ENCODE}")
+        raise ValueError(f"has a misplaced character; {ENCODING_HINT}")
     credentials, at, addresses = found["cluster"].rpartition("@")
     user, _, password = credentials.partition(":")
     if at and not (user and password):
@@ -52,31 +51,33 @@ def parse(url: str, kind: str) -> dict[str, Any]:
 
 
 def one_line(text: str) -> bool:
-    """Whether configuration files can hold ``text`` as a value: no line breaks, no blanks at its ends."""
+    """Return whether ``text`` is safe as a configuration value: no control characters or surrounding spaces."""
     return text == text.strip() and not re.search(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]", text)
 
 
 def _decoded(text: str, what: str) -> str:
-    """Return a part of the URL as it is meant. Raises ValueError when it cannot be, naming ``what``."""
+    """Percent-decode one part of a URL. Raises ValueError, with ``what`` as the name of the part."""
     if re.search(r"%(?![0-9A-Fa-f]{2})", text):
-        raise ValueError(f"has a % in its {what} without two digits after it; {ENCODE}")
+        raise ValueError(f"has a % in its {what} without two digits after it; {ENCODING_HINT}")
     if not text.isprintable() or " " in text:
         raise ValueError(f"has spaces or control characters in its {what}; encode a space as %20")
     try:
-        meant = unquote(text, errors="strict")
+        decoded = unquote(text, errors="strict")
     except UnicodeDecodeError as error:
-        raise ValueError(f"has invalid UTF-8 in its {what}; {ENCODE}") from error
-    if not one_line(meant):
+        raise ValueError(f"has invalid UTF-8 in its {what}; {ENCODING_HINT}") from error
+    if not one_line(decoded):
         raise ValueError(f"has a line break, or a leading or trailing space, in its {what}; remove it")
-    return meant
+    return decoded
 
 
-def _address(text: str, port: int, place: int) -> str:
+def _address(text: str, port: int, position: int) -> str:
     host, _, number = text.rpartition(":") if ":" in text else (text, "", str(port))
     if not re.fullmatch(r"[A-Za-z0-9_.-]+|\[[0-9A-Fa-f:.]+\]", host):
-        raise ValueError(f"has no name or address as its host {place}; allowed: host:port,host:port; {ENCODE}")
+        raise ValueError(
+            f"has no name or address as its host {position}; allowed: host:port,host:port; {ENCODING_HINT}"
+        )
     if not re.fullmatch(r"[0-9]{1,5}", number) or not 0 < int(number) <= HIGHEST_PORT:
-        raise ValueError(f"has no port from 1 to {HIGHEST_PORT} at its host {place}; {ENCODE}")
+        raise ValueError(f"has no port from 1 to {HIGHEST_PORT} at its host {position}; {ENCODING_HINT}")
     return f"{host}:{number}"
 
 
@@ -84,7 +85,7 @@ def _options(query: str, kind: str) -> dict[str, str]:
     options = dict(parse_qsl(query, keep_blank_values=True))
     if set(options) - OPTIONS[kind]:
         allowed = ", ".join(sorted(OPTIONS[kind])) or "none"
-        raise ValueError(f"has an option that is not allowed; allowed: {allowed}; {ENCODE}")
+        raise ValueError(f"has an option that is not allowed; allowed: {allowed}; {ENCODING_HINT}")
     wrong = sorted(name for name, value in options.items() if not one_line(value))
     if wrong:
         raise ValueError(f"has a line break, or a leading or trailing space, in its option {wrong[0]}")

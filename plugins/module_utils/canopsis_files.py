@@ -1,4 +1,4 @@
-"""Compares the wanted configuration files with the existing ones. Pure."""
+"""Compares the desired configuration files with those on disk. No I/O."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Wanted:
-    """A file as it is to be. ``path`` is relative to the prefix; a ``secret`` one is never shown."""
+    """The desired content and mode of a configuration file."""
 
-    path: str
+    path: str  # Relative to the installation prefix.
     content: str
     mode: int
-    secret: bool = False
+    secret: bool = False  # The content is hidden in diffs.
 
 
 @dataclass(frozen=True)
 class Found:
-    """A file as it is. ``content`` is None when it is not there (or cannot be read as text)."""
+    """The current content and mode of a file. The content is None if the file does not exist."""
 
     content: str | None
     mode: int = 0
@@ -29,7 +29,7 @@ class Found:
 
 @dataclass(frozen=True)
 class Plan:
-    """What to do: files to write, modes to set, files to remove; paths in order."""
+    """The files to write, to chmod and to remove."""
 
     write: tuple[Wanted, ...] = ()
     chmod: tuple[Wanted, ...] = ()
@@ -37,25 +37,30 @@ class Plan:
 
     @property
     def paths(self) -> list[str]:
-        """Every path that changes."""
+        """All paths that the plan changes, sorted."""
         return sorted([wanted.path for wanted in (*self.write, *self.chmod)] + list(self.remove))
 
 
 def wanted_of(files: Iterable[Mapping[str, Any]]) -> list[Wanted]:
-    """Return the ``files`` of the module's parameters. Raises ValueError naming the path that is wrong."""
+    """Parse the ``files`` option of the canopsis_files module. Raises ValueError for an invalid entry."""
     wanted = []
     for file in files:
         plain, secret = file.get("content"), file.get("secret_content")
         if (plain is None) == (secret is None):
             raise ValueError(f"files: {file['path']}: give either content or secret_content")
         wanted.append(
-            Wanted(inside(file["path"]), _ended(secret if plain is None else plain), octal(file["mode"]), plain is None)
+            Wanted(
+                inside(file["path"]),
+                _with_final_newline(secret if plain is None else plain),
+                octal(file["mode"]),
+                plain is None,
+            )
         )
     return wanted
 
 
 def inside(path: str) -> str:
-    """Return ``path`` when it stays inside the prefix; raises ValueError when it does not."""
+    """Return a normalized relative path. Raises ValueError if it could escape the installation prefix."""
     parts = PurePosixPath(path).parts
     if not parts or path.startswith("/") or ".." in parts:
         raise ValueError(f"path {path!r} is refused; allowed: a path inside the prefix, relative to it")
@@ -63,19 +68,21 @@ def inside(path: str) -> str:
 
 
 def octal(mode: str) -> int:
-    """Return a mode such as ``0640`` as a number; raises ValueError for anything else."""
+    """Parse a file mode such as ``0640``. Raises ValueError if it is not three or four octal digits."""
     if not (3 <= len(mode) <= 4 and set(mode) <= set("01234567")):
         raise ValueError(f"mode {mode!r} is refused; allowed: three or four octal digits in quotes, such as '0640'")
     return int(mode, 8)
 
 
-def _ended(text: str | None) -> str:
+def _with_final_newline(text: str | None) -> str:
     return (text or "").rstrip("\n") + "\n"
 
 
 def plan(wanted: Iterable[Wanted], found: Mapping[str, Found], prune: Iterable[str], present: Iterable[str]) -> Plan:
-    """Compare ``wanted`` with ``found``. ``present`` are the paths there now; those matching a pattern
-    of ``prune`` that nobody wants are removed."""
+    """Return the changes that turn the existing files into the desired ones.
+
+    A path in ``present`` is removed if it matches a ``prune`` pattern and is not among the desired files.
+    """
     files = list(wanted)
     names = {file.path for file in files}
     patterns = list(prune)
@@ -86,7 +93,7 @@ def plan(wanted: Iterable[Wanted], found: Mapping[str, Found], prune: Iterable[s
 
 
 def differences(steps: Plan, found: Mapping[str, Found]) -> list[dict[str, str]]:
-    """Return the differences as Ansible shows them; of secret files only that they differ."""
+    """Return the planned file changes in Ansible's diff format, with the content of secret files hidden."""
     shown = []
     for file in steps.write:
         before, after = found[file.path].content or "", file.content

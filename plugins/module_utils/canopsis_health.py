@@ -1,4 +1,4 @@
-"""Finds a site's problems in the reports of its hosts, databases and brokers. Pure."""
+"""Finds a site's problems in the status reports of its hosts, databases and brokers. No I/O."""
 
 from __future__ import annotations
 
@@ -8,43 +8,38 @@ from typing import Any
 
 from ansible.module_utils.canopsis_capacity import Finding
 
-WELL = ("primary", "secondary")
+HEALTHY_STATES = ("primary", "secondary")
 
 
 @dataclass(frozen=True)
 class Report:
-    """What one host says; a part that was not asked is None.
+    """The health data collected from one host. A field is None if it was not queried."""
 
-    ``status`` is the answer of ``canopsis status --json``, ``members`` states of the replica set by address,
-    ``cluster`` the answer of ``rabbitmqctl cluster_status``, ``queues`` that of ``list_queues``.
-    ``silent`` says why the host could not be asked.
-    """
-
-    status: Mapping[str, Any] | None = None
-    members: Mapping[str, str] | None = None
-    cluster: Mapping[str, Any] | None = None
-    queues: Sequence[Mapping[str, Any]] | None = None
-    silent: str = ""
+    status: Mapping[str, Any] | None = None  # Output of `canopsis status --json`.
+    members: Mapping[str, str] | None = None  # State of each replica set member, by address.
+    cluster: Mapping[str, Any] | None = None  # Output of `rabbitmqctl cluster_status`.
+    queues: Sequence[Mapping[str, Any]] | None = None  # Output of `rabbitmqctl list_queues`.
+    silent: str = ""  # Why the host could not be queried.
 
 
 @dataclass(frozen=True)
 class Wanted:
-    """What the inventory has: members of the replica set as host:port, names of the brokers' nodes."""
+    """The MongoDB members (as host:port) and the RabbitMQ node names that the inventory expects."""
 
     members: tuple[str, ...] = ()
     nodes: tuple[str, ...] = field(default=())
 
 
 def check(reports: Mapping[str, Report], wanted: Wanted) -> list[Finding]:
-    """Return everything that is wrong, each thing once though every host may say it."""
+    """Return the problems in the hosts' health reports. A problem that several hosts report appears once."""
     found: dict[tuple[str, str], Finding] = {}
     for host, report in reports.items():
-        for finding in _of_host(host, report, wanted):
+        for finding in _check_host(host, report, wanted):
             found.setdefault((finding.check, finding.found), finding)
     return list(found.values())
 
 
-def _of_host(host: str, report: Report, wanted: Wanted) -> Iterator[Finding]:
+def _check_host(host: str, report: Report, wanted: Wanted) -> Iterator[Finding]:
     if report.silent:
         yield Finding(host, "host", report.silent[:120], "an answer", "the host, its network")
         return
@@ -64,7 +59,7 @@ def _members(members: Mapping[str, str] | None, wanted: Wanted) -> Iterator[Find
         return
     for member in wanted.members:
         state = members.get(member, "not asked")
-        if state not in WELL:
+        if state not in HEALTHY_STATES:
             yield Finding(
                 member, "member of the replica set", state, "primary or secondary", "var/log/mongodb.log there"
             )
@@ -95,7 +90,7 @@ def _nodes(cluster: Mapping[str, Any] | None, wanted: Wanted) -> Iterator[Findin
 
 
 def _queues(queues: Sequence[Mapping[str, Any]] | None, wanted: Wanted) -> Iterator[Finding]:
-    """Quorum queues with fewer replicas than there are brokers, up to five."""
+    """Report quorum queues with fewer online replicas than there are brokers, counting at most five brokers."""
     needed = min(len(wanted.nodes), 5)
     for queue in queues or ():
         replicas = list(queue.get("online") or ())

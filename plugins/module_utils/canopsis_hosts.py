@@ -1,4 +1,4 @@
-"""Compares names, clocks and versions across hosts. Pure."""
+"""Checks that name resolution, clocks and versions are consistent across the hosts of a site. No I/O."""
 
 from __future__ import annotations
 
@@ -12,53 +12,44 @@ from ansible.module_utils.canopsis_capacity import Finding
 
 BROKER_OF_DEBIAN = {"12": "3.10", "13": "4.0"}
 IPV4 = 4
-EVERYWHERE = ("0.0.0.0", "::", "*")  # noqa: S104 - compared only
+WILDCARD_ADDRESSES = ("0.0.0.0", "::", "*")  # noqa: S104 - compared only
 LAST_MIRRORED = (3, 13)
 
 
 @dataclass(frozen=True)
 class Seen:
-    """What one host says. ``names``: addresses by name, as it resolves them; ``broker``: version it has or would get.
+    """The facts collected from one host for comparison with the other hosts."""
 
-    ``offset`` is how many seconds its clock is certainly away from the controller's; ``nodes`` are the brokers whose
-    data it holds, ``known`` the hosts that its configuration of a running site names. ``moving``: its broker takes
-    part in a move to a new cluster that is not finished.
-    """
-
-    names: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    offset: float = 0.0
+    names: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # The addresses that each name resolves to here.
+    offset: float = 0.0  # Minimum clock difference from the Ansible controller, in seconds.
     system: str = ""
-    broker: str = ""
+    broker: str = ""  # The RabbitMQ version that is installed, or would be.
     hostname: str = ""
-    nodes: tuple[str, ...] = ()
-    known: tuple[str, ...] = ()
-    moving: bool = False
+    nodes: tuple[str, ...] = ()  # RabbitMQ nodes whose data is on this host.
+    known: tuple[str, ...] = ()  # Host names in its existing Canopsis configuration.
+    moving: bool = False  # Its broker is in an unfinished move to a new cluster.
 
 
 @dataclass(frozen=True)
 class Limits:
-    """What is asked of all hosts. ``systems`` like ``debian 12``; empty: any.
-
-    By host: ``addresses`` by which others reach it, ``nodes`` that its broker is to be, ``listens`` the addresses that
-    its servers take connections at. An upgrade, and nothing else, goes on with brokers of different releases.
-    """
+    """The requirements that the hosts of a site are checked against."""
 
     clock_seconds: float = 5.0
-    systems: tuple[str, ...] = ()
+    systems: tuple[str, ...] = ()  # Allowed systems, such as "debian 12"; empty allows any.
     mirrored: bool = False
-    upgrading: bool = False
-    addresses: Mapping[str, str] = field(default_factory=dict)
-    nodes: Mapping[str, str] = field(default_factory=dict)
-    listens: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    upgrading: bool = False  # Only during an upgrade may brokers run different releases.
+    addresses: Mapping[str, str] = field(default_factory=dict)  # By host, the address that other hosts use.
+    nodes: Mapping[str, str] = field(default_factory=dict)  # By host, its RabbitMQ node name.
+    listens: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # By host, its servers' bind addresses.
 
 
 def offset(before: float, clock: float, after: float) -> float:
-    """Return the seconds by which ``clock`` is certainly off; it was read between ``before`` and ``after`` of ours."""
+    """Return the minimum skew in seconds of a remote ``clock``, read between local times ``before`` and ``after``."""
     return max(before - clock, clock - after, 0.0)
 
 
 def broker_version(installed: str, policy: str, system: str) -> str:
-    """Return the version a host has, else what its apt sources would give, else what its Debian brings."""
+    """Return a host's RabbitMQ series: the installed one, else apt's candidate, else its Debian's default."""
     candidate = re.search(r"Candidate:\s*(?:\d+:)?(\d[\w.]*)", policy)
     for found in (re.match(r"\d+\.\d+", installed), re.match(r"\d+\.\d+", candidate[1]) if candidate else None):
         if found:
@@ -67,21 +58,21 @@ def broker_version(installed: str, policy: str, system: str) -> str:
 
 
 def check(seen: Mapping[str, Seen], limits: Limits) -> list[Finding]:
-    """Return everything that is wrong between the hosts, by host."""
+    """Compare the facts of all hosts, and return every inconsistency."""
     rules = (
-        _names(seen),
-        _near(seen, limits),
-        _hostnames(seen),
-        _nodes(seen, limits),
-        _letters(seen, limits),
-        _clocks(seen, limits),
-        _systems(seen, limits),
-        _brokers(seen, limits),
+        _check_names(seen),
+        _check_loopback_names(seen, limits),
+        _check_hostnames(seen),
+        _check_node_names(seen, limits),
+        _check_name_case(seen, limits),
+        _check_clocks(seen, limits),
+        _check_systems(seen, limits),
+        _check_brokers(seen, limits),
     )
     return [finding for found in rules for finding in found]
 
 
-def _names(seen: Mapping[str, Seen]) -> Iterator[Finding]:
+def _check_names(seen: Mapping[str, Seen]) -> Iterator[Finding]:
     for host, each in seen.items():
         for name, addresses in each.names.items():
             if not addresses:
@@ -90,16 +81,18 @@ def _names(seen: Mapping[str, Seen]) -> Iterator[Finding]:
                 needed = "an IPv4 address: the servers listen only on IPv4"
                 yield Finding(host, f"name {name}", ", ".join(addresses), needed, "canopsis_address or /etc/hosts")
     for name in sorted({name for each in seen.values() for name in each.names}):
-        yield from _one_name(name, {host: _reachable(each.names.get(name, ())) for host, each in seen.items()})
+        yield from _check_name_agreement(
+            name, {host: _reachable(each.names.get(name, ())) for host, each in seen.items()}
+        )
 
 
 def _reachable(addresses: Iterable[str]) -> tuple[str, ...]:
-    """Return those of IPv4 without loopback: Debian gives a host's own name 127.0.1.1."""
+    """Return the IPv4 addresses that are not loopback. Debian resolves a host's own name to 127.0.1.1."""
     found = ((address, ip_address(address)) for address in addresses)
     return tuple(sorted(address for address, read in found if read.version == IPV4 and not read.is_loopback))
 
 
-def _one_name(name: str, found: Mapping[str, tuple[str, ...]]) -> Iterator[Finding]:
+def _check_name_agreement(name: str, found: Mapping[str, tuple[str, ...]]) -> Iterator[Finding]:
     known = {host: addresses for host, addresses in found.items() if addresses}
     common = set.intersection(*(set(addresses) for addresses in known.values())) if known else set()
     if known and not common:
@@ -109,20 +102,20 @@ def _one_name(name: str, found: Mapping[str, tuple[str, ...]]) -> Iterator[Findi
         )
 
 
-def _near(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
-    """A host whose own name leads it to a loopback address at which its servers do not listen."""
+def _check_loopback_names(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+    """Report hosts whose own name resolves to a loopback address that their servers do not listen on."""
     for host, each in seen.items():
         name, listens = limits.addresses.get(host, ""), limits.listens.get(host, ())
         own = set(each.names.get(name, ()))
-        nowhere = not own & set(listens) and not set(EVERYWHERE) & set(listens)
-        if own and listens and nowhere and not _reachable(own):
+        listens_on_own_address = bool(own & set(listens) or set(WILDCARD_ADDRESSES) & set(listens))
+        if own and listens and not listens_on_own_address and not _reachable(own):
             found = f"{', '.join(sorted(own))} here, and its servers listen on {', '.join(listens)} only"
             needed = f"{listens[0]} for {name} in its own /etc/hosts"
             yield Finding(host, f"name {name}", found, needed, "canopsis_listen or /etc/hosts")
 
 
-def _hostnames(seen: Mapping[str, Seen]) -> Iterator[Finding]:
-    """Engines hold their partitions, and measured values have their entities, by the name that a host has itself."""
+def _check_hostnames(seen: Mapping[str, Seen]) -> Iterator[Finding]:
+    """Report duplicate hostnames. Engines claim partitions by hostname, and metrics are attributed by it."""
     for host, each in seen.items():
         others = [other for other in seen if other != host and seen[other].hostname == each.hostname]
         if each.hostname and others:
@@ -130,8 +123,8 @@ def _hostnames(seen: Mapping[str, Seen]) -> Iterator[Finding]:
             yield Finding(host, "hostname", found, "a unique name (hostnamectl set-hostname)", "name of the host")
 
 
-def _nodes(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
-    """A broker that would begin anew, without its messages, under another name."""
+def _check_node_names(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+    """Report brokers whose node name has changed, because they would start without their messages."""
     for host, node in limits.nodes.items():
         held = seen[host].nodes if host in seen else ()
         if held and node not in held:
@@ -139,8 +132,8 @@ def _nodes(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
             yield Finding(host, "node name", found, "its old name", "rabbitmq_nodename, or the name of the host")
 
 
-def _letters(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
-    """A name that the running site has in other letters: resolvers take it for the same, clusters do not."""
+def _check_name_case(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+    """Report host names whose case differs from the running site's. DNS ignores case, but the clusters do not."""
     known = {name for each in seen.values() for name in each.known}
     for address in sorted(set(limits.addresses.values()) - known):
         for old in sorted(name for name in known if name.lower() == address.lower()):
@@ -148,35 +141,35 @@ def _letters(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
             yield Finding("inventory", "name", found, "the same upper and lower case", "name of the host")
 
 
-def _clocks(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_clocks(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
     for host, each in seen.items():
         if each.offset > limits.clock_seconds:
             have, need = f"{each.offset:.0f} s from the controller's", f"at most {limits.clock_seconds:g} s (use NTP)"
             yield Finding(host, "clock", have, need, "preflight_clock_seconds")
 
 
-def _systems(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_systems(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
     for host, each in seen.items():
         if limits.systems and each.system not in limits.systems:
             yield Finding(host, "system", each.system or "unknown", " or ".join(limits.systems), "preflight_systems")
 
 
-def _brokers(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_brokers(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
     versions = {host: each.broker for host, each in sorted(seen.items()) if each.broker}
     moving = [] if limits.upgrading else [host for host, each in sorted(seen.items()) if each.moving]
     for host in moving:
         yield Finding(host, "RabbitMQ", "an unfinished move to a new cluster", "run the upgrade again", "-")
     if len(set(versions.values())) > 1 and not (moving or limits.upgrading):
         found = ", ".join(f"{version} on {host}" for host, version in versions.items())
-        yield Finding("inventory", "RabbitMQ", found, _one_release(versions), "group rabbitmq")
+        yield Finding("inventory", "RabbitMQ", found, _advise_single_release(versions), "group rabbitmq")
     for host, version in versions.items():
         if limits.mirrored and _parts(version) > LAST_MIRRORED:
             needed = "quorum: RabbitMQ 4.0 and later have no mirrored queues"
             yield Finding(host, "RabbitMQ", f"classic with RabbitMQ {version}", needed, "rabbitmq_ha_mode")
 
 
-def _one_release(versions: Mapping[str, str]) -> str:
-    """Say what brokers of different releases need: the release of most stays, of two alike the older."""
+def _advise_single_release(versions: Mapping[str, str]) -> str:
+    """Return advice for brokers with mixed releases: keep the most common release, or the older one in a tie."""
     counts = Counter(versions.values())
     kept = min(counts, key=lambda version: (-counts[version], _parts(version)))
     others = " and ".join(host for host, version in versions.items() if version != kept)

@@ -1,4 +1,4 @@
-"""Validates the groups and variables of an inventory. Pure."""
+"""Validates the groups and variables of an Ansible inventory. No I/O."""
 
 from __future__ import annotations
 
@@ -45,9 +45,9 @@ SITE = {
     "canopsis_confirm_upgrade": "str",
     "canopsis_confirm_variables": "str",
 }
-"""Variables that belong to no role: type by name."""
+"""The types of the site-wide variables, which belong to no single Ansible role."""
 
-SAME = (
+SITE_WIDE_VARIABLES = (
     "canopsis_prefix",
     "canopsis_user",
     "canopsis_web_port",
@@ -67,7 +67,7 @@ SAME = (
     "engines_settings",
     "collectd_types_db",
 )
-"""What every host has to say alike, beside the secrets."""
+"""Variables that must have the same value on every host. The same holds for all secrets."""
 
 URLS = {"rabbitmq": ("canopsis_amqp_url", "amqp"), "mongodb": ("canopsis_mongodb_url", "mongodb")}
 PORTS = {
@@ -81,7 +81,7 @@ PORTS = {
     },
     "webserver": {"canopsis_web_port": 8082, "webserver_stream_port": 8083},
 }
-"""Ports that a host of each group listens on, as the roles have them when the inventory says nothing."""
+"""The default ports of each inventory group, by variable name."""
 SHADOWS = {
     "mongodb_port": "canopsis_mongodb_port",
     "rabbitmq_port": "canopsis_amqp_port",
@@ -90,92 +90,85 @@ SHADOWS = {
     "supervisor_user": "canopsis_user",
     **{f"{role}_prefix": "canopsis_prefix" for role in (*TIERS, "environment", "preflight", "supervisor", "tls")},
 }
-"""Variables of a role that others take from the site's, by the variable of the site that sets all of them."""
-GENERATES = "environment_secrets_generate"
+"""Maps a role's variable to the site-wide variable that must be set instead, because other roles read that one."""
+GENERATE_SECRETS = "environment_secrets_generate"
 LISTENS = {"mongodb": "mongodb_listen", "rabbitmq": "rabbitmq_listen"}
-TOLD = ("ansible_host", "ansible_connection")
-"""Variables of Ansible's own that tell how a host is reached."""
+CONNECTION_VARIABLES = ("ansible_host", "ansible_connection")
+"""Ansible's connection variables, which the checks read in addition to the Canopsis variables."""
 
-USERS = ("engines", "webserver", "collectd")
+CLIENT_TIERS = ("engines", "webserver", "collectd")
 LOOPBACK = re.compile(r"^(localhost|127\..*|::1|0\.0\.0\.0|::)$")
-CLOSE = 0.75
+SIMILARITY_CUTOFF = 0.75
 PAIR = 2
 
 
 @dataclass(frozen=True)
 class Inventory:
-    """Groups, and the variables of each host that are ours by name; ``options`` says what each may be.
-
-    ``broken`` are variables of a host that cannot be computed, with the reason; ``chain`` is that of a host that gives
-    none; ``absent`` are bundles and folders of own packages that the controller does not find.
-    """
+    """The groups and Canopsis variables of an Ansible inventory, prepared for validation."""
 
     groups: Mapping[str, list[str]]
-    variables: Mapping[str, Mapping[str, Any]]
-    options: Mapping[str, Option]
-    broken: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    even: bool = False
-    chain: list[dict[str, Any]] = field(default_factory=list)
-    absent: frozenset[str] = frozenset()
+    variables: Mapping[str, Mapping[str, Any]]  # By host.
+    options: Mapping[str, Option]  # The allowed values of each variable.
+    broken: Mapping[str, Mapping[str, str]] = field(default_factory=dict)  # By host: templating error by variable.
+    even: bool = False  # An even number of cluster members is intended.
+    chain: list[dict[str, Any]] = field(default_factory=list)  # The default engine chain.
+    absent: frozenset[str] = frozenset()  # Paths of bundles and package folders that the controller lacks.
 
     @property
     def hosts(self) -> list[str]:
-        """The hosts of the site."""
         return list(self.groups.get("canopsis", []))
 
     def of(self, host: str) -> Mapping[str, Any]:
-        """Return the variables of ``host``."""
         return self.variables.get(host, {})
 
     def members(self, group: str) -> list[str]:
-        """Return the hosts of ``group``."""
         return list(self.groups.get(group, []))
 
 
 def options_of(specs: Iterable[Mapping[str, Any]]) -> dict[str, Option]:
-    """Return the options of all roles by name, from their argument_specs, with those of the site."""
-    # A URL holds a password.
+    """Return the type and choices of every variable, from the roles' argument_specs and the site-wide list."""
+    # URLs count as secrets, because they can contain a password.
     found = {name: Option(kind, secret=name.endswith("_url")) for name, kind in SITE.items()}
     for spec in specs:
         for entry in spec["argument_specs"].values():
-            for name, said in entry["options"].items():
-                found[name] = Option(said["type"], _choices(said), bool(said.get("no_log")))
+            for name, declared in entry["options"].items():
+                found[name] = Option(declared["type"], _choices(declared), bool(declared.get("no_log")))
     return found
 
 
-def _choices(said: Mapping[str, Any]) -> tuple[str, ...]:
-    return tuple(str(choice) for choice in said.get("choices", ()))
+def _choices(declared: Mapping[str, Any]) -> tuple[str, ...]:
+    return tuple(str(choice) for choice in declared.get("choices", ()))
 
 
 def prefixes(options: Iterable[str]) -> tuple[str, ...]:
-    """Return the beginnings of names that are ours."""
+    """Return the prefixes of the Canopsis variable names, such as ``mongodb_``."""
     return tuple(sorted({f"{name.split('_')[0]}_" for name in options}))
 
 
 def is_ours(name: str, options: Mapping[str, Option]) -> bool:
-    """Whether a variable is one of ours, or may have been meant to be."""
+    """Return whether a variable has a Canopsis prefix, or looks like a misspelled Canopsis variable."""
     return name.startswith(prefixes(options)) or bool(get_close_matches(name, options, 1, 0.85))
 
 
 def check(inventory: Inventory) -> list[Finding]:
-    """Return everything that is wrong with ``inventory``."""
+    """Run all checks on the inventory, and return the findings without duplicates."""
     return list(dict.fromkeys(finding for rule in RULES for finding in rule(inventory)))
 
 
-def _nearest(name: str, known: Iterable[str]) -> str:
-    close = get_close_matches(name, list(known), 1, CLOSE)
+def _nearest(name: str, candidates: Iterable[str]) -> str:
+    close = get_close_matches(name, list(candidates), 1, SIMILARITY_CUTOFF)
     return close[0] if close else ""
 
 
-def _groups(inventory: Inventory) -> Iterator[Finding]:
-    """A group whose name is nearly ours was meant to be ours; any other is the operator's own."""
+def _check_group_names(inventory: Inventory) -> Iterator[Finding]:
+    """Report group names that look like a misspelled Canopsis group. Other unknown groups are allowed."""
     for group in inventory.groups:
         meant = ALIASES.get(group) or _nearest(group, (*TIERS, "canopsis"))
         if group not in OWN_GROUPS and meant:
             yield Finding("inventory", "group", f"unknown group {group}", f"did you mean {meant}?", f"group {group}")
 
 
-def _places(inventory: Inventory) -> Iterator[Finding]:
+def _check_group_membership(inventory: Inventory) -> Iterator[Finding]:
     in_tier = {host for tier in TIERS for host in inventory.members(tier)}
     for host in inventory.hosts:
         if host not in in_tier:
@@ -184,12 +177,12 @@ def _places(inventory: Inventory) -> Iterator[Finding]:
         yield Finding(host, "group", "in a tier and not in canopsis", "tiers as children of canopsis", "group canopsis")
 
 
-def _names(inventory: Inventory) -> Iterator[Finding]:
-    """Names that nobody reads: each once, at the first host that has it."""
+def _check_variable_names(inventory: Inventory) -> Iterator[Finding]:
+    """Report each variable that no role reads, once, for the first host that has it."""
     seen: set[str] = set()
     for host in inventory.hosts:
         for name in sorted(set(inventory.of(host)) | set(inventory.broken.get(host, {}))):
-            if name not in (*inventory.options, *TOLD, *seen):
+            if name not in (*inventory.options, *CONNECTION_VARIABLES, *seen):
                 seen.add(name)
                 yield _unknown(host, name, inventory.options)
 
@@ -202,13 +195,13 @@ def _unknown(host: str, name: str, options: Mapping[str, Option]) -> Finding:
     return Finding(host, "variable", found, "a name without a Canopsis prefix", name, "warning")
 
 
-def _broken(inventory: Inventory) -> Iterator[Finding]:
+def _check_templating(inventory: Inventory) -> Iterator[Finding]:
     for host, broken in inventory.broken.items():
         for name, why in broken.items():
             yield Finding(host, "variable", f"cannot be computed: {why}", "a value", name)
 
 
-def _types(inventory: Inventory) -> Iterator[Finding]:
+def _check_values(inventory: Inventory) -> Iterator[Finding]:
     for host in inventory.hosts:
         for name, value in inventory.of(host).items():
             option = inventory.options.get(name)
@@ -218,28 +211,29 @@ def _types(inventory: Inventory) -> Iterator[Finding]:
                 yield Finding(host, "variable", found, wanted, name)
 
 
-def address_of(host: str, known: Mapping[str, Any]) -> str:
-    """Return the address by which the other hosts reach ``host``."""
-    return str(known.get("canopsis_address") or known.get("ansible_host") or host)
+def address_of(host: str, variables: Mapping[str, Any]) -> str:
+    """Return the address at which the other hosts reach ``host``."""
+    return str(variables.get("canopsis_address") or variables.get("ansible_host") or host)
 
 
-def node_host_of(host: str, known: Mapping[str, Any]) -> str:
-    """Return the host part of the broker's node name: canopsis_address where that is a name, else its short name.
+def node_host_of(host: str, variables: Mapping[str, Any]) -> str:
+    """Return the host part of a RabbitMQ node name: canopsis_address if that is a name, else the short host name.
 
-    A host that the inventory knows by its address alone keeps that.
+    A host whose inventory name is an IP address keeps that address.
     """
-    address = str(known.get("canopsis_address") or "")
+    address = str(variables.get("canopsis_address") or "")
     is_name = re.search(r"[A-Za-z]", address) and ":" not in address
-    by_name = address if is_name else host if _is_bare(host) else host.split(".", maxsplit=1)[0]
-    return str(known.get("rabbitmq_nodename") or f"rabbit@{by_name}").rpartition("@")[2]
+    short_name = host if _is_ip_address(host) else host.split(".", maxsplit=1)[0]
+    by_name = address if is_name else short_name
+    return str(variables.get("rabbitmq_nodename") or f"rabbit@{by_name}").rpartition("@")[2]
 
 
-def _is_bare(host: str) -> bool:
-    """Whether the name of a host is an IPv4 address."""
+def _is_ip_address(host: str) -> bool:
+    """Return whether an inventory host name is an IPv4 address."""
     return re.fullmatch(r"[\d.]+", host) is not None and is_address(host)
 
 
-def _addresses(inventory: Inventory) -> Iterator[Finding]:
+def _check_addresses(inventory: Inventory) -> Iterator[Finding]:
     addresses = {host: address_of(host, inventory.of(host)) for host in inventory.hosts}
     for host, address in addresses.items():
         others = [other for other in addresses if other != host and addresses[other] == address]
@@ -253,12 +247,12 @@ def _addresses(inventory: Inventory) -> Iterator[Finding]:
             yield Finding(host, "address", address, needed, "canopsis_address")
 
 
-def _nodes(inventory: Inventory) -> Iterator[Finding]:
+def _check_node_names(inventory: Inventory) -> Iterator[Finding]:
     names = {host: node_host_of(host, inventory.of(host)) for host in inventory.members("rabbitmq")}
     for host, name in names.items():
         if Counter(names.values())[name] > 1:
             yield Finding(host, "node name", f"{name}, as another broker's", "one of its own", "rabbitmq_nodename")
-        elif _is_bare(name) and str(inventory.of(host).get("canopsis_tls")).lower() in ("true", "yes", "on"):
+        elif _is_ip_address(name) and str(inventory.of(host).get("canopsis_tls")).lower() in ("true", "yes", "on"):
             needed = f"with canopsis_tls a name that every host resolves, such as NAME: {{ansible_host: {name}}}"
             yield Finding(host, "node name", name, needed, "canopsis_address")
     dotted = sorted(host for host, name in names.items() if "." in name)
@@ -268,8 +262,8 @@ def _nodes(inventory: Inventory) -> Iterator[Finding]:
         yield Finding("inventory", "node names", found, needed, "canopsis_address")
 
 
-def _ports(inventory: Inventory) -> Iterator[Finding]:
-    """Two services of a host on one port, also where only one of the two is given."""
+def _check_ports(inventory: Inventory) -> Iterator[Finding]:
+    """Report two services on the same port of a host, taking default ports into account."""
     for host in inventory.hosts:
         ports: dict[str, list[str]] = {}
         for group, defaults in PORTS.items():
@@ -280,25 +274,27 @@ def _ports(inventory: Inventory) -> Iterator[Finding]:
                 yield Finding(host, "port", f"{port} for {' and '.join(names)}", "a port each", names[-1])
 
 
-def _port(known: Mapping[str, Any], name: str, default: int) -> str:
-    """Return a port of a host. That of the streams follows the web server's, unless it is given."""
-    web = str(known.get("canopsis_web_port", ""))
-    return str(known.get(name, int(web) + 1 if name == "webserver_stream_port" and web.isdecimal() else default))
+def _port(variables: Mapping[str, Any], name: str, default: int) -> str:
+    """Return the value of a port variable. The stream port defaults to the web server's port plus one."""
+    web = str(variables.get("canopsis_web_port", ""))
+    if name == "webserver_stream_port" and web.isdecimal():
+        default = int(web) + 1
+    return str(variables.get(name, default))
 
 
-def _shadows(inventory: Inventory) -> Iterator[Finding]:
-    """A variable of one role, of which the other roles hear nothing."""
+def _check_shadowed_variables(inventory: Inventory) -> Iterator[Finding]:
+    """Report a role's variable that differs from its site-wide counterpart, which the other roles read."""
     defaults = {name: port for ports in PORTS.values() for name, port in ports.items()}
     for host in inventory.hosts:
-        known = {**defaults, **inventory.of(host)}
+        variables = {**defaults, **inventory.of(host)}
         for name, site in SHADOWS.items():
-            if name in known and str(known[name]) != str(known.get(site, "")):
+            if name in variables and str(variables[name]) != str(variables.get(site, "")):
                 needed = f"{site} instead: other roles read that variable"
-                yield Finding(host, "variable", f"{name} is {known[name]}", needed, name)
+                yield Finding(host, "variable", f"{name} is {variables[name]}", needed, name)
 
 
-def _listens(inventory: Inventory) -> Iterator[Finding]:
-    """A server of a site of many hosts that only its own host reaches."""
+def _check_listen_addresses(inventory: Inventory) -> Iterator[Finding]:
+    """Report servers that listen only on loopback in a site with several hosts."""
     for group, own in LISTENS.items():
         for host in inventory.members(group) if len(inventory.hosts) > 1 else ():
             name = own if own in inventory.of(host) else "canopsis_listen"
@@ -308,34 +304,37 @@ def _listens(inventory: Inventory) -> Iterator[Finding]:
                 yield Finding(host, "listen", f"{group} on {listen}", needed, name)
 
 
-def _alone(inventory: Inventory) -> Iterator[Finding]:
-    """What only a site of one host can have."""
+def _check_single_host_settings(inventory: Inventory) -> Iterator[Finding]:
+    """Report settings that are valid only for a single-host site."""
     many = inventory.hosts if len(inventory.hosts) > 1 else []
     local = [host for host in many if inventory.of(host).get("ansible_connection") == "local"]
     if len(local) > 1:
         found = f"{', '.join(local)} are all this machine"
         yield Finding("inventory", "connection", found, "ssh, with one machine per host", "ansible_connection")
-    makes = [host for host in many if str(inventory.of(host).get(GENERATES)).lower() in ("true", "yes", "on")]
-    if makes:
+    generating = [
+        host for host in many if str(inventory.of(host).get(GENERATE_SECRETS)).lower() in ("true", "yes", "on")
+    ]
+    if generating:
         needed = "false: `canopsis-deploy secrets init` makes them once for all hosts"
-        found = f"each of {len(makes)} hosts would generate different secrets"
-        yield Finding("inventory", "secrets", found, needed, GENERATES)
+        found = f"each of {len(generating)} hosts would generate different secrets"
+        yield Finding("inventory", "secrets", found, needed, GENERATE_SECRETS)
 
 
-def _tiers(inventory: Inventory) -> Iterator[Finding]:
+def _check_tiers(inventory: Inventory) -> Iterator[Finding]:
     if inventory.members("webserver") and not inventory.members("engines"):
         found = "webserver without engines"
         yield Finding(
             "inventory", "tiers", found, "a host in group engines: without one no event is processed", "group engines"
         )
-    users = [tier for tier in USERS if inventory.members(tier)]
+    users = [tier for tier in CLIENT_TIERS if inventory.members(tier)]
     for group, (variable, kind) in URLS.items():
-        if kind == "amqp" or set(users) - {"collectd"}:
-            yield from _cluster(inventory, group, variable, kind, users)
+        needs_database = bool(set(users) - {"collectd"})
+        if kind == "amqp" or needs_database:
+            yield from _check_cluster(inventory, group, variable, kind, users)
 
 
-def _cluster(inventory: Inventory, group: str, variable: str, kind: str, users: list[str]) -> Iterator[Finding]:
-    """Exactly one of our own cluster and somebody else's."""
+def _check_cluster(inventory: Inventory, group: str, variable: str, kind: str, users: list[str]) -> Iterator[Finding]:
+    """Check that a cluster is either deployed by the inventory or given as an external URL, but not both."""
     url = next((str(inventory.of(host)[variable]) for host in inventory.hosts if inventory.of(host).get(variable)), "")
     members = inventory.members(group)
     if url and members:
@@ -344,27 +343,27 @@ def _cluster(inventory: Inventory, group: str, variable: str, kind: str, users: 
         needed = f"hosts in group {group}, or {variable}"
         yield Finding("inventory", "tiers", f"no {group}, which {', '.join(users)} need", needed, f"group {group}")
     elif url:
-        yield from _url(url, variable, kind, "collectd" in users, len(inventory.hosts) > 1)
+        yield from _check_url(url, variable, kind, "collectd" in users, len(inventory.hosts) > 1)
 
 
-def _url(url: str, variable: str, kind: str, measured: bool, many: bool) -> Iterator[Finding]:
+def _check_url(url: str, variable: str, kind: str, has_collectd: bool, many: bool) -> Iterator[Finding]:
     try:
         hosts = parse(url, kind)["hosts"]
     except ValueError as error:
         yield Finding("inventory", "URL", f"it {error}", f"{kind}://host:port,host:port/name", variable)
         return
-    near = [host for host in hosts if LOOPBACK.match(host.rpartition(":")[0])]
-    if near and many:
-        yield Finding("inventory", "URL", ", ".join(near), "a host that every host of the site reaches", variable)
+    loopback = [host for host in hosts if LOOPBACK.match(host.rpartition(":")[0])]
+    if loopback and many:
+        yield Finding("inventory", "URL", ", ".join(loopback), "a host that every host of the site reaches", variable)
     ports = sorted({host.rpartition(":")[2] for host in hosts})
-    if kind == "amqp" and measured and len(ports) > 1:
+    if kind == "amqp" and has_collectd and len(ports) > 1:
         yield Finding(
             "inventory", "URL", ", ".join(ports), "one port for all brokers: collectd supports only one", variable
         )
 
 
-def _counts(inventory: Inventory) -> Iterator[Finding]:
-    """A pair is worse than one host; four are no better than three."""
+def _check_member_counts(inventory: Inventory) -> Iterator[Finding]:
+    """Report an even number of cluster members: two are less available than one, and four no more than three."""
     for group in ("mongodb", "rabbitmq"):
         count = len(inventory.members(group))
         if count and count % 2 == 0 and not inventory.even:
@@ -373,10 +372,10 @@ def _counts(inventory: Inventory) -> Iterator[Finding]:
             yield Finding("inventory", f"members of {group}", str(count), needed, f"group {group}", level)
 
 
-def _same(inventory: Inventory) -> Iterator[Finding]:
-    """What differs between hosts and must not."""
+def _check_site_wide_variables(inventory: Inventory) -> Iterator[Finding]:
+    """Report variables that must be the same on all hosts but differ."""
     secrets = [name for name, option in inventory.options.items() if option.secret]
-    for name in dict.fromkeys((*SAME, *secrets)):
+    for name in dict.fromkeys((*SITE_WIDE_VARIABLES, *secrets)):
         by_value: dict[str, list[str]] = {}
         for host in inventory.hosts:
             if name in inventory.of(host):
@@ -386,47 +385,47 @@ def _same(inventory: Inventory) -> Iterator[Finding]:
             yield Finding("inventory", "variable", f"differs between {found}", "one value for all hosts", name)
 
 
-def _chain(inventory: Inventory) -> Iterator[Finding]:
+def _check_chain(inventory: Inventory) -> Iterator[Finding]:
     for host in inventory.members("engines"):
-        known = inventory.of(host)
-        given = known.get("engines_chain", inventory.chain)
+        variables = inventory.of(host)
+        given = variables.get("engines_chain", inventory.chain)
         chain = [entry for entry in given if isinstance(entry, dict)] if isinstance(given, list) else []
         settings, instances = (
-            dict(found) if isinstance(found := known.get(name, {}), Mapping) else {}
+            dict(found) if isinstance(found := variables.get(name, {}), Mapping) else {}
             for name in ("engines_settings", "engines_instances")
         )
-        names = {str(entry.get("name")) for entry in inventory.chain} | set(map(str, known.get("engines_own", ())))
-        yield from _wrong("engines_settings", wrong_settings(settings, chain))
-        yield from _wrong("engines_instances", wrong_instances(instances, chain))
-        # What is wrong with a change is told as that.
+        names = {str(entry.get("name")) for entry in inventory.chain} | set(map(str, variables.get("engines_own", ())))
+        yield from _chain_findings("engines_settings", wrong_settings(settings, chain))
+        yield from _chain_findings("engines_instances", wrong_instances(instances, chain))
+        # Check the resulting chain only if the overrides are valid, so that each error names the right variable.
         if not wrong_settings(settings, chain) and not wrong_instances(instances, chain):
-            yield from _wrong("engines_chain", wrong_chain(changed(chain, instances, settings), names))
+            yield from _chain_findings("engines_chain", wrong_chain(changed(chain, instances, settings), names))
 
 
-def _wrong(variable: str, wrong: Iterable[tuple[str, str]]) -> Iterator[Finding]:
+def _chain_findings(variable: str, wrong: Iterable[tuple[str, str]]) -> Iterator[Finding]:
     for found, needed in wrong:
         yield Finding("inventory", "engines", found, needed, variable)
 
 
-def _types_db(inventory: Inventory) -> Iterator[Finding]:
+def _check_types_db(inventory: Inventory) -> Iterator[Finding]:
     for host in dict.fromkeys((*inventory.members("engines"), *inventory.members("collectd"))):
         given = inventory.of(host).get("collectd_types_db", [])
         for found, needed in wrong_types(given if isinstance(given, list) else []):
             yield Finding("inventory", "types.db", found, needed, "collectd_types_db")
 
 
-def _archive(inventory: Inventory) -> Iterator[Finding]:
+def _check_archive(inventory: Inventory) -> Iterator[Finding]:
     for host in inventory.members("mongodb"):
-        known = inventory.of(host)
-        if known.get("mongodb_source") == "archive" and not known.get("mongodb_archive"):
+        variables = inventory.of(host)
+        if variables.get("mongodb_source") == "archive" and not variables.get("mongodb_archive"):
             needed = "the URL of MongoDB's mongodb-linux-….tgz, or its path on the controller"
             yield Finding(
                 host, "archive", "mongodb_source is archive, but no archive is given", needed, "mongodb_archive"
             )
 
 
-def _bundles(inventory: Inventory) -> Iterator[Finding]:
-    """The host is half made already when its bundle is copied to it."""
+def _check_bundles(inventory: Inventory) -> Iterator[Finding]:
+    """Report a missing offline bundle now, because the host is half installed by the time the bundle is copied."""
     for host in inventory.hosts:
         bundle = str(inventory.of(host).get("canopsis_bundle") or "")
         if bundle in inventory.absent:
@@ -434,8 +433,8 @@ def _bundles(inventory: Inventory) -> Iterator[Finding]:
             yield Finding(host, "bundle", f"no file {bundle}", needed, "canopsis_bundle")
 
 
-def _own_packages(inventory: Inventory) -> Iterator[Finding]:
-    """A folder that is not there is not one that is empty, which takes every own package away."""
+def _check_own_packages(inventory: Inventory) -> Iterator[Finding]:
+    """Report a missing ``environment_own_packages`` folder. Treating it as empty would uninstall the packages."""
     for host in inventory.hosts:
         folder = str(inventory.of(host).get("environment_own_packages") or "")
         if folder in inventory.absent:
@@ -444,23 +443,23 @@ def _own_packages(inventory: Inventory) -> Iterator[Finding]:
 
 
 RULES = (
-    _groups,
-    _places,
-    _names,
-    _broken,
-    _types,
-    _addresses,
-    _nodes,
-    _ports,
-    _tiers,
-    _counts,
-    _same,
-    _chain,
-    _types_db,
-    _shadows,
-    _listens,
-    _alone,
-    _archive,
-    _bundles,
-    _own_packages,
+    _check_group_names,
+    _check_group_membership,
+    _check_variable_names,
+    _check_templating,
+    _check_values,
+    _check_addresses,
+    _check_node_names,
+    _check_ports,
+    _check_tiers,
+    _check_member_counts,
+    _check_site_wide_variables,
+    _check_chain,
+    _check_types_db,
+    _check_shadowed_variables,
+    _check_listen_addresses,
+    _check_single_host_settings,
+    _check_archive,
+    _check_bundles,
+    _check_own_packages,
 )

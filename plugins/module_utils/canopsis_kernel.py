@@ -1,18 +1,21 @@
-"""Compares a host's kernel settings with those that its MongoDB version needs. Pure."""
+"""Compares a host's kernel settings with those that its MongoDB version needs. No I/O."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
 HUGE = "/sys/kernel/mm/transparent_hugepage"
-LEAST = frozenset({"/proc/sys/vm/max_map_count"})
-"""Settings that may be more than what is wanted."""
+MINIMUM_SETTINGS = frozenset({"/proc/sys/vm/max_map_count"})
+"""Kernel settings whose recommended value is a minimum, so a higher value is left alone."""
 SYSCTL_FILE = "/etc/sysctl.d/60-canopsis-mongodb.conf"
 TMPFILES_FILE = "/etc/tmpfiles.d/canopsis-mongodb.conf"
 
 
 def wanted(version: str) -> dict[str, str]:
-    """Return value by file. From 8.0 on MongoDB's allocator wants huge pages, before it they cost memory."""
+    """Return the kernel settings for a MongoDB version, by path.
+
+    From 8.0 on, MongoDB's allocator benefits from transparent huge pages. Before that, they waste memory.
+    """
     settings = {
         "/proc/sys/vm/swappiness": "1",
         "/proc/sys/vm/max_map_count": "128000",
@@ -29,25 +32,25 @@ def wanted(version: str) -> dict[str, str]:
 
 
 def chosen(text: str) -> str:
-    """Return the value that a file of the kernel has: the one in brackets where it lists all that it takes."""
+    """Return the active value of a kernel setting. In a list like ``always [never]``, it is the one in brackets."""
     marked = [word[1:-1] for word in text.split() if word.startswith("[")]
     return marked[0] if marked else text.strip()
 
 
 def lacking(version: str, present: Mapping[str, str]) -> dict[str, str]:
-    """Return what is to be written by file. ``present`` has the text of each file that the kernel has."""
+    """Return the kernel settings that must change, by path. ``present`` holds the current content of each file."""
     found = {path: chosen(text) for path, text in present.items()}
     return {
         path: value
         for path, value in wanted(version).items()
         if path in found
         and found[path] != value
-        and not (path in LEAST and found[path].isdecimal() and int(found[path]) >= int(value))
+        and not (path in MINIMUM_SETTINGS and found[path].isdecimal() and int(found[path]) >= int(value))
     }
 
 
 def boot_files(version: str) -> dict[str, str]:
-    """Return the files by which the settings are there after a boot."""
+    """Return the sysctl.d and tmpfiles.d files that restore the kernel settings after a reboot."""
     settings = wanted(version)
     sysctl = [
         f"{path.removeprefix('/proc/sys/').replace('/', '.')} = {value}"
@@ -63,7 +66,7 @@ def _text(lines: list[str]) -> str:
 
 
 def reason_to_skip(*, managed: bool, root: bool, container: bool) -> str:
-    """Return why this host's kernel is left alone; '' when it is not."""
+    """Return why the kernel settings of this host must not be changed, or '' if they may be."""
     if container:
         return "a container shares its host's kernel: configure it there"
     if not managed:

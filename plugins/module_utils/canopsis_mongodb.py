@@ -1,4 +1,4 @@
-"""Queries the members of a replica set and applies a plan to them."""
+"""Queries the members of a MongoDB replica set, changes its membership and manages its users."""
 
 from __future__ import annotations
 
@@ -20,33 +20,33 @@ except ImportError as error:
     PROBLEM = f"{error}: run this module with the Python of the package canopsis (ansible_python_interpreter)"
 
 UNAUTHORIZED, AUTHENTICATION_FAILED, ALREADY_INITIALIZED, UNMAPPED = 13, 18, 23, 74
-# Another configuration is under way, nobody has caught up yet, or another member has become primary: the same call
-# does it a moment later. pymongo raises NotPrimaryError, no OperationFailure, for most of the last.
-PASSING = frozenset({91, 103, 109, 189, 262, 308, 10058, 10107, 11600, 11602, 13435, 13436})
+# Error codes worth a retry: a reconfiguration is in progress, no secondary has caught up, or the primary has changed.
+# For most of the last kind, pymongo raises NotPrimaryError rather than OperationFailure.
+TRANSIENT_CODES = frozenset({91, 103, 109, 189, 262, 308, 10058, 10107, 11600, 11602, 13435, 13436})
 T = TypeVar("T")
 
 
 class RefusedError(Exception):
-    """The plan refuses, or a server does; the text says why and what to do."""
+    """The change is unsafe or MongoDB rejected it. The message gives the reason and what to do."""
 
 
 def login_refused(error: Exception) -> bool:
-    """Whether a login was refused. pymongo may hide it in the timeout of a direct connection."""
+    """Return whether an error is a failed login. On a direct connection, pymongo may wrap that in a timeout."""
     return getattr(error, "code", None) == AUTHENTICATION_FAILED or "Authentication failed" in str(error)
 
 
-def passes(error: Exception) -> bool:
-    """Whether the same call may do a moment later: a connection that an election closed, or one of ``PASSING``."""
-    return isinstance(error, AutoReconnect) or getattr(error, "code", None) in PASSING
+def is_transient(error: Exception) -> bool:
+    """Return whether a MongoDB error is temporary, such as a connection closed by an election."""
+    return isinstance(error, AutoReconnect) or getattr(error, "code", None) in TRANSIENT_CODES
 
 
 def words(error: Exception) -> str:
-    """Return what an error says to a reader, without the server's whole document."""
+    """Return the message of a pymongo error without the server's full response document."""
     return str(error).partition(", full error:")[0]
 
 
 def listens(address: str) -> bool:
-    """Whether anybody takes connections at ``address``; pymongo would wait for one that refuses them."""
+    """Return whether ``address`` accepts TCP connections. pymongo would wait for its timeout on a closed port."""
     host, _, port = address.rpartition(":")
     try:
         socket.create_connection((host, int(port)), 2.0).close()
@@ -56,22 +56,21 @@ def listens(address: str) -> bool:
 
 
 class ReplicaSet:
-    """The set of the parameters: ``name members local admin_user admin_password users tls_ca timeout sync_timeout``."""
+    """A client for administering a MongoDB replica set, configured by the options of canopsis_replica_set."""
 
     def __init__(self, params: dict[str, Any]) -> None:
         self.params = params
         self._clients: dict[tuple[str, str], Any] = {}
-        self._heard: set[str] = set()
+        self._responsive: set[str] = set()
         self._leader = ""
 
     def close(self) -> None:
-        """Close every connection."""
         for client in self._clients.values():
             client.close()
         self._clients.clear()
 
     def client(self, address: str, user: str = "", password: str = "") -> Any:  # noqa: ANN401 - pymongo may be absent
-        """Return a client of one member; without ``user`` it is nobody."""
+        """Return a cached client connected directly to one member. Without ``user`` it is unauthenticated."""
         key = (address, f"{user}\0{password}")
         if key not in self._clients:
             login: dict[str, Any] = {"username": user, "password": password, "authSource": "admin"} if user else {}
@@ -86,25 +85,25 @@ class ReplicaSet:
         return self._clients[key]
 
     def _tls(self, address: str) -> dict[str, Any]:
-        """Return the options of TLS. A certificate names its host, which loopback is by another name."""
+        """Return pymongo's TLS options. Skip the name check on loopback, which the certificate may not cover."""
         if not self.params.get("tls_ca"):
             return {}
         loopback = address.startswith("127.")
         return {"tls": True, "tlsCAFile": self.params["tls_ca"], "tlsAllowInvalidHostnames": loopback}
 
     def admin(self, address: str) -> Any:  # noqa: ANN401 - pymongo may be absent
-        """Return the admin database of ``address`` as the administrator."""
+        """Return the ``admin`` database of one member, logged in as the administrator."""
         return self.client(address, self.params["admin_user"], self._admin_password(address)).admin
 
     def _admin_password(self, address: str) -> str:
-        """Return which of its two passwords the administrator has at ``address``; the wanted one when neither."""
+        """Return the administrator password that a member accepts during a rotation; the desired one by default."""
         wanted, other = self.params["admin_password"], self.params.get("admin_other_password")
         user = self.params["admin_user"]
-        behind = other and not self.logs_in(address, user, wanted) and self.logs_in(address, user, other)
-        return str(other if behind else wanted)
+        has_other_password = other and not self.logs_in(address, user, wanted) and self.logs_in(address, user, other)
+        return str(other if has_other_password else wanted)
 
     def logs_in(self, address: str, user: str, password: str) -> bool:
-        """Whether ``password`` is that of ``user``."""
+        """Return whether the member at ``address`` accepts this user name and password."""
         try:
             self.client(address, user, password).admin.command("ping")
         except PyMongoError as error:
@@ -115,60 +114,60 @@ class ReplicaSet:
         return True
 
     def surely_logs_in(self, address: str, user: str, password: str) -> bool:
-        """Whether ``password`` is that of ``user``; who is too busy to say so is asked again until the timeout."""
-        said: list[bool] = []
+        """Return whether a member accepts this login, retrying until the timeout if it is too busy to respond."""
+        results: list[bool] = []
         errors: list[PyMongoError] = []
 
-        def answers() -> bool:
+        def responds() -> bool:
             try:
-                said.append(self.logs_in(address, user, password))
+                results.append(self.logs_in(address, user, password))
             except PyMongoError as error:
                 errors.append(error)
-            return bool(said)
+            return bool(results)
 
-        if not await_true(answers, self.params["timeout"]):
+        if not await_true(responds, self.params["timeout"]):
             raise errors[-1]
-        return said[0]
-
-    # -- what is there --
+        return results[0]
 
     def hello(self, address: str) -> dict[str, Any]:
-        """Return what the member says of itself; empty when it cannot be reached."""
-        if address not in self._heard and not listens(address):
+        """Return a member's response to the ``hello`` command, or an empty dict if it is unreachable."""
+        if address not in self._responsive and not listens(address):
             return {}
         try:
-            said = dict(self.client(address).admin.command("hello"))
+            response = dict(self.client(address).admin.command("hello"))
         except OperationFailure:
             raise
         except PyMongoError:
-            self._heard.discard(address)
+            self._responsive.discard(address)
             return {}
-        self._heard.add(address)
-        return said
+        self._responsive.add(address)
+        return response
 
     def observe(self, address: str) -> Member:
-        """Return one member as it is."""
-        said, wanted = self.hello(address), address in self.params["members"]
-        if not said:
+        """Query one member of the replica set and return its current state."""
+        response, wanted = self.hello(address), address in self.params["members"]
+        if not response:
             return Member(address, reachable=False, wanted=wanted)
-        state = "PRIMARY" if said.get("isWritablePrimary") else "SECONDARY" if said.get("secondary") else "OTHER"
-        admits, config = self._config(address)
+        state = (
+            "PRIMARY" if response.get("isWritablePrimary") else "SECONDARY" if response.get("secondary") else "OTHER"
+        )
+        admin_logs_in, config = self._config(address)
         return Member(
             address,
-            set_name=said.get("setName", ""),
+            set_name=response.get("setName", ""),
             set_id=str(config["settings"]["replicaSetId"]) if config else "",
-            config=(*said.get("hosts", ()), *said.get("passives", ()), *said.get("arbiters", ())),
+            config=(*response.get("hosts", ()), *response.get("passives", ()), *response.get("arbiters", ())),
             state=state,
             writable=state == "PRIMARY",
-            voteless=tuple(member["host"] for member in config.get("members", ()) if _unfinished(member)),
-            known_as=said.get("me", ""),
-            holds=admits,
-            newest=_newest(said),
+            voteless=tuple(member["host"] for member in config.get("members", ()) if _awaits_vote(member)),
+            known_as=response.get("me", ""),
+            holds=admin_logs_in,
+            newest=_last_write(response),
             wanted=wanted,
         )
 
     def _config(self, address: str) -> tuple[bool, dict[str, Any]]:
-        """Return whether the administrator may log in, and the member's configuration as far as it has one."""
+        """Return whether the administrator can log in to a member, and its replica set configuration, if any."""
         try:
             if not self.logs_in(address, self.params["admin_user"], self._admin_password(address)):
                 return False, {}
@@ -179,13 +178,15 @@ class ReplicaSet:
             return False, {}
 
     def observed(self) -> list[Member]:
-        """Return every wanted member and those that the set has beyond them. An election is given its time."""
+        """Return the state of all members, including any not in the inventory. Waits for an election to finish."""
         seen: list[Member] = []
 
         def settled() -> bool:
             seen[:] = self._look() if self._settled() else []
-            # A primary may step down, or be too busy for an answer, between the two.
-            return any(member.writable for member in seen) or bool(seen and not any(m.set_name for m in seen))
+            # The primary may step down, or become too busy to respond, between the two queries above.
+            has_primary = any(member.writable for member in seen)
+            no_set_exists = bool(seen) and not any(member.set_name for member in seen)
+            return has_primary or no_set_exists
 
         return seen if await_true(settled, self.params["timeout"]) else seen or self._look()
 
@@ -195,34 +196,35 @@ class ReplicaSet:
         return wanted + [self.observe(address) for address in sorted(known - set(self.params["members"]))]
 
     def _settled(self) -> bool:
-        """Whether there is a primary; or nobody has a set, nor can be about to read that it has one."""
-        said = {address: answer for address in self.params["members"] if (answer := self.hello(address))}
-        if any(answer.get("isWritablePrimary") for answer in said.values()):
+        """Return whether the set has a primary, or clearly does not exist yet.
+
+        A member that has users but reports no set may still be loading its configuration.
+        """
+        responses = {address: response for address in self.params["members"] if (response := self.hello(address))}
+        if any(response.get("isWritablePrimary") for response in responses.values()):
             return True
-        if any(answer.get("setName") for answer in said.values()):
+        if any(response.get("setName") for response in responses.values()):
             return bool(self._find_primary())
-        return bool(said) and not any(self._config(address)[0] for address in said)
+        return bool(responses) and not any(self._config(address)[0] for address in responses)
 
     def _find_primary(self) -> str:
-        """Return the address of the primary, whichever member knows of it; '' when there is none."""
+        """Ask each member for the primary and return its address, or '' if there is none."""
         for address in (self._leader, *self.params["members"]):
-            said = self.hello(address) if address else {}
-            named = address if said.get("isWritablePrimary") else said.get("primary", "")
+            response = self.hello(address) if address else {}
+            named = address if response.get("isWritablePrimary") else response.get("primary", "")
             if named and (named == address or self.hello(named).get("isWritablePrimary")):
                 self._leader = named
                 return str(named)
         return ""
 
     def primary(self) -> str:
-        """Return the address of the primary. Raises RefusedError when there is none for the timeout."""
+        """Wait for a primary and return its address. Raises RefusedError on timeout."""
         if not await_true(lambda: bool(self._find_primary()), self.params["timeout"]):
             raise RefusedError("the set has no primary: bring back a majority of its members first")
         return self._leader
 
-    # -- steps --
-
     def apply(self, step: Step) -> None:
-        """Do one step and wait until it has taken effect. Raises RefusedError when it does not in time."""
+        """Apply one step of a plan and wait until it takes effect. Raises RefusedError on timeout."""
         acts: dict[str, Callable[[], None]] = {
             "initiate": lambda: self._initiate(step.address),
             "add": lambda: self._add(step.address),
@@ -262,34 +264,34 @@ class ReplicaSet:
             raise RefusedError(f"{address} has not synced yet; run site.yml again when its initial sync is over")
 
     def _has_data(self, address: str) -> bool:
-        said = self.hello(address)
-        return bool(said.get("secondary") or said.get("isWritablePrimary"))
+        response = self.hello(address)
+        return bool(response.get("secondary") or response.get("isWritablePrimary"))
 
     def _remove(self, address: str) -> None:
         if self.primary() == address:
-            # An election since the plan was made; no primary takes itself out.
+            # The member was elected after the plan was made, and a primary cannot remove itself.
             self._step_down(address)
         self._reconfigure(lambda members: [member for member in members if member["host"] != address])
 
     def _step_down(self, address: str) -> None:
-        """Give the lead to another member that has caught up."""
+        """Make the primary step down, and wait until another member is elected."""
         try:
-            self._patiently(lambda: self._resign(address), f"{address} does not step down")
+            self._retry(lambda: self._request_step_down(address), f"{address} does not step down")
         except OperationFailure as error:
             raise RefusedError(f"{address} does not step down: {words(error)}") from error
         if not await_true(lambda: self._find_primary() not in ("", address), self.params["timeout"]):
             raise RefusedError(f"{address} stepped down and no other member took over: see their logs")
 
-    def _resign(self, address: str) -> None:
+    def _request_step_down(self, address: str) -> None:
         self._leader = ""
         try:
             self.admin(address).command("replSetStepDown", 60, secondaryCatchUpPeriodSecs=10)
         except AutoReconnect:
-            # It is no primary any more, or closed the connection instead of an answer; what counts is the next primary.
+            # It is no longer primary, or it closed the connection. Either way, the caller waits for a new primary.
             return
 
     def _reconfigure(self, change: Callable[[list[Any]], list[Any]]) -> None:
-        """Change the members as one new version, and wait until a majority has it."""
+        """Apply ``change`` to the set's member list, and wait until a majority has committed the new version."""
 
         def attempt(admin: Any) -> None:  # noqa: ANN401 - pymongo may be absent
             config = admin.command("replSetGetConfig")["config"]
@@ -301,37 +303,37 @@ class ReplicaSet:
             raise RefusedError("a majority of the set has not taken the new configuration: see its members' logs")
 
     def _committed(self) -> bool:
-        answer = self._through_primary(
+        response = self._through_primary(
             lambda admin: admin.command("replSetGetConfig", commitmentStatus=True),
             "cannot read the set's configuration",
         )
-        return bool(answer["commitmentStatus"])
+        return bool(response["commitmentStatus"])
 
-    def _through_primary(self, act: Callable[[Any], T], failed: str) -> T:
-        """Return what ``act`` gives with the primary's admin database, whichever member is primary by then."""
-        return self._patiently(lambda: act(self.admin(self.primary())), failed)
+    def _through_primary(self, act: Callable[[Any], T], failure_message: str) -> T:
+        """Call ``act`` with the ``admin`` database of the current primary, retrying if the primary changes."""
+        return self._retry(lambda: act(self.admin(self.primary())), failure_message)
 
-    def _patiently(self, act: Callable[[], T], failed: str) -> T:
-        """Return what ``act`` gives; it is done again while its error passes. Raises RefusedError when none does."""
-        given: list[T] = []
-        said: list[str] = []
+    def _retry(self, act: Callable[[], T], failure_message: str) -> T:
+        """Call ``act``, retrying after temporary MongoDB errors. Raises RefusedError on timeout."""
+        results: list[T] = []
+        errors: list[str] = []
 
         def attempt() -> bool:
             try:
-                given.append(act())
+                results.append(act())
             except PyMongoError as error:
-                if not passes(error):
+                if not is_transient(error):
                     raise
                 self._leader = ""
-                said.append(words(error))
-            return bool(given)
+                errors.append(words(error))
+            return bool(results)
 
         if not await_true(attempt, self.params["timeout"]):
-            raise RefusedError(f"{failed}: {said[-1]}")
-        return given[0]
+            raise RefusedError(f"{failure_message}: {errors[-1]}")
+        return results[0]
 
     def _force(self, address: str, kept: tuple[str, ...]) -> None:
-        """Make a set of the survivors alone; the lost have no say."""
+        """Force a configuration with only the surviving members, which needs no majority."""
 
         def attempt() -> None:
             admin = self.admin(address)
@@ -342,22 +344,20 @@ class ReplicaSet:
             config.update(members=members, version=config["version"] + 1)
             admin.command("replSetReconfig", config, force=True)
 
-        self._patiently(attempt, f"{address} rejects the configuration of the survivors")
+        self._retry(attempt, f"{address} rejects the configuration of the survivors")
         self.primary()
 
-    # -- users --
-
     def replace_admin_password(self, *, check_mode: bool) -> list[str]:
-        """Give the administrator the wanted password when it has the other; returns what was done."""
+        """Change the administrator's password if it still has the alternate one. Return the changes as text."""
         user, wanted = self.params["admin_user"], self.params["admin_password"]
-        if self._patiently(lambda: self._admin_password(self.primary()), f"cannot log in as {user}") == wanted:
+        if self._retry(lambda: self._admin_password(self.primary()), f"cannot log in as {user}") == wanted:
             return []
         if not check_mode:
             self._through_primary(lambda admin: admin.command("updateUser", user, pwd=wanted), f"cannot change {user}")
         return [f"set password of user {user}"]
 
     def ensure_admin(self, primary: str, *, check_mode: bool) -> list[str]:
-        """Have the administrator. Only the host of the primary, and only while there is no user, can make it."""
+        """Create the administrator if it is missing. MongoDB allows that only on the primary's host, as first user."""
         user, passwords = self.params["admin_user"], map(self.params.get, ("admin_password", "admin_other_password"))
         if any(self.surely_logs_in(primary, user, password) for password in passwords if password):
             return []
@@ -372,11 +372,11 @@ class ReplicaSet:
                 "mongodb_admin_password, or set it in the database"
             )
         if not check_mode:
-            self._patiently(self._make_admin, f"{primary} makes no administrator")
+            self._retry(self._make_admin, f"cannot create the administrator on {primary}")
         return [f"create user {user}"]
 
     def _make_admin(self) -> None:
-        """Make the first user, unless an attempt whose answer was lost has made it."""
+        """Create the first user. Succeed too if an earlier attempt created it but its response was lost."""
         user, password = self.params["admin_user"], self.params["admin_password"]
         try:
             roles = [{"role": "root", "db": "admin"}]
@@ -386,7 +386,7 @@ class ReplicaSet:
                 raise
 
     def _userless(self) -> bool:
-        """Whether the member here lets nobody in by the localhost exception, which ends with the first user."""
+        """Return whether the local member has no users yet, by testing MongoDB's localhost exception."""
         try:
             self.client(self.params["local"]).admin.command("replSetGetStatus")
         except OperationFailure as error:
@@ -396,13 +396,13 @@ class ReplicaSet:
         return True
 
     def ensure_users(self, *, check_mode: bool) -> list[str]:
-        """Have the wanted users at the primary; returns what was done."""
+        """Create, update or delete MongoDB users to match the module's options. Return the changes as text."""
         done: dict[str, None] = {}
 
         def attempt(admin: Any) -> None:  # noqa: ANN401 - pymongo may be absent
             users = {user["name"]: user for user in self.params["users"]}
-            for verb, name in self._differing(admin, users):
-                # Noted first: when its answer is lost, the next attempt finds nothing to do.
+            for verb, name in self._plan_user_changes(admin, users):
+                # Record the change first: if the response is lost, the retry finds nothing left to do.
                 done[f"{verb} user {name}" if verb in ("create", "delete") else f"set {verb} of user {name}"] = None
                 if not check_mode:
                     _set_user(admin, verb, users.get(name, {"name": name, "roles": ()}))
@@ -410,8 +410,8 @@ class ReplicaSet:
         self._through_primary(attempt, "cannot write users to the set")
         return list(done)
 
-    def _differing(self, admin: Any, users: dict[str, Any]) -> list[tuple[str, str]]:  # noqa: ANN401
-        """Return ``(verb, name)`` of each user that is not as wanted."""
+    def _plan_user_changes(self, admin: Any, users: dict[str, Any]) -> list[tuple[str, str]]:  # noqa: ANN401
+        """Return ``(action, name)`` for each MongoDB user that must be created, updated or deleted."""
         found = admin.command("usersInfo", 1)["users"]
         present = [Account(u["user"], tuple(f"{r['role']}@{r['db']}" for r in u["roles"])) for u in found]
         known = {account.name for account in present}
@@ -436,7 +436,7 @@ def _set_user(admin: Any, verb: str, user: dict[str, Any]) -> None:  # noqa: ANN
 
 
 def with_newcomer(members: list[Any], address: str) -> list[Any]:
-    """Return ``members`` of a configuration with ``address``, that has no vote yet."""
+    """Return the member list of a replica set configuration with ``address`` added as a non-voting member."""
     if any(member["host"] == address for member in members):
         return members
     number = max(member["_id"] for member in members) + 1
@@ -444,15 +444,15 @@ def with_newcomer(members: list[Any], address: str) -> list[Any]:
 
 
 def voting(member: dict[str, Any], address: str) -> dict[str, Any]:
-    """Return ``member`` of a configuration, with its vote when it is ``address``."""
+    """Give a vote to a member of a replica set configuration if its host is ``address``, and return it."""
     return {**member, "priority": 1, "votes": 1} if member["host"] == address else member
 
 
-def _unfinished(member: dict[str, Any]) -> bool:
-    """Whether an interrupted run left it without a vote; who wants one without hides it."""
+def _awaits_vote(member: dict[str, Any]) -> bool:
+    """Return whether an interrupted run left a member without a vote. Deliberate non-voters must be hidden."""
     return not member["votes"] and not member["priority"] and not member["hidden"] and not member["arbiterOnly"]
 
 
-def _newest(said: dict[str, Any]) -> tuple[int, int, int]:
-    written = said.get("lastWrite", {}).get("opTime")
+def _last_write(response: dict[str, Any]) -> tuple[int, int, int]:
+    written = response.get("lastWrite", {}).get("opTime")
     return (written["t"], written["ts"].time, written["ts"].inc) if written else (0, 0, 0)

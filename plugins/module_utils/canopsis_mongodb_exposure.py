@@ -1,4 +1,4 @@
-"""Chooses the addresses that mongod listens on, and knows its vulnerable versions. Pure."""
+"""Chooses the addresses that mongod listens on, and identifies MongoDB versions with known vulnerabilities."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ LOOPBACK = "127.0.0.1"
 
 # The doctor has the same values in canopsis/ops/host/advisories.py.
 FIRST_FIXED_PATCH = {(7, 0): 35, (8, 0): 24, (8, 2): 10, (8, 3): 3}
-"""By series, the first release without CVE-2026-9740."""
+"""For each MongoDB release series, the first patch release that fixes CVE-2026-9740."""
 OLDEST_MAINTAINED_SERIES = (7, 0)
 
 
 def describe_vulnerability(version: str) -> str:
-    """Return what is known against a version of MongoDB; empty if nothing is."""
+    """Describe the known security problem of a MongoDB version, or return '' if it has none."""
     found = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
     if not found:
         return ""

@@ -1,4 +1,4 @@
-"""Plans the requests that set the broker's users, permissions and policies. Pure."""
+"""Plans the management API requests that set RabbitMQ's users, permissions and policies. No I/O."""
 
 from __future__ import annotations
 
@@ -15,30 +15,31 @@ _HASHES = {
     "rabbit_password_hashing_sha256": hashlib.sha256,
     "rabbit_password_hashing_sha512": hashlib.sha512,
 }
-_SALT = 4
+_SALT_BYTES = 4
 _LAST_MIRRORED = (3, 13)
 QUEUES = r"^Engine_"
-"""Names of the queues that engines declare."""
-_MIRRORS = "ha"
-_KEPT = "deliveries"
-_ONE = "Engine_cleaner_events"
+"""Pattern that matches the names of the queues that engines declare."""
+_MIRROR_POLICY = "ha"
+_DELIVERY_POLICY = "deliveries"
+_SAMPLE_ENGINE_QUEUE = "Engine_cleaner_events"
 _UNLIMITED = {"delivery-limit": 1_000_000}
-"""RabbitMQ 4 drops a message that was delivered 20 times, also in queues that were made before and name no limit.
-What kills its reader is put aside by the engines. No policy of every RabbitMQ 4 can say that there is no limit."""
+"""A policy that in effect disables RabbitMQ 4's limit of 20 deliveries, which also applies to older queues.
+Not every 4.x accepts "unlimited" in a policy. The engines set poison messages aside themselves.
+"""
 
 
 @dataclass(frozen=True)
 class Request:
-    """One call of the management API. ``says`` is what an operator reads; it never holds a password."""
+    """One request to RabbitMQ's management API."""
 
     method: str
     path: str
-    says: str
+    says: str  # Description for the operator; never contains a password.
     body: Mapping[str, Any] = field(default_factory=dict)
 
 
 def password_matches(stored: str, algorithm: str, password: str) -> bool:
-    """Return whether ``password`` is the one behind the salted hash ``stored`` (base64), as the broker keeps it."""
+    """Return whether ``password`` matches ``stored``, a salted Base64 hash in RabbitMQ's format."""
     hashing = _HASHES.get(algorithm)
     if hashing is None:
         return False
@@ -46,24 +47,28 @@ def password_matches(stored: str, algorithm: str, password: str) -> bool:
         raw = base64.b64decode(stored, validate=True)
     except (binascii.Error, ValueError):
         return False
-    return len(raw) > _SALT and hashing(raw[:_SALT] + password.encode()).digest() == raw[_SALT:]
+    return len(raw) > _SALT_BYTES and hashing(raw[:_SALT_BYTES] + password.encode()).digest() == raw[_SALT_BYTES:]
 
 
 def plan_users(
     present: Sequence[Mapping[str, Any]], wanted: Sequence[Mapping[str, Any]], absent: Sequence[str]
 ) -> list[Request]:
-    """Return the requests for users. ``wanted``: ``{name, password, tags}``; ``absent`` go, unless wanted."""
+    """Return the requests that create or update the ``wanted`` users and delete any others listed in ``absent``."""
     known = {user["name"]: user for user in present}
     requests = [_user(known.get(user["name"]), user) for user in wanted]
     unwanted = known.keys() - {user["name"] for user in wanted}
-    gone = [Request("DELETE", f"/users/{_part(name)}", f"delete user {name}") for name in absent if name in unwanted]
+    gone = [
+        Request("DELETE", f"/users/{_quote_segment(name)}", f"delete user {name}")
+        for name in absent
+        if name in unwanted
+    ]
     return [request for request in requests if request] + gone
 
 
 def _user(old: Mapping[str, Any] | None, wanted: Mapping[str, Any]) -> Request | None:
     name, tags = wanted["name"], wanted.get("tags", "")
     body = {"password": wanted["password"], "tags": tags}
-    path = f"/users/{_part(name)}"
+    path = f"/users/{_quote_segment(name)}"
     if old is None:
         return Request("PUT", path, f"add user {name}", body)
     if not password_matches(old.get("password_hash", ""), old.get("hashing_algorithm", ""), wanted["password"]):
@@ -74,21 +79,21 @@ def _user(old: Mapping[str, Any] | None, wanted: Mapping[str, Any]) -> Request |
 
 
 def plan_vhost(present: Sequence[Mapping[str, Any]], name: str) -> list[Request]:
-    """Return the request that makes the virtual host ``name``, or none."""
+    """Return the request that creates a RabbitMQ virtual host, or an empty list if it exists."""
     if any(vhost["name"] == name for vhost in present):
         return []
-    return [Request("PUT", f"/vhosts/{_part(name)}", f"add virtual host {name}")]
+    return [Request("PUT", f"/vhosts/{_quote_segment(name)}", f"add virtual host {name}")]
 
 
 def plan_permissions(
     present: Sequence[Mapping[str, Any]], vhost: str, wanted: Sequence[Mapping[str, Any]]
 ) -> list[Request]:
-    """Return the requests for permissions. ``wanted``: ``{name, configure, write, read}`` (regular expressions)."""
+    """Return the requests that set each user's configure, write and read patterns, where they differ."""
     known = {(row["user"], row["vhost"]): _rights(row) for row in present}
     return [
         Request(
             "PUT",
-            f"/permissions/{_part(vhost)}/{_part(user['name'])}",
+            f"/permissions/{_quote_segment(vhost)}/{_quote_segment(user['name'])}",
             f"set the permissions of user {user['name']}",
             _rights(user),
         )
@@ -100,7 +105,7 @@ def plan_permissions(
 def plan_policies(
     present: Sequence[Mapping[str, Any]], vhost: str, wanted: Sequence[Mapping[str, Any]]
 ) -> list[Request]:
-    """Return the requests for policies: wanted ones as given, others of this virtual host deleted."""
+    """Return the requests that set the ``wanted`` policies and delete all others in the virtual host."""
     known = {row["name"]: _policy(row) for row in present if row["vhost"] == vhost}
     names = {policy["name"] for policy in wanted}
     changes = [
@@ -113,7 +118,7 @@ def plan_policies(
 
 
 def ha_refusal(mode: str, version: str) -> str:
-    """Return why brokers of ``version`` cannot keep queues in ``mode`` (quorum, classic), '' when they can."""
+    """Return an error if this RabbitMQ version does not support the queue mode (quorum or classic), else ''."""
     release = tuple(int(part) for part in version.split(".")[:2] if part.isdigit())
     if mode == "classic" and release > _LAST_MIRRORED:
         return f"rabbitmq_ha_mode is classic, and RabbitMQ {version} has no mirrored queues: set it to quorum"
@@ -123,8 +128,8 @@ def ha_refusal(mode: str, version: str) -> str:
 def unmirror_refusal(
     mode: str, version: str, policies: Sequence[Mapping[str, Any]], queues: Sequence[Mapping[str, Any]]
 ) -> str:
-    """Return why mirroring cannot end in ``mode``: classic queues would keep one copy; '' when none is mirrored."""
-    mirrored = not ha_refusal("classic", version) and any(policy["name"] == _MIRRORS for policy in policies)
+    """Return an error if switching to quorum mode would leave mirrored classic queues with one copy, else ''."""
+    mirrored = not ha_refusal("classic", version) and any(policy["name"] == _MIRROR_POLICY for policy in policies)
     if mode == "classic" or not mirrored:
         return ""
     names = sorted(
@@ -139,23 +144,31 @@ def unmirror_refusal(
 
 
 def site_policies(mode: str, nodes: int, own: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Return all policies of a site; ``own`` are those that its operators gave.
+    """Return the site's RabbitMQ policies: the built-in ones, followed by the operator's ``own``.
 
-    A queue obeys one policy alone, so theirs say it as well: quorum queues drop no message, however often it came.
+    Only one policy applies to a queue, so in quorum mode the operator's policies get the raised delivery limit too.
     """
     if mode == "classic":
         return [*ha_policies(mode, nodes), *map(dict, own)]
-    kept = {"name": _KEPT, "pattern": QUEUES, "definition": _UNLIMITED, "priority": -1, "apply-to": "queues"}
-    return [kept, *({**each, "definition": _definition(each)} for each in own)]
+    delivery_policy = {
+        "name": _DELIVERY_POLICY,
+        "pattern": QUEUES,
+        "definition": _UNLIMITED,
+        "priority": -1,
+        "apply-to": "queues",
+    }
+    return [delivery_policy, *({**each, "definition": _definition(each)} for each in own)]
 
 
 def _definition(policy: Mapping[str, Any]) -> dict[str, Any]:
-    ours = policy.get("apply-to", "all") in ("all", "queues", "quorum_queues") and re.search(policy["pattern"], _ONE)
-    return {**(_UNLIMITED if ours else {}), **policy["definition"]}
+    covers_engine_queues = policy.get("apply-to", "all") in ("all", "queues", "quorum_queues") and re.search(
+        policy["pattern"], _SAMPLE_ENGINE_QUEUE
+    )
+    return {**(_UNLIMITED if covers_engine_queues else {}), **policy["definition"]}
 
 
 def ha_policies(mode: str, nodes: int) -> list[dict[str, Any]]:
-    """Return the policies that mirror classic queues to more than half of ``nodes``; none for quorum queues."""
+    """Return the policy that mirrors classic queues to a majority of the nodes. Quorum mode needs none."""
     if mode != "classic" or nodes < 2:
         return []
     definition = {
@@ -165,7 +178,7 @@ def ha_policies(mode: str, nodes: int) -> list[dict[str, Any]]:
         "ha-promote-on-shutdown": "when-synced",
         "ha-promote-on-failure": "when-synced",
     }
-    return [{"name": _MIRRORS, "pattern": QUEUES, "definition": definition, "priority": 0, "apply-to": "queues"}]
+    return [{"name": _MIRROR_POLICY, "pattern": QUEUES, "definition": definition, "priority": 0, "apply-to": "queues"}]
 
 
 def _rights(row: Mapping[str, Any]) -> dict[str, str]:
@@ -182,7 +195,7 @@ def _policy(row: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _policy_path(vhost: str, name: str) -> str:
-    return f"/policies/{_part(vhost)}/{_part(name)}"
+    return f"/policies/{_quote_segment(vhost)}/{_quote_segment(name)}"
 
 
 def _tags(tags: str | Sequence[str]) -> set[str]:
@@ -190,5 +203,5 @@ def _tags(tags: str | Sequence[str]) -> set[str]:
     return {part.strip() for part in parts if part.strip()}
 
 
-def _part(text: str) -> str:
+def _quote_segment(text: str) -> str:
     return quote(text, safe="")

@@ -1,6 +1,6 @@
-"""Plans membership changes of a RabbitMQ cluster, or refuses them with a reason.
+"""Plans membership changes of a RabbitMQ cluster, or explains why a change is unsafe. No I/O.
 
-Pure. No host is special by its position: an existing cluster is found wherever it is.
+The order of hosts in the inventory does not matter: an existing cluster is detected on any of them.
 """
 
 from __future__ import annotations
@@ -10,40 +10,36 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 REPLICAS = 3
-"""Nodes that hold a quorum queue, as RabbitMQ itself begins with."""
+"""Number of replicas of each quorum queue. This is RabbitMQ's default."""
 
-_FORCES_SHRINK = (3, 12)
+_FIRST_WITH_FORCED_SHRINK = (3, 12)
 _SHRINK_BY_FORCE = "rabbit_quorum_queue:force_all_queues_shrink_member_to_current_member()"
 
 Queue = tuple[str, str]
-"""Virtual host and name."""
+"""A RabbitMQ queue, as (virtual host, name)."""
 
 
 @dataclass(frozen=True)
 class Node:
-    """What one wanted node says of itself. All but ``name`` is empty while it does not run.
-
-    ``members`` are all nodes of its cluster, itself included, ``up`` those of them that run. Of a node that
-    stands alone ``queues`` and ``users`` are what it would lose; ``users`` are those that the role does not make.
-    """
+    """The observed state of one RabbitMQ node. Only the name is known while it is not running."""
 
     name: str
     running: bool = True
-    members: tuple[str, ...] = ()
-    up: tuple[str, ...] = ()
+    members: tuple[str, ...] = ()  # All nodes of its cluster, including itself.
+    up: tuple[str, ...] = ()  # The members that are running.
     cluster_name: str = ""
-    queues: int = 0
+    queues: int = 0  # For a standalone node, the number of queues that it would lose by joining.
     version: str = ""
-    users: tuple[str, ...] = ()
+    users: tuple[str, ...] = ()  # For a standalone node, the users that the Ansible role did not create.
 
     @property
-    def alone(self) -> bool:
-        """Whether it is in no cluster with others."""
+    def is_standalone(self) -> bool:
+        """Whether the node is standalone rather than clustered."""
         return len(self.members) < 2
 
     @property
-    def holds(self) -> str:
-        """What it would lose by joining, as an operator reads it; empty when nothing."""
+    def data_at_risk(self) -> str:
+        """A description of the queues and users that the node would lose by joining a cluster; empty if none."""
         parts = [f"{self.queues} queues"] if self.queues else []
         parts += [f"users {', '.join(self.users)}"] if self.users else []
         return " and ".join(parts)
@@ -51,22 +47,22 @@ class Node:
 
 @dataclass(frozen=True)
 class Queues:
-    """Nodes by queue. ``quorum`` queues can grow; of ``classic`` ones only copies in step count.
-
-    ``silent`` are those of a quorum queue's nodes that run while its replica there does not.
-    """
+    """The RabbitMQ nodes that hold a replica of each queue."""
 
     quorum: Mapping[Queue, tuple[str, ...]] = field(default_factory=dict)
-    classic: Mapping[Queue, tuple[str, ...]] = field(default_factory=dict)
-    silent: Mapping[Queue, tuple[str, ...]] = field(default_factory=dict)
+    classic: Mapping[Queue, tuple[str, ...]] = field(default_factory=dict)  # Counts only synchronized copies.
+    silent: Mapping[Queue, tuple[str, ...]] = field(default_factory=dict)  # Running nodes whose replica is stopped.
 
 
 @dataclass(frozen=True)
 class Step:
-    """One thing to do, ``through`` a running member.
+    """One operation on a RabbitMQ cluster, run through the member ``through``.
 
-    ``revive`` the replicas of ``queues`` on it, ``forget`` a node that was wiped, ``join`` it, ``grow`` the ``queues``
-    to it, ``shrink`` all queues from it, ``expel`` it, or ``drop`` the ``queues`` that died with others.
+    Actions:
+        revive: Restart the node's replicas of ``queues``.
+        forget, join, expel: Forget a wiped node, add a node, or remove one.
+        grow, shrink: Add replicas of ``queues`` to the node, or remove all its replicas.
+        drop: Delete ``queues`` because their replicas were lost.
     """
 
     action: str
@@ -75,7 +71,6 @@ class Step:
     queues: tuple[Queue, ...] = ()
 
     def text(self) -> str:
-        """Return the step as an operator reads it."""
         if self.action == "drop":
             return f"drop {', '.join(name for _, name in self.queues)}, whose copies are lost (through {self.through})"
         where = {"revive": "on"}.get(self.action, "to")
@@ -85,39 +80,39 @@ class Step:
 
 @dataclass(frozen=True)
 class Plan:
-    """Ordered steps, or a ``refusal``; ``notes`` report what is left as it is."""
+    """The ordered steps of a RabbitMQ cluster change, or the reason why the change is unsafe."""
 
     steps: tuple[Step, ...] = ()
     refusal: str = ""
-    notes: tuple[str, ...] = field(default=())
+    notes: tuple[str, ...] = field(default=())  # Problems that the plan leaves alone.
 
 
 def plan(
     cluster_name: str, observed: Sequence[Node], reset: Collection[str] = (), queues: Queues | None = None
 ) -> Plan:
-    """Return what brings ``observed`` (every wanted node) into one cluster, its ``queues`` spread over it.
+    """Return the plan that joins all nodes into one RabbitMQ cluster and replicates the queues across it.
 
-    A node that holds something of its own is only taken in, and so emptied, when ``reset`` names it.
+    Joining erases a node, so a node with its own queues or users joins only if it is listed in ``reset``.
     """
     seed = seed_of(observed, reset)
     if seed is None:
         return Plan(refusal="no broker runs: see var/log/rabbitmq/ of each, and playbooks/recover.yml")
     running = sorted((node for node in observed if node.running), key=lambda node: node.name)
-    refusal = _refuse_clusters(cluster_name, running, reset) or _refuse_nodes(observed, running, seed, reset)
+    refusal = _check_clusters(cluster_name, running, reset) or _check_nodes(observed, running, seed, reset)
     if refusal:
         return Plan(refusal=refusal)
     outside = _outside(running, seed)
-    steps = _revival(queues or Queues(), seed)
-    steps += [step for node in outside for step in _take_in(node, seed)]
+    steps = _revive_steps(queues or Queues(), seed)
+    steps += [step for node in outside for step in _join_steps(node, seed)]
     joined = [node.name for node in outside]
-    steps += _growth(queues or Queues(), [*(set(seed.up) - set(joined)), *joined], seed.name, joined)
+    steps += _grow_steps(queues or Queues(), [*(set(seed.up) - set(joined)), *joined], seed.name, joined)
     return Plan(tuple(steps), notes=_notes(observed, seed))
 
 
 def seed_of(observed: Sequence[Node], reset: Collection[str] = ()) -> Node | None:
-    """Return the member others join: of a cluster before one alone, one that holds something before a blank one."""
+    """Return the node that the others join. Prefer a clustered node, then a node with data."""
     running = [node for node in observed if node.running]
-    key = lambda node: (node.name in reset, node.alone, not node.holds, node.name)  # noqa: E731
+    key = lambda node: (node.name in reset, node.is_standalone, not node.data_at_risk, node.name)  # noqa: E731
     return min(running, key=key, default=None)
 
 
@@ -125,17 +120,17 @@ def _outside(running: Sequence[Node], seed: Node) -> list[Node]:
     return [node for node in running if node is not seed and seed.name not in node.members]
 
 
-def _refuse_clusters(cluster_name: str, running: Sequence[Node], reset: Collection[str]) -> str:
+def _check_clusters(cluster_name: str, running: Sequence[Node], reset: Collection[str]) -> str:
     foreign = next((node for node in running if node.cluster_name != cluster_name), None)
     if foreign:
         return (
             f"{foreign.name} is in the cluster {foreign.cluster_name}, not {cluster_name}: "
             "take it out of that cluster or change rabbitmq_cluster_name"
         )
-    clusters = {frozenset(node.members) for node in running if not node.alone and node.name not in reset}
-    apart = [a for a in clusters if any(not a & b for b in clusters)]
-    if apart:
-        named = "; ".join(", ".join(sorted(members)) for members in sorted(apart, key=sorted))
+    clusters = {frozenset(node.members) for node in running if not node.is_standalone and node.name not in reset}
+    disjoint = [a for a in clusters if any(not a & b for b in clusters)]
+    if disjoint:
+        named = "; ".join(", ".join(sorted(members)) for members in sorted(disjoint, key=sorted))
         return (
             f"two clusters called {cluster_name}: {named}. Name all nodes of the one to give up in "
             "rabbitmq_reset_hosts (its messages are lost), or see playbooks/recover.yml"
@@ -143,15 +138,15 @@ def _refuse_clusters(cluster_name: str, running: Sequence[Node], reset: Collecti
     return ""
 
 
-def _refuse_nodes(observed: Sequence[Node], running: Sequence[Node], seed: Node, reset: Collection[str]) -> str:
-    away = [node.name for node in observed if not node.running and node.name not in seed.members]
-    if away:
-        return f"{', '.join(away)} cannot be reached: see var/log/rabbitmq/ there, and that its name resolves"
+def _check_nodes(observed: Sequence[Node], running: Sequence[Node], seed: Node, reset: Collection[str]) -> str:
+    unreachable = [node.name for node in observed if not node.running and node.name not in seed.members]
+    if unreachable:
+        return f"{', '.join(unreachable)} cannot be reached: see var/log/rabbitmq/ there, and that its name resolves"
     outside = _outside(running, seed)
-    full = [node for node in outside if node.holds and node.name not in reset]
-    if full:
-        counts = ", ".join(f"{node.name} ({node.holds})" for node in full)
-        return f"{counts} would lose their data by joining {seed.name}: name them in rabbitmq_reset_hosts to agree"
+    with_data = [node for node in outside if node.data_at_risk and node.name not in reset]
+    if with_data:
+        counts = ", ".join(f"{node.name} ({node.data_at_risk})" for node in with_data)
+        return f"{counts} would lose their data by joining {seed.name}: name them in rabbitmq_reset_hosts to confirm"
     other = next((node for node in outside if _series(node) != _series(seed)), None)
     if other:
         return (
@@ -165,7 +160,7 @@ def _series(node: Node) -> str:
     return node.version.split(".", 1)[0]
 
 
-def _take_in(node: Node, seed: Node) -> list[Step]:
+def _join_steps(node: Node, seed: Node) -> list[Step]:
     join = Step("join", node.name, seed.name)
     return [Step("forget", node.name, seed.name), join] if node.name in seed.members else [join]
 
@@ -181,9 +176,9 @@ def _notes(observed: Sequence[Node], seed: Node) -> tuple[str, ...]:
 
 
 def revival(queues: Queues, running: Collection[str]) -> dict[str, tuple[Queue, ...]]:
-    """Return the quorum queues whose replica on each of the ``running`` nodes does not run: RabbitMQ gave it up.
+    """Return, by running node, the quorum queues whose replica there has stopped and must be restarted.
 
-    Without it a queue has one replica less than it seems, and may be without a majority when a node goes.
+    Such a queue has fewer replicas than it appears to have, and may lose its majority when a node is removed.
     """
     found: dict[str, list[Queue]] = {}
     for queue, nodes in sorted(queues.silent.items()):
@@ -192,46 +187,47 @@ def revival(queues: Queues, running: Collection[str]) -> dict[str, tuple[Queue, 
     return {node: tuple(found[node]) for node in sorted(found)}
 
 
-def _revival(queues: Queues, seed: Node) -> list[Step]:
+def _revive_steps(queues: Queues, seed: Node) -> list[Step]:
     return [Step("revive", node, seed.name, dead) for node, dead in revival(queues, seed.up).items()]
 
 
 def growth(queues: Queues, running: Collection[str], fresh: Collection[str] = ()) -> dict[str, tuple[Queue, ...]]:
-    """Return the quorum queues that each of the ``running`` nodes has to take, so that each queue has its replicas.
+    """Return, by running node, the quorum queues that need a new replica there.
 
-    What ``fresh`` nodes held before does not count. Nodes with the fewest replicas take first.
+    Nodes with the fewest replicas are filled first. ``fresh`` nodes have just joined, and count as empty.
     """
     held = {queue: {node for node in nodes if node not in fresh} for queue, nodes in queues.quorum.items()}
     load = Counter(dict.fromkeys(running, 0))
     load.update(node for nodes in held.values() for node in nodes if node in load)
     taken: dict[str, list[Queue]] = {}
     for queue in sorted(held):
-        able = sorted((node for node in running if node not in held[queue]), key=lambda node: (load[node], node))
-        for node in able[: max(0, min(REPLICAS, len(running)) - len(held[queue]))]:
+        candidates = sorted((node for node in running if node not in held[queue]), key=lambda node: (load[node], node))
+        missing_replicas = max(0, min(REPLICAS, len(running)) - len(held[queue]))
+        for node in candidates[:missing_replicas]:
             load[node] += 1
             taken.setdefault(node, []).append(queue)
     return {node: tuple(taken[node]) for node in sorted(taken)}
 
 
-def _growth(queues: Queues, running: Collection[str], through: str, fresh: Collection[str] = ()) -> list[Step]:
+def _grow_steps(queues: Queues, running: Collection[str], through: str, fresh: Collection[str] = ()) -> list[Step]:
     return [Step("grow", node, through, taken) for node, taken in growth(queues, running, fresh).items()]
 
 
 def plan_removal(seed: Node, targets: Iterable[str], queues: Queues | None = None) -> Plan:
-    """Return what makes ``targets`` leave the cluster of ``seed``, one after the other.
+    """Return the plan that removes the nodes ``targets`` from the cluster of ``seed``, one at a time.
 
-    Refuses when the last member or ``seed`` itself would go, when fewer than half of those that stay run, or when
-    a queue without a copy elsewhere would go with a node that runs.
+    The plan is rejected if it would remove the last member or ``seed``, leave no running majority, or remove a running
+    node that holds the only copy of a queue.
     """
-    whole = Plan(tuple(_revival(queues or Queues(), seed)))
+    combined = Plan(tuple(_revive_steps(queues or Queues(), seed)))
     for target in targets:
         one = _remove(seed, target, queues or Queues())
         if one.refusal:
             return one
-        whole = Plan((*whole.steps, *one.steps), notes=(*whole.notes, *one.notes))
+        combined = Plan((*combined.steps, *one.steps), notes=(*combined.notes, *one.notes))
         seed = replace(seed, members=_without(seed.members, target), up=_without(seed.up, target))
-        queues = _after(queues or Queues(), target, seed.up)
-    return whole
+        queues = _queues_after_removal(queues or Queues(), target, seed.up)
+    return combined
 
 
 def _without(names: Iterable[str], target: str) -> tuple[str, ...]:
@@ -241,24 +237,25 @@ def _without(names: Iterable[str], target: str) -> tuple[str, ...]:
 def _remove(seed: Node, target: str, queues: Queues) -> Plan:
     if target not in seed.members:
         return Plan(notes=(f"{target} is no member",))
-    refusal = _refuse_removal(seed, target, queues)
+    refusal = _check_removal(seed, target, queues)
     if refusal:
         return Plan(refusal=refusal)
     left = Queues({queue: _without(nodes, target) for queue, nodes in queues.quorum.items()})
-    # Queues grow before they shrink: none is ever held by fewer nodes than after.
-    grow = _growth(left, _without(seed.up, target), seed.name)
+    # Grow before shrinking, so that no queue drops below its final number of replicas.
+    grow = _grow_steps(left, _without(seed.up, target), seed.name)
     shrink = [Step("shrink", target, seed.name)] if any(target in nodes for nodes in queues.quorum.values()) else []
     return Plan((*grow, *shrink, Step("expel", target, seed.name)))
 
 
-def _refuse_removal(seed: Node, target: str, queues: Queues) -> str:
+def _check_removal(seed: Node, target: str, queues: Queues) -> str:
     staying = _without(seed.members, target)
     if not staying:
         return f"{target} is the last broker: the site needs one for events. playbooks/uninstall.yml removes a site"
     if target == seed.name:
         return f"{target} cannot expel itself: run this on a host that stays"
     down = sorted(set(staying) - set(seed.up))
-    if (len(staying) - len(down)) * 2 <= len(staying):
+    majority_is_running = (len(staying) - len(down)) * 2 > len(staying)
+    if not majority_is_running:
         return f"without {target} too few brokers run, {', '.join(down)} being down: bring them back first"
     sole = sorted(name for (_, name), nodes in queues.classic.items() if set(nodes) == {target})
     if sole and target in seed.up:
@@ -266,8 +263,8 @@ def _refuse_removal(seed: Node, target: str, queues: Queues) -> str:
     return ""
 
 
-def _after(queues: Queues, target: str, up: Collection[str]) -> Queues:
-    """Return the quorum queues once ``target`` has left and the others have grown."""
+def _queues_after_removal(queues: Queues, target: str, up: Collection[str]) -> Queues:
+    """Return where the queue replicas will be after ``target`` is removed and its replicas are replaced."""
     left = Queues({queue: _without(nodes, target) for queue, nodes in queues.quorum.items()}, queues.classic)
     held = {queue: list(nodes) for queue, nodes in left.quorum.items()}
     for node, taken in growth(left, up).items():
@@ -277,10 +274,10 @@ def _after(queues: Queues, target: str, up: Collection[str]) -> Queues:
 
 
 def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: Queues | None = None) -> Plan:
-    """Return what lets the running members go on without those that are ``lost`` for good.
+    """Return the plan that lets a RabbitMQ cluster continue without nodes that are permanently lost.
 
-    Quorum queues of which half of the replicas or more are lost are dropped with what is in them; engines declare
-    them anew. Refuses where a ``lost`` node runs in the cluster, or where RabbitMQ can keep what is left of the queues.
+    Quorum queues that lost their majority are deleted with their messages, and the engines declare them again. The plan
+    is rejected if a lost node is still running, or if this RabbitMQ version can rescue those queues.
     """
     seed = seed_of(observed)
     if seed is None:
@@ -289,8 +286,10 @@ def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: Queues | 
     if alive:
         return Plan(refusal=f"{', '.join(alive)} runs in the cluster of {seed.name}: take it out with expel")
     gone = sorted(set(lost) & set(seed.members))
-    dead = tuple(sorted(queue for queue, nodes in (queues or Queues()).quorum.items() if _is_dead(nodes, gone)))
-    if dead and _release(seed) >= _FORCES_SHRINK:
+    dead = tuple(
+        sorted(queue for queue, nodes in (queues or Queues()).quorum.items() if _has_lost_majority(nodes, gone))
+    )
+    if dead and _release(seed) >= _FIRST_WITH_FORCED_SHRINK:
         return Plan(
             refusal=f"{', '.join(name for _, name in dead)} lost most of their copies; what {seed.name} has stays. "
             f"On its host run rabbitmqctl eval '{_SHRINK_BY_FORCE}.', then this again"
@@ -299,7 +298,7 @@ def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: Queues | 
     return Plan((*drop, *(Step("forget", node, seed.name) for node in gone)))
 
 
-def _is_dead(nodes: Sequence[str], gone: Collection[str]) -> bool:
+def _has_lost_majority(nodes: Sequence[str], gone: Collection[str]) -> bool:
     return (len(nodes) - sum(node in gone for node in nodes)) * 2 <= len(nodes)
 
 
@@ -308,18 +307,20 @@ def _release(node: Node) -> tuple[int, ...]:
 
 
 def force_choice(seen: Mapping[str, Mapping[str, object]]) -> str:
-    """Return the node that is to boot without the others, '' when one runs or none has data.
+    """Return the node to force-boot when all brokers are down; '' if one is running or none has data.
 
-    ``seen`` by node name: ``running``, ``peers`` (nodes that ran when this one stopped, None without data) and
-    ``written`` (seconds, when its data was last written). Whoever stopped alone was the last and knows most.
+    The node that stopped last has the newest data. ``seen`` holds these keys for each node:
+        running: Whether it is running.
+        peers: The nodes that were running when it stopped, or None if it has no data.
+        written: Unix time of its last write.
     """
-    if any(said["running"] for said in seen.values()):
+    if any(facts["running"] for facts in seen.values()):
         return ""
-    able = {node: said for node, said in seen.items() if isinstance(said["peers"], Sequence)}
-    return min(able, key=lambda node: _age(node, able[node]), default="")
+    candidates = {node: facts for node, facts in seen.items() if isinstance(facts["peers"], Sequence)}
+    return min(candidates, key=lambda node: _boot_order(node, candidates[node]), default="")
 
 
-def _age(node: str, said: Mapping[str, object]) -> tuple[int, float, str]:
-    peers, written = said["peers"], said["written"]
+def _boot_order(node: str, facts: Mapping[str, object]) -> tuple[int, float, str]:
+    peers, written = facts["peers"], facts["written"]
     count = len(peers) if isinstance(peers, Sequence) else 0
     return count, -(written if isinstance(written, float) else 0.0), node

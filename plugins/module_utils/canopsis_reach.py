@@ -1,4 +1,4 @@
-"""Explains why a host is unreachable and how to fix it. Pure."""
+"""Explains why Ansible cannot reach or inspect a host, and how to fix it. No I/O."""
 
 from __future__ import annotations
 
@@ -39,23 +39,23 @@ FAILED = (
     (r"python|interpreter", "Python 3 on the host: apt-get install python3", "ansible_python_interpreter"),
     (r"", "a host where Ansible's modules run", "ansible_host"),
 )
-"""Patterns of what is said, what is needed then, and by which variable."""
+"""Known module failures, as (pattern of the error message, advice, inventory variable to change)."""
 
 
 def unseen(host: str, result: Mapping[str, Any], user: str) -> list[Finding]:
-    """Return why ``result``, of looking at ``host``, holds nothing; ``user`` is who logs in, empty for one's own."""
+    """Return a finding that explains why inspecting ``host`` failed, if it did. ``user`` is the SSH user, or ''."""
     if "findings" in result:
         return []
-    said = " ".join(str(result.get(part, "")) for part in ("module_stderr", "module_stdout", "msg"))
-    text = NOISE.sub("", " ".join(said.split())) or "no reason was given"
+    output = " ".join(str(result.get(part, "")) for part in ("module_stderr", "module_stdout", "msg"))
+    text = NOISE.sub("", " ".join(output.split())) or "no reason was given"
     cases = SSH if result.get("unreachable") else FAILED
     matches = ((re.search(case[0], text, re.IGNORECASE), case[1], case[2]) for case in cases)
     names, needed, variable = next((each[0].groupdict(), each[1], each[2]) for each in matches if each[0])
     check = "reach" if result.get("unreachable") else "look"
-    who = user or "your own user name here (no ansible_user is set)"
-    return [Finding(host, check, _end(text), needed.format(user=who, **names), variable)]
+    ssh_user = user or "your own user name here (no ansible_user is set)"
+    return [Finding(host, check, _tail(text), needed.format(user=ssh_user, **names), variable)]
 
 
-def _end(text: str) -> str:
-    """Return the end of what was said: programs say last what is wrong."""
+def _tail(text: str) -> str:
+    """Shorten an error message to its end, where programs usually print the cause."""
     return text if len(text) <= LONGEST else f"… {text[-LONGEST:]}"

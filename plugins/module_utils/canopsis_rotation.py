@@ -1,7 +1,7 @@
-"""Plans a rotation of secrets: which steps it takes, and which values hold in each. Pure.
+"""Plans a rotation of secrets: its steps, and the value that each secret has during each step. No I/O.
 
-Every step works beside the one before it, so hosts may get there one by one. The hosts keep a record of the step, and
-every deployment obeys it.
+Each step is compatible with the previous one, so hosts can advance one at a time. Every host stores the current step,
+and every deployment follows it.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 from ansible.module_utils.canopsis_secrets import digest
 
 STEPS = ("trust", "sign", "retire")
-"""Servers take the new value too; everybody shows it; the old one is refused."""
+"""Steps of a rotation: servers also accept the new value, clients switch to it, servers reject the old one."""
 
 PARTS: dict[str, tuple[str, ...]] = {
     "database": ("mongodb_admin_password", "mongodb_engines_password", "mongodb_webserver_password"),
@@ -30,108 +30,105 @@ PARTS: dict[str, tuple[str, ...]] = {
     "certificates": (),
     "authority": (),
 }
-"""What ``which`` may name, with the secrets of each."""
+"""The parts of a site that ``-e which=`` can select for rotation, each with the names of its secrets."""
 NAMES = tuple(name for names in PARTS.values() for name in names)
-OF_TLS = ("certificates", "authority")
+TLS_PARTS = ("certificates", "authority")
 SPARE = "-next"
-"""Ends the name of the account that a service uses while its own gets the new password."""
+"""Suffix of the temporary account that a service uses while the password of its own account changes."""
 
-_NEEDS = {"database": STEPS, "broker": STEPS, "authority": STEPS, "keyfile": STEPS[::2], "api": STEPS[::2]}
-"""The steps that change something; other parts are done in the first."""
+_REQUIRED_STEPS = {"database": STEPS, "broker": STEPS, "authority": STEPS, "keyfile": STEPS[::2], "api": STEPS[::2]}
+"""The rotation steps that each part needs. A part that is not listed needs only the first step."""
 _GROUPS = {"database": "mongodb", "keyfile": "mongodb", "broker": "rabbitmq", "cookie": "rabbitmq", "api": "webserver"}
-_AGAIN = "canopsis-deploy rotate-secrets"
+_ROTATE_COMMAND = "canopsis-deploy rotate-secrets"
 
 
 @dataclass(frozen=True)
 class Record:
-    """What every host keeps. ``number`` grows with each change; ``step`` is empty between rotations.
+    """The progress of a secret rotation, stored on every host."""
 
-    ``moving`` and ``retired`` hold, by the name of a secret, the digests of its previous value and of both values.
-    Certificates that were made before ``since`` (seconds since the epoch) are replaced.
-    """
-
-    number: int = 0
-    step: str = ""
+    number: int = 0  # Incremented with each change.
+    step: str = ""  # Empty between rotations.
     parts: list[str] = field(default_factory=list)
-    since: int = 0
-    moving: dict[str, list[str]] = field(default_factory=dict)
-    retired: dict[str, list[str]] = field(default_factory=dict)
+    since: int = 0  # Unix time. Certificates issued before it are replaced.
+    moving: dict[str, list[str]] = field(default_factory=dict)  # By secret: digests of old and of old + new.
+    retired: dict[str, list[str]] = field(default_factory=dict)  # The same, for finished rotations.
 
 
 @dataclass(frozen=True)
 class State:
-    """The newest record, the digests of the secrets whose rotation has not begun, and whether any has two values."""
+    """The rotation state of a site, derived from the records on its hosts and from the inventory."""
 
-    record: Record = field(default_factory=Record)
-    waiting: dict[str, list[str]] = field(default_factory=dict)
-    given: bool = False
+    record: Record = field(default_factory=Record)  # The newest record on any host.
+    waiting: dict[str, list[str]] = field(default_factory=dict)  # Digests of secrets whose rotation has not started.
+    given: bool = False  # The inventory has an old value for at least one secret.
 
     @classmethod
     def of(cls, plain: Mapping[str, Any]) -> State:
-        """Return the state that ``asdict`` was given."""
-        # Ansible's own lists and dictionaries cannot be copied.
+        """Rebuild a state from the dictionary that ``dataclasses.asdict`` made of it."""
+        # Convert to plain types, because Ansible's list and dict subclasses cannot be copied.
         own = json.loads(json.dumps(plain))
         return cls(**own | {"record": Record(**own["record"])})
 
 
 @dataclass(frozen=True)
 class Plan:
-    """The ``steps`` that are left for ``parts``, and the secrets of them that are ``lacking`` a second value."""
+    """The remaining work of a secret rotation."""
 
     parts: list[str] = field(default_factory=list)
     steps: list[str] = field(default_factory=list)
-    lacking: list[str] = field(default_factory=list)
+    lacking: list[str] = field(default_factory=list)  # Secrets that still need a new value.
 
 
 @dataclass(frozen=True)
 class Use:
-    """A secret just now: the ``value`` to show, one that is taken ``too``, and an ``other`` that may still be set.
+    """The values and accounts of one secret during the current step of a rotation."""
 
-    ``suffix`` ends the name of the account to use; ``accounts`` are the suffixes of those that have ``value``.
-    """
-
-    value: str
-    too: str = ""
-    other: str = ""
-    suffix: str = ""
-    accounts: tuple[str, ...] = ("",)
+    value: str  # The value that clients present.
+    too: str = ""  # A second value that servers also accept.
+    other: str = ""  # A value that a server may still have instead.
+    suffix: str = ""  # Suffix of the account name that clients use.
+    accounts: tuple[str, ...] = ("",)  # Suffixes of the accounts whose password is `value`.
 
 
 def observe(records: Iterable[Record], new: Mapping[str, str], previous: Mapping[str, object]) -> State:
-    """Return where the site is, from the records of its hosts and the values of the inventory. Raises ValueError."""
+    """Return the rotation state from the hosts' records and the inventory. Raises ValueError if they conflict."""
     record = max(records, key=lambda each: each.number, default=Record())
-    pairs = {name: _pair(name, old, new) for name, old in sorted(previous.items())}
+    pairs = {name: _digest_pair(name, old, new) for name, old in sorted(previous.items())}
     for name, pair in pairs.items():
-        if pair != (done := record.retired.get(name, pair)) and pair[0] == done[0]:
+        retired_pair = record.retired.get(name, pair)
+        reuses_retired_value = pair != retired_pair and pair[0] == retired_pair[0]
+        if reuses_retired_value:
             raise ValueError(f"rotate_previous has a value of {name} that was retired already: take it out")
     pending = {name: pair for name, pair in pairs.items() if record.retired.get(name) != pair}
     if record.step and pending != record.moving:
         names = sorted(name for name in {*pending, *record.moving} if pending.get(name) != record.moving.get(name))
         raise ValueError(
             f"a rotation of {', '.join(record.parts)} is under way, and it began with other values of "
-            f"{', '.join(names)}: put the new and the previous ones back, and finish it with {_AGAIN}"
+            f"{', '.join(names)}: put the new and the previous ones back, and finish it with {_ROTATE_COMMAND}"
         )
     return State(record, {} if record.step else pending, bool(previous))
 
 
-def _pair(name: str, old: object, new: Mapping[str, str]) -> list[str]:
+def _digest_pair(name: str, old: object, new: Mapping[str, str]) -> list[str]:
     if name not in new:
         raise ValueError(f"rotate_previous names {name}; allowed: {', '.join(new)}")
     if not isinstance(old, str) or not old or old == new[name]:
-        raise ValueError(f"rotate_previous needs the text that {name} had before, and {name} a new one")
+        raise ValueError(f"rotate_previous needs the old value of {name}, and {name} needs a different new value")
     return [digest(name, old), digest(name, old, new[name])]
 
 
 def absent_parts(groups: Collection[str], tls: bool, own_certificates: bool) -> dict[str, str]:
-    """Return why a site with hosts in ``groups`` cannot rotate a part, by part."""
+    """Return the parts that this site cannot rotate, such as TLS certificates without TLS, each with the reason."""
     found = {part: f"the group {group} has no host" for part, group in _GROUPS.items() if group not in groups}
     if own_certificates:
-        found |= dict.fromkeys(OF_TLS, "tls_ca_file names your own certificates; docs/tls.md says how to replace them")
-    return found if tls else found | dict.fromkeys(OF_TLS, "canopsis_tls is off")
+        found |= dict.fromkeys(
+            TLS_PARTS, "tls_ca_file names your own certificates; docs/tls.md says how to replace them"
+        )
+    return found if tls else found | dict.fromkeys(TLS_PARTS, "canopsis_tls is off")
 
 
 def chosen(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
-    """Return the parts that ``which`` names, in their order. Raises ValueError."""
+    """Validate the parts selected with ``-e which=``, and return them in rotation order. Raises ValueError."""
     words = {word.strip() for word in which} - {""}
     for word in sorted(words - {"all"}):
         if word not in PARTS:
@@ -141,41 +138,46 @@ def chosen(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
     return [part for part in PARTS if part in words or ("all" in words and part not in absent)]
 
 
-def plan(state: State, asked: list[str]) -> Plan:
-    """Return what is left to do of the parts ``asked``; without any, of what has two values. Raises ValueError."""
+def plan(state: State, requested: list[str]) -> Plan:
+    """Return the remaining steps to rotate the requested parts. Raises ValueError.
+
+    With no part requested, rotate the secrets that have both an old and a new value in the inventory.
+    """
     record = state.record
     if record.step:
-        if asked and asked != record.parts:
-            raise ValueError(f"a rotation of {','.join(record.parts)} is under way: finish it first, with {_AGAIN}")
+        if requested and requested != record.parts:
+            raise ValueError(
+                f"a rotation of {','.join(record.parts)} is under way: finish it first, with {_ROTATE_COMMAND}"
+            )
         return Plan(record.parts, _steps(record.parts, record.step))
     waiting = [part for part, names in PARTS.items() if state.waiting.keys() & set(names)]
     if state.given and not waiting:
-        _demand_done(record, asked)
+        _require_already_rotated(record, requested)
         return Plan()
-    if not asked and not waiting:
+    if not requested and not waiting:
         raise ValueError(f"no rotation is under way; name what to rotate: -e which=all, or some of {','.join(PARTS)}")
-    if left := [part for part in waiting if asked and part not in asked]:
+    if left := [part for part in waiting if requested and part not in requested]:
         raise ValueError(f"secrets of {','.join(left)} have a previous value already: add that to which")
-    parts = asked or waiting
-    # An operator who gives values may rotate one password of a part.
+    parts = requested or waiting
+    # If the operator supplied values for a part, rotate only those, even if that is a single password.
     return Plan(parts, _steps(parts, STEPS[0]), [name for part in parts if part not in waiting for name in PARTS[part]])
 
 
-def _demand_done(record: Record, asked: list[str]) -> None:
-    if other := [part for part in asked if part not in record.parts]:
+def _require_already_rotated(record: Record, requested: list[str]) -> None:
+    if other := [part for part in requested if part not in record.parts]:
         raise ValueError(
-            f"which names {','.join(other)}, but rotate_previous is still that of the last rotation: "
-            f"take it out, or run {_AGAIN} without which"
+            f"which names {','.join(other)}, but rotate_previous is left over from the last rotation: "
+            f"take it out, or run {_ROTATE_COMMAND} without which"
         )
 
 
 def _steps(parts: Iterable[str], first: str) -> list[str]:
-    needed = {step for part in parts for step in _NEEDS.get(part, STEPS[:1])}
+    needed = {step for part in parts for step in _REQUIRED_STEPS.get(part, STEPS[:1])}
     return [step for step in STEPS[STEPS.index(first) :] if step in needed]
 
 
 def advance(state: State, parts: list[str], step: str, now: float) -> State:
-    """Return the state in ``step`` of the rotation of ``parts``; the empty step ends it."""
+    """Return the state after the rotation of ``parts`` enters ``step``. An empty step ends the rotation."""
     record = state.record
     if step == record.step:
         return state
@@ -187,7 +189,7 @@ def advance(state: State, parts: list[str], step: str, now: float) -> State:
 
 
 def use(name: str, new: str, old: str, state: State | None) -> Use:
-    """Return how the secret ``name`` is used in ``state``; None is a playbook that has not read the record."""
+    """Return which values of a secret apply now. ``state`` is None if the playbook did not read the record."""
     if state is None:
         return Use(new, other=old)
     if name in state.waiting:
@@ -196,4 +198,6 @@ def use(name: str, new: str, old: str, state: State | None) -> Use:
         return Use(new)
     if state.record.step == "trust":
         return Use(new, too=old, other=old, suffix=SPARE, accounts=(SPARE,))
-    return Use(new, too=old, accounts=("", SPARE)) if state.record.step == "sign" else Use(new)
+    if state.record.step == "sign":
+        return Use(new, too=old, accounts=("", SPARE))
+    return Use(new)

@@ -1,4 +1,4 @@
-"""Secrets of a site: which are missing, and the file they are kept in. Pure; random bytes are handed in."""
+"""Determines a site's missing secrets, and parses and renders its secrets file. The caller supplies randomness."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 
 Random = Callable[[int], bytes]
-"""Returns so many random bytes."""
+"""A function that returns the given number of random bytes, such as ``os.urandom``."""
 
 SECRETS: dict[str, dict[str, str]] = {
     "mongodb": {
@@ -35,11 +35,11 @@ SECRETS: dict[str, dict[str, str]] = {
     },
     "collectd": {"rabbitmq_collectd_password": "password"},
 }
-"""Secrets that a host needs: kind by name, by the groups it is in."""
+"""For each inventory group, the names of the secrets that its hosts need, and the kind of each."""
 
 HEADER = "# The secrets of this site, made by its first deployment. Keep a copy in a safe place.\n---\n"
 PREVIOUS = "rotate_previous"
-"""The block of the file with the values that a rotation replaces; ``parse`` names them ``rotate_previous.NAME``."""
+"""Key of the file's section with the old values during a rotation. ``parse`` returns them as ``KEY.NAME``."""
 _ROUNDS = 20_000
 _LINE = re.compile(r'^(  )?([a-z][a-z0-9_]*): ("(?:[^"\\]|\\.)*")\s*$')
 
@@ -60,18 +60,18 @@ KINDS: dict[str, Callable[[Random], str]] = {"password": _password, "keyfile": _
 
 
 def names_for(groups: Iterable[str]) -> dict[str, str]:
-    """Return the secrets, kind by name, of a host in ``groups``."""
+    """Return the secrets that a host in these inventory groups needs, as a mapping of name to kind."""
     return {name: kind for group in groups for name, kind in SECRETS.get(group, {}).items()}
 
 
 def needed(groups: Iterable[str], amqp_url: str = "", mongodb_url: str = "") -> dict[str, str]:
-    """Return the same for a host whose clusters may be given as URLs: one with a password needs no other for it."""
+    """Return the secrets that a host needs, except those for a cluster whose URL includes credentials."""
     given = tuple(f"{kind}_" for kind, url in (("rabbitmq", amqp_url), ("mongodb", mongodb_url)) if "@" in url)
     return {name: kind for name, kind in names_for(groups).items() if not name.startswith(given)}
 
 
 def parse(text: str) -> dict[str, str]:
-    """Return the secrets of a file by name. Raises ValueError naming the line that is none."""
+    """Parse a secrets file into values by name. Raises ValueError with the number of an invalid line."""
     secrets: dict[str, str] = {}
     block = ""
     for number, line in enumerate(text.splitlines(), 1):
@@ -81,6 +81,7 @@ def parse(text: str) -> dict[str, str]:
             block = f"{PREVIOUS}."
             continue
         match = _LINE.match(line)
+        # Group 1 is the indentation, which is valid only inside the section of old values.
         if match is None or (match[1] and not block):
             raise ValueError(f'line {number} is refused; allowed: name: "value"')
         block = block if match[1] else ""
@@ -89,7 +90,7 @@ def parse(text: str) -> dict[str, str]:
 
 
 def render(secrets: Mapping[str, str]) -> str:
-    """Return the text of a file with ``secrets``; it is YAML."""
+    """Return the YAML text of a secrets file."""
     lines = [f"{name}: {json.dumps(secrets[name])}\n" for name in sorted(secrets)]
     block = [f"  {line.partition('.')[2]}" for line in lines if line.startswith(f"{PREVIOUS}.")]
     plain = [line for line in lines if not line.startswith(f"{PREVIOUS}.")]
@@ -97,20 +98,17 @@ def render(secrets: Mapping[str, str]) -> str:
 
 
 def digest(name: str, *values: str) -> str:
-    """Return what tells values apart on every host, and is slow to guess from."""
+    """Return a deterministic hash for comparing secrets across hosts. PBKDF2 makes it slow to brute-force."""
     return hashlib.pbkdf2_hmac("sha256", "\0".join(values).encode(), name.encode(), _ROUNDS).hex()
 
 
 def missing(secrets: Mapping[str, str], wanted: Mapping[str, str]) -> list[str]:
-    """Return the names of ``wanted`` that have no value."""
+    """Return the names of the required secrets that have no value."""
     return sorted(name for name in wanted if not secrets.get(name))
 
 
 def complete(secrets: Mapping[str, str], wanted: Mapping[str, str], random: Random) -> dict[str, str]:
-    """Return ``secrets`` with a new value for each of ``wanted`` (name: kind) that has none.
-
-    Raises ValueError for an unknown kind.
-    """
+    """Return ``secrets`` with a random value for each missing one. Raises ValueError for an unknown kind."""
     unknown = sorted({kind for kind in wanted.values() if kind not in KINDS})
     if unknown:
         raise ValueError(f"kind {unknown[0]!r} is refused; allowed: {', '.join(KINDS)}")

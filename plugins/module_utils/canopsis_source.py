@@ -1,4 +1,4 @@
-"""Packs the sources into a reproducible archive and unpacks it on a host."""
+"""Packs the Canopsis sources into a reproducible archive, and unpacks it on a host."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ PARTS = (
     "README.md",
     "LICENSE",
 )
-"""What a host builds its packages from, below the checkout."""
+"""The files and folders of the checkout that a host needs to build its packages."""
 
 SHARE = ("canopsis", "deploy", "share")
-"""Where an installed wheel has all parts but the package, which stands around it."""
+"""The folder of an installed wheel that holds all source files other than the ``canopsis`` package itself."""
 
 MARK = ".archive"
 
 
 def place_of(part: str, source: Path) -> Path:
-    """Return where ``part`` is."""
+    """Return the path of a top-level source file or folder, in a checkout or an installed wheel."""
     if part == SHARE[0] and source.parts[-len(SHARE) :] == SHARE:
         return source.parents[len(SHARE) - 2]
     return source / part
 
 
 def files_of(source: Path, parts: Iterable[str] = PARTS) -> dict[str, Path]:
-    """Return the files of ``parts`` by name, in one order everywhere, without what Python leaves behind."""
+    """Return the source files to archive, sorted by their name in the archive, without ``__pycache__``."""
     found: dict[str, Path] = {}
     for part in parts:
         place = place_of(part, source)
@@ -47,9 +47,9 @@ def files_of(source: Path, parts: Iterable[str] = PARTS) -> dict[str, Path]:
 
 
 def pack(source: Path) -> bytes:
-    """Return the archive, the same of a checkout and of an installed wheel.
+    """Return a tar archive of the sources. Raises ValueError if ``source`` does not contain Canopsis.
 
-    Only names, contents and the right to execute decide its bytes. Raises ValueError for another folder.
+    Only names, contents and executable bits affect it, so a checkout and an installed wheel give the same bytes.
     """
     if not (source / PARTS[0]).is_file():
         raise ValueError(f"{source} has no {PARTS[0]}; set environment_source to a checkout of Canopsis, or unset it")
@@ -64,18 +64,17 @@ def pack(source: Path) -> bytes:
 
 
 def digest(content: bytes) -> str:
-    """Return the SHA-256 of an archive."""
     return hashlib.sha256(content).hexdigest()
 
 
 def unpacked(folder: Path, content: bytes) -> bool:
-    """Whether ``folder`` was unpacked from this archive."""
+    """Return whether ``folder`` was already unpacked from this archive."""
     mark = folder / MARK
     return mark.is_file() and mark.read_text().strip() == digest(content)
 
 
 def unpack(folder: Path, content: bytes) -> None:
-    """Put the archive in the place of ``folder``: whole or not at all."""
+    """Replace ``folder`` with the content of the archive, so that it is never left partly unpacked."""
     new = folder.with_name(folder.name + ".new")
     shutil.rmtree(new, ignore_errors=True)
     with tarfile.open(fileobj=io.BytesIO(content)) as archive:

@@ -1,4 +1,4 @@
-"""Validates custom types.db files for collectd. Pure."""
+"""Validates custom types.db files for collectd. No I/O."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ _NAME = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
 _NUMBER = r"[-+]?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?"
 _SOURCE = re.compile(rf"[^:\s]+:(?:GAUGE|COUNTER|DERIVE|ABSOLUTE):(?:U|{_NUMBER}):(?:U|{_NUMBER})")
 _NEEDED = "a type and its values, as in: my_type value:GAUGE:0:U"
-Wrong = tuple[str, str]
-"""What was found, and what is needed."""
+Problem = tuple[str, str]
+"""A validation error, as (what was found, what is needed)."""
 
 
-def wrong_types(given: Iterable[object]) -> list[Wrong]:
-    """Return what is wrong with ``collectd_types_db``: entries of a name and a content."""
+def wrong_types(given: Iterable[object]) -> list[Problem]:
+    """Validate ``collectd_types_db``, a list of entries with a name and a content, and return the errors."""
     entries = list(given)
     names = [str(entry.get("name")) for entry in entries if isinstance(entry, Mapping)]
     found = [(f"{name} stands {count} times", "each name once") for name, count in Counter(names).items() if count > 1]
@@ -25,7 +25,7 @@ def wrong_types(given: Iterable[object]) -> list[Wrong]:
     return found
 
 
-def _wrong_entry(entry: object) -> Iterator[Wrong]:
+def _wrong_entry(entry: object) -> Iterator[Problem]:
     if not isinstance(entry, Mapping) or set(entry) != {"name", "content"}:
         yield repr(entry)[:80], "a name and a content each"
         return
@@ -34,7 +34,7 @@ def _wrong_entry(entry: object) -> Iterator[Wrong]:
     yield from _wrong_lines(str(entry["name"]), entry["content"])
 
 
-def _wrong_lines(name: str, content: Any) -> Iterator[Wrong]:  # noqa: ANN401 - whatever the inventory says
+def _wrong_lines(name: str, content: Any) -> Iterator[Problem]:  # noqa: ANN401 - any inventory value
     for number, line in enumerate(str(content).splitlines(), 1):
         words = line.split("#", 1)[0].replace(",", " ").split()
         if words and not (words[1:] and all(map(_SOURCE.fullmatch, words[1:]))):

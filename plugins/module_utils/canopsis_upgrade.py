@@ -1,4 +1,4 @@
-"""Plans an upgrade from what each host runs and could run, or refuses it with reasons. Pure."""
+"""Plans an upgrade from the installed and available versions on each host, or reports what blocks it. No I/O."""
 
 from __future__ import annotations
 
@@ -21,39 +21,33 @@ BROKER_HOPS: dict[Version, tuple[Version, ...]] = {
     (4, 1): ((4, 2),),
     (4, 2): ((4, 3),),
 }
-"""The series that RabbitMQ's makers let take over the data of each, one node at a time."""
+"""For each RabbitMQ release series, the series that RabbitMQ supports a rolling upgrade to."""
 
-BROKER = ("erlang", "rabbitmq-server")
-OTHERS = {"canopsis": "Canopsis", "collectd": "collectd", "collectd-libs": "collectd's libraries"}
-CAN_GO_BACK = ("mongodb", *BROKER, "collectd-libs", "collectd")
-STEP = "mongodb-7"
-MOST_LAG = 10.0
-MOST_WAITING = 10_000
+BROKER_PACKAGES = ("erlang", "rabbitmq-server")
+OTHER_PACKAGES = {"canopsis": "Canopsis", "collectd": "collectd", "collectd-libs": "collectd's libraries"}
+ROLLBACK_PACKAGES = ("mongodb", *BROKER_PACKAGES, "collectd-libs", "collectd")
+INTERIM_MONGODB = "mongodb-7"
+MAX_LAG_SECONDS = 10.0
+MAX_QUEUED_MESSAGES = 10_000
 HOST_SECONDS = 40
 MOVE_SECONDS = 180
 SYSTEM_SECONDS = 600
 OLD_SYSTEM, NEW_SYSTEM = "debian 12", "debian 13"
-BACKUP_BYTES_A_SECOND = 10_000_000
+BACKUP_BYTES_PER_SECOND = 10_000_000
 
 
 @dataclass(frozen=True)
 class Tier:
-    """A group of hosts that senders depend on.
+    """An inventory group of servers that event senders depend on, such as the RabbitMQ brokers."""
 
-    Attributes:
-        title: Its name in a plan.
-        packages: The packages whose change restarts it.
-        outage_seconds: About how long a restart rejects senders if the tier has one host.
-    """
-
-    title: str
-    packages: tuple[str, ...]
-    outage_seconds: int
+    title: str  # Its name in the printed plan.
+    packages: tuple[str, ...]  # A change of any of these restarts its servers.
+    outage_seconds: int  # Roughly how long a restart rejects senders if the group has one host.
 
 
 TIERS = {
     "mongodb": Tier("MongoDB", ("mongodb",), 15),
-    "rabbitmq": Tier("RabbitMQ", BROKER, 35),
+    "rabbitmq": Tier("RabbitMQ", BROKER_PACKAGES, 35),
     "webserver": Tier("the web server", ("canopsis",), 5),
 }
 SERVER_TIERS = ("mongodb", "rabbitmq")
@@ -61,147 +55,149 @@ SERVER_TIERS = ("mongodb", "rabbitmq")
 
 @dataclass(frozen=True)
 class Host:
-    """One host. Releases by package: ``installed``, the ``previous`` one, and the newest that is ``offered``.
-
-    ``held`` packages were taken back. ``groups`` are the host's inventory groups, and ``reconfigured`` those whose
-    server gets another configuration. The rest is what the module canopsis_versions returns.
-    """
+    """Package versions and server state of one host. Fields from ``database`` on come from canopsis_versions."""
 
     name: str
-    installed: Mapping[str, str] = field(default_factory=dict)
-    previous: Mapping[str, str] = field(default_factory=dict)
-    held: Collection[str] = ()
-    offered: Mapping[str, str] = field(default_factory=dict)
-    groups: Collection[str] = ()
-    reconfigured: Collection[str] = ()
+    installed: Mapping[str, str] = field(default_factory=dict)  # Release in use, by package.
+    previous: Mapping[str, str] = field(default_factory=dict)  # Release before the last update, by package.
+    held: Collection[str] = ()  # Packages that were rolled back.
+    offered: Mapping[str, str] = field(default_factory=dict)  # Newest available release, by package.
+    groups: Collection[str] = ()  # Inventory groups.
+    reconfigured: Collection[str] = ()  # Groups whose server gets a new configuration.
     database: Mapping[str, Any] | None = None
     broker: Mapping[str, Any] | None = None
     schema: Mapping[str, int] | None = None
-    begun: bool = False
-    moving: bool = False
-    first: str = ""
-    packed: bool = False
+    begun: bool = False  # An earlier upgrade was interrupted recently, so its backup is still usable.
+    moving: bool = False  # A move to a new RabbitMQ cluster is unfinished.
+    first: str = ""  # The host that started the new RabbitMQ cluster.
+    packed: bool = False  # The messages of the old RabbitMQ cluster have been exported.
 
     def changes(self, package: str) -> bool:
-        """Whether another release of ``package`` is offered than the one in use."""
+        """Return whether the available release of ``package`` differs from the installed one."""
         return package in self.offered and self.offered[package] != self.installed.get(package)
 
 
 @dataclass(frozen=True)
 class Step:
-    """What happens, for about how long; ``undo`` is the way back, ``final`` that only a restore leads there."""
+    """One step of an upgrade plan, as shown to the operator."""
 
     text: str
-    seconds: float
-    undo: str
-    final: bool = False
+    seconds: float  # Estimated duration.
+    undo: str  # How to roll back or, for a final step, why that is impossible.
+    final: bool = False  # Only restoring a backup undoes the step.
 
 
 @dataclass
 class Plan:
-    """``switch``: by host, the packages that are put in use first. ``hops``: MongoDB's packages that follow, in order.
-
-    In a move of the brokers the ``old`` are still to be replaced. ``first`` begins the new cluster, and ``keeper``
-    empties the old; both are empty once it is empty. ``impact`` has the lines that describe the interruption.
-    """
+    """The steps of an upgrade, the findings that block it, and the parameters for the ``upgrade`` role."""
 
     steps: list[Step] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
-    impact: list[str] = field(default_factory=list)
-    switch: dict[str, list[str]] = field(default_factory=dict)
-    hops: list[str] = field(default_factory=list)
+    impact: list[str] = field(default_factory=list)  # Lines that describe the expected interruption.
+    switch: dict[str, list[str]] = field(default_factory=dict)  # By host, the packages to activate first.
+    hops: list[str] = field(default_factory=list)  # MongoDB packages to activate afterwards, in order.
     backup: bool = False
-    move: bool = False
-    old: list[str] = field(default_factory=list)
-    first: str = ""
-    keeper: str = ""
+    move: bool = False  # RabbitMQ cannot be upgraded in place, and moves to a new cluster.
+    old: list[str] = field(default_factory=list)  # Hosts that still run the old RabbitMQ, or the old Debian.
+    first: str = ""  # The host that starts the new cluster; empty once the old cluster is drained.
+    keeper: str = ""  # The host that drains the old cluster; empty once it is drained.
 
-    def put(self, hosts: Iterable[Host], packages: Iterable[str]) -> list[Host]:
-        """Switch those of ``packages`` that change; return the hosts where any does."""
+    def schedule(self, hosts: Iterable[Host], packages: Iterable[str]) -> list[Host]:
+        """Schedule each of ``packages`` that has a new release, and return the hosts where any has one."""
         found = [(host, [name for name in packages if host.changes(name)]) for host in hosts]
         for host, names in found:
             self.switch[host.name] += names
         return [host for host, names in found if names]
 
-    def refuse(self, host: str, check: str, found: str, needed: str, variable: str = "-") -> None:
-        """Add a reason not to begin."""
+    def block(self, host: str, check: str, found: str, needed: str, variable: str = "-") -> None:
+        """Record a finding that blocks the upgrade."""
         self.findings.append(Finding(host, check, found, needed, variable))
 
 
 def version(release: str) -> Version:
-    """Return the numbers that a release begins with."""
+    """Return the leading version numbers of a release name, such as ``(7, 0, 2)`` for ``7.0.2-1``."""
     found = re.match(r"[\d.]*\d", release)
     return tuple(map(int, found[0].split("."))) if found else ()
 
 
-def _shown(numbers: Version) -> str:
+def _dotted(numbers: Version) -> str:
     return ".".join(map(str, numbers))
 
 
 def plan(hosts: Sequence[Host], *, mirrored: bool = False, backup: bool = True) -> Plan:
-    """Return what brings ``hosts`` to the newest that they are offered."""
-    made = Plan(switch={host.name: [] for host in hosts})
-    # A move comes last, and has no spare broker: nothing may keep it from its end.
-    steady = [] if any(host.moving for host in hosts) else hosts
-    made.findings += [finding for host in steady for finding in (*_database_unwell(host), *_broker_unwell(host))]
-    if made.findings:
-        return made
-    _plan_others(made, steady)
-    _plan_database(made, [host for host in steady if host.database])
-    _plan_broker(made, [host for host in hosts if host.broker is not None], mirrored=mirrored)
-    _plan_restarts(made, hosts)
-    made.backup = backup and bool(made.steps and steady) and not any(host.begun for host in hosts)
-    if made.backup:
+    """Return the plan that upgrades ``hosts`` to the newest available releases."""
+    draft = Plan(switch={host.name: [] for host in hosts})
+    # A move to a new RabbitMQ cluster is the last step and runs without a spare broker. If one is unfinished, skip the
+    # health checks and the other steps so that nothing blocks it.
+    move_is_unfinished = any(host.moving for host in hosts)
+    regular_hosts = [] if move_is_unfinished else hosts
+    draft.findings += [
+        finding for host in regular_hosts for finding in (*_check_database_health(host), *_check_broker_health(host))
+    ]
+    if draft.findings:
+        return draft
+    _plan_other_packages(draft, regular_hosts)
+    _plan_database(draft, [host for host in regular_hosts if host.database])
+    _plan_broker(draft, [host for host in hosts if host.broker is not None], mirrored=mirrored)
+    _plan_restarts(draft, hosts)
+    has_work = bool(draft.steps and regular_hosts)
+    is_resumed = any(host.begun for host in hosts)
+    draft.backup = backup and has_work and not is_resumed
+    if draft.backup:
         size = max(((host.database or {}).get("bytes", 0) for host in hosts), default=0)
-        made.steps.insert(0, Step("Back up.", HOST_SECONDS + size / BACKUP_BYTES_A_SECOND, ""))
-    return made
+        draft.steps.insert(0, Step("Back up.", HOST_SECONDS + size / BACKUP_BYTES_PER_SECOND, ""))
+    return draft
 
 
 def plan_back(hosts: Sequence[Host], packages: Sequence[str]) -> Plan:
-    """Return what takes the last update of ``packages`` back. A member may be down: that is a reason to go back."""
-    made = Plan(switch={host.name: [] for host in hosts})
+    """Return the plan that rolls back the last update of ``packages``.
+
+    Server health is not checked, because a failed server is a common reason to roll back.
+    """
+    draft = Plan(switch={host.name: [] for host in hosts})
     for package in packages:
-        if package not in CAN_GO_BACK:
-            needed = f"{', '.join(CAN_GO_BACK)}; for Canopsis, deploy its earlier release"
-            made.refuse("inventory", "going back", package, needed, "upgrade_back")
+        if package not in ROLLBACK_PACKAGES:
+            needed = f"{', '.join(ROLLBACK_PACKAGES)}; for Canopsis, deploy its earlier release"
+            draft.block("inventory", "going back", package, needed, "upgrade_back")
             continue
-        going = [host for host in hosts if package in host.installed and package not in host.held]
-        for host in going:
-            _take_back(made, host, package)
-        if going and not made.findings:
-            told = _told((host.installed[package], host.previous[package]) for host in going)
-            made.steps.append(Step(f"{package} {told}, host by host.", HOST_SECONDS * len(going), "Upgrade again."))
-    _plan_restarts(made, hosts)
-    return made
+        affected = [host for host in hosts if package in host.installed and package not in host.held]
+        for host in affected:
+            _plan_package_rollback(draft, host, package)
+        if affected and not draft.findings:
+            description = _describe_change((host.installed[package], host.previous[package]) for host in affected)
+            seconds = HOST_SECONDS * len(affected)
+            draft.steps.append(Step(f"{package} {description}, host by host.", seconds, "Upgrade again."))
+    _plan_restarts(draft, hosts)
+    return draft
 
 
-def _count_package_restarts(made: Plan, hosts: Sequence[Host], group: str) -> int:
-    """Return how often the planned changes of packages restart the tier ``group``."""
+def _count_package_restarts(draft: Plan, hosts: Sequence[Host], group: str) -> int:
+    """Return how many times the planned package changes restart the servers of ``group``."""
     members = [host for host in hosts if group in host.groups]
-    switches = any(set(TIERS[group].packages).intersection(made.switch[host.name]) for host in members)
+    switches = any(set(TIERS[group].packages).intersection(draft.switch[host.name]) for host in members)
     if group == "mongodb":
         own_mongod_changes = any(
             host.database and host.offered.get("mongod") not in (None, host.database.get("version")) for host in members
         )
-        return len(made.hops) + int(switches or own_mongod_changes)
-    return int(switches or (group == "rabbitmq" and made.move))
+        return len(draft.hops) + int(switches or own_mongod_changes)
+    return int(switches or (group == "rabbitmq" and draft.move))
 
 
-def _plan_restarts(made: Plan, hosts: Sequence[Host]) -> None:
-    """Add the restarts that only a new configuration causes, and describe what all restarts mean for senders."""
-    restarts = {group: _count_package_restarts(made, hosts, group) for group in TIERS}
+def _plan_restarts(draft: Plan, hosts: Sequence[Host]) -> None:
+    """Add the restarts that only a configuration change causes, and describe the impact of all restarts."""
+    restarts = {group: _count_package_restarts(draft, hosts, group) for group in TIERS}
     for group in SERVER_TIERS:
         reconfigured = [host for host in hosts if group in host.reconfigured]
         if reconfigured and not restarts[group]:
             restarts[group] = 1
             text = f"Restart {TIERS[group].title} with a new configuration, host by host."
-            made.steps.append(Step(text, HOST_SECONDS * len(reconfigured), ""))
-    made.impact = _describe_restarts(hosts, restarts)
+            draft.steps.append(Step(text, HOST_SECONDS * len(reconfigured), ""))
+    draft.impact = _describe_restarts(hosts, restarts)
 
 
 def _describe_restarts(hosts: Sequence[Host], restarts: Mapping[str, int]) -> list[str]:
-    """Return the lines of a plan that name the servers that keep running, and the expected interruption."""
+    """Return the lines of the printed plan that list the servers left running and the expected interruption."""
     sizes = {group: sum(group in host.groups for host in hosts) for group in TIERS}
     untouched = [TIERS[group].title for group in SERVER_TIERS if sizes[group] and not restarts[group]]
     lines = [f"Not restarted: {', '.join(untouched)}."] if untouched else []
@@ -218,119 +214,126 @@ def _describe_restarts(hosts: Sequence[Host], restarts: Mapping[str, int]) -> li
 
 
 def preliminary_text(hosts: Sequence[Host]) -> str:
-    """Return the plan as far as it is known before the build; ``offered`` has only what this release pins."""
-    made = Plan(switch={host.name: [] for host in hosts})
+    """Return the text of the plan shown before packages are built, when only the pinned versions are known."""
+    draft = Plan(switch={host.name: [] for host in hosts})
     lines = ["Preliminary plan:"]
-    if made.put(hosts, ["canopsis"]):
+    if draft.schedule(hosts, ["canopsis"]):
         lines.append("- Update Canopsis.")
-    if changing := made.put(hosts, ["mongodb"]):
+    if changing := draft.schedule(hosts, ["mongodb"]):
         lines.append(f"- Update MongoDB to {changing[0].offered['mongodb']}.")
-    _plan_restarts(made, hosts)
-    lines += [f"- {step.text}" for step in made.steps]
+    _plan_restarts(draft, hosts)
+    lines += [f"- {step.text}" for step in draft.steps]
     if len(lines) == 1:
         lines.append("- This release changes no package and no server's configuration.")
     closing = "Now fetching and building, while the site runs. The final plan adds Debian's updates and any migration."
-    return "\n".join([*lines, *made.impact, closing])
+    return "\n".join([*lines, *draft.impact, closing])
 
 
-def _take_back(made: Plan, host: Host, package: str) -> None:
-    now, before = host.installed[package], host.previous.get(package, "")
-    same = {"mongodb": 1, "erlang": 1, "rabbitmq-server": 2}.get(package, 0)
+def _plan_package_rollback(draft: Plan, host: Host, package: str) -> None:
+    current, before = host.installed[package], host.previous.get(package, "")
+    # The leading version numbers that determine the format of the stored data.
+    series_length = {"mongodb": 1, "erlang": 1, "rabbitmq-server": 2}.get(package, 0)
     if not before:
-        made.refuse(host.name, package, f"no release before {now}", "a package that was updated", "upgrade_back")
-    elif version(now)[:same] != version(before)[:same]:
-        found = f"{_shown(version(before))} cannot use what {_shown(version(now))} stored"
-        made.refuse(host.name, package, found, "a new site, and the backup restored there", "upgrade_back")
-    made.switch[host.name].append(package)
+        draft.block(host.name, package, f"no release before {current}", "a package that was updated", "upgrade_back")
+    elif version(current)[:series_length] != version(before)[:series_length]:
+        found = f"{_dotted(version(before))} cannot use what {_dotted(version(current))} stored"
+        draft.block(host.name, package, found, "a new site, and the backup restored there", "upgrade_back")
+    draft.switch[host.name].append(package)
 
 
-def _database_unwell(host: Host) -> Iterator[Finding]:
+def _check_database_health(host: Host) -> Iterator[Finding]:
     if host.database is None:
         return
     if host.database["trouble"]:
-        yield Finding(host.name, "MongoDB", host.database["trouble"], "every member well: canopsis-deploy doctor", "-")
-    elif host.database["lag"] > MOST_LAG:
+        yield Finding(
+            host.name, "MongoDB", host.database["trouble"], "healthy members: run canopsis-deploy doctor", "-"
+        )
+    elif host.database["lag"] > MAX_LAG_SECONDS:
         found = f"{host.database['lag']:.0f} s behind the primary"
-        yield Finding(host.name, "MongoDB", found, f"at most {MOST_LAG:g} s: wait until it has caught up", "-")
+        yield Finding(host.name, "MongoDB", found, f"at most {MAX_LAG_SECONDS:g} s: wait until it has caught up", "-")
 
 
-def _broker_unwell(host: Host) -> Iterator[Finding]:
+def _check_broker_health(host: Host) -> Iterator[Finding]:
     if host.broker is None:
         return
     if host.broker["trouble"]:
-        yield Finding(host.name, "RabbitMQ", host.broker["trouble"], "every broker well: canopsis-deploy doctor", "-")
+        yield Finding(host.name, "RabbitMQ", host.broker["trouble"], "healthy brokers: run canopsis-deploy doctor", "-")
     waiting = sum(queue["messages"] or 0 for queue in host.broker["queues"] if queue["name"].startswith("Engine_"))
-    if waiting > MOST_WAITING:
-        needed = f"at most {MOST_WAITING}: wait until the engines have caught up"
+    if waiting > MAX_QUEUED_MESSAGES:
+        needed = f"at most {MAX_QUEUED_MESSAGES}: wait until the engines have caught up"
         yield Finding(host.name, "RabbitMQ", f"{waiting} messages wait for the engines", needed, "-")
 
 
-def _told(changes: Iterable[tuple[str, str]]) -> str:
-    """Say from which versions to which; of two builds of one version, say that."""
+def _describe_change(changes: Iterable[tuple[str, str]]) -> str:
+    """Format (old, new) release pairs as ``1.0 to 1.1``, or as ``1.1 (another build)`` for the same version."""
     pairs = [tuple(release.rpartition("-")[0] or release for release in change) for change in changes]
     before, after = (" and ".join(sorted(set(side) - {""})) for side in zip(*pairs, strict=True))
     return f"{after} (another build)" if before in ("", after) else f"{before} to {after}"
 
 
-def _rolling(name: str, package: str, hosts: Sequence[Host], undo: str = "", *, final: bool = False) -> Step:
-    told = _told((host.installed.get(package, ""), host.offered[package]) for host in hosts)
+def _rolling_step(name: str, package: str, hosts: Sequence[Host], undo: str = "", *, final: bool = False) -> Step:
+    description = _describe_change((host.installed.get(package, ""), host.offered[package]) for host in hosts)
     undo = undo or f"Add -e upgrade_back={package}."
-    return Step(f"{name} {told}, host by host.", HOST_SECONDS * len(hosts), undo, final)
+    return Step(f"{name} {description}, host by host.", HOST_SECONDS * len(hosts), undo, final)
 
 
-def _plan_others(made: Plan, hosts: Sequence[Host]) -> None:
+def _plan_other_packages(draft: Plan, hosts: Sequence[Host]) -> None:
     stored, known = next(((host.schema["stored"], host.schema["known"]) for host in hosts if host.schema), (0, 0))
     if stored > known:
         needed = f"the release that wrote it, or a newer one; this one knows {known}"
-        made.refuse("inventory", "Canopsis", f"the database has version {stored}", needed)
-    for package, name in OTHERS.items():
-        if changing := made.put(hosts, [package]):
+        draft.block("inventory", "Canopsis", f"the database has version {stored}", needed)
+    for package, name in OTHER_PACKAGES.items():
+        if changing := draft.schedule(hosts, [package]):
             undo = "Deploy the earlier release." if package == "canopsis" else ""
-            made.steps.append(_rolling(name, package, changing, undo))
+            draft.steps.append(_rolling_step(name, package, changing, undo))
     if 0 < stored < known:
-        undo = "Earlier releases refuse the database then."
-        made.steps.append(Step(f"Migrate the database from version {stored} to {known}.", HOST_SECONDS, undo, True))
+        undo = "Earlier releases cannot use the migrated database."
+        draft.steps.append(Step(f"Migrate the database from version {stored} to {known}.", HOST_SECONDS, undo, True))
 
 
-def _plan_database(made: Plan, hosts: Sequence[Host]) -> None:
+def _plan_database(draft: Plan, hosts: Sequence[Host]) -> None:
     if not hosts:
         return
-    seen = [host.database or {} for host in hosts]
-    running = [version(each["version"])[0] for each in seen]
-    compatible = min(version(each["compatibility"])[0] for each in seen)
+    databases = [host.database or {} for host in hosts]
+    running = [version(each["version"])[0] for each in databases]
+    compatible = min(version(each["compatibility"])[0] for each in databases)
     offered = {version(host.offered.get("mongodb") or host.offered["mongod"])[0] for host in hosts}
-    target, bundled = max(offered), all("mongodb" in host.offered for host in hosts)
-    stepped = bundled and all(STEP in host.offered for host in hosts if version(host.installed["mongodb"]) < (7,))
-    if len(offered) > 1 or target < max(running) or (target > compatible + 1 and not stepped):
-        found = (
-            f"{max(running)}.0 with data of {compatible}.0, offered {' and '.join(f'{n}.0' for n in sorted(offered))}"
-        )
-        allowed = " or ".join(f"{series}.0" for series in range(max(running), max(*running, compatible + 1) + 1))
-        made.refuse(
-            "inventory", "MongoDB", found, f"{allowed} on all: one series at a time, never back", "mongodb_archive"
-        )
+    target = max(offered)
+    bundled = all("mongodb" in host.offered for host in hosts)
+    has_intermediate_release = bundled and all(
+        INTERIM_MONGODB in host.offered for host in hosts if version(host.installed["mongodb"]) < (7,)
+    )
+
+    hosts_disagree = len(offered) > 1
+    is_downgrade = target < max(running)
+    skips_a_series = target > compatible + 1 and not has_intermediate_release
+    if hosts_disagree or is_downgrade or skips_a_series:
+        offered_text = " and ".join(f"{series}.0" for series in sorted(offered))
+        found = f"{max(running)}.0 with data of {compatible}.0, offered {offered_text}"
+        newest_allowed = max(*running, compatible + 1)
+        allowed = " or ".join(f"{series}.0" for series in range(max(running), newest_allowed + 1))
+        needed = f"{allowed} on all: one series at a time, never back"
+        draft.block("inventory", "MongoDB", found, needed, "mongodb_archive")
         return
+
     for series in range(compatible + 1, target + 1):
-        _plan_hop(
-            made,
-            series,
-            len(hosts) if min(running) < series else 0,
-            STEP if series < target else "mongodb",
-            bundled=bundled,
-        )
-    if bundled and min(running) == target and (changing := made.put(hosts, ["mongodb"])):
-        made.steps.append(_rolling("MongoDB", "mongodb", changing))
+        restarts = len(hosts) if min(running) < series else 0
+        package = INTERIM_MONGODB if series < target else "mongodb"
+        _plan_hop(draft, series, restarts=restarts, package=package, bundled=bundled)
+    all_run_target_series = min(running) == target
+    if bundled and all_run_target_series and (changing := draft.schedule(hosts, ["mongodb"])):
+        draft.steps.append(_rolling_step("MongoDB", "mongodb", changing))
 
 
-def _plan_hop(made: Plan, series: int, restarts: int, package: str, *, bundled: bool) -> None:
+def _plan_hop(draft: Plan, series: int, restarts: int, package: str, *, bundled: bool) -> None:
     if restarts:
-        made.hops += [package] if bundled else []
-        undo = "Its makers support no way back."
-        made.steps.append(
+        draft.hops += [package] if bundled else []
+        undo = "MongoDB does not support a downgrade."
+        draft.steps.append(
             Step(f"MongoDB {series - 1}.0 to {series}.0, host by host.", HOST_SECONDS * restarts, undo, True)
         )
-    undo = f"{series - 1}.0 cannot read the data then."
-    made.steps.append(
+    undo = f"{series - 1}.0 can no longer read the data afterwards."
+    draft.steps.append(
         Step(f"Raise MongoDB's data to {series}.0, once every member runs it.", HOST_SECONDS / 4, undo, True)
     )
 
@@ -339,128 +342,137 @@ def _series(releases: Mapping[str, str]) -> Version:
     return version(releases.get("rabbitmq-server", ""))[:2]
 
 
-def _plan_broker(made: Plan, hosts: Sequence[Host], *, mirrored: bool) -> None:
+def _plan_broker(draft: Plan, hosts: Sequence[Host], *, mirrored: bool) -> None:
     if not hosts:
         return
     installed = {_series(host.installed) for host in hosts}
     offered = {host.name: _series(host.offered) for host in hosts}
-    now, target = min(installed), max(offered.values())
-    older = ", ".join(name for name, series in offered.items() if series != target)
-    if min(offered.values()) < now:
-        made.refuse(
-            older or "inventory", "RabbitMQ", f"{_shown(now)}, offered {_shown(min(offered.values()))}", _hops(now)
+    current, target = min(installed), max(offered.values())
+    lagging_hosts = ", ".join(name for name, series in offered.items() if series != target)
+    oldest_offered = min(offered.values())
+    move_is_unfinished = any(host.moving for host in hosts)
+    skips_required_series = current < (3, 13) < target
+    if oldest_offered < current:
+        found = f"{_dotted(current)}, offered {_dotted(oldest_offered)}"
+        draft.block(lagging_hosts or "inventory", "RabbitMQ", found, _describe_allowed_hops(current))
+    elif lagging_hosts:
+        draft.notes.append(
+            f"RabbitMQ stays at {_dotted(current)}: {_dotted(target)} is not offered on {lagging_hosts} yet."
         )
-    elif older:
-        made.notes.append(f"RabbitMQ stays at {_shown(now)}: {_shown(target)} is not offered on {older} yet.")
     elif mirrored and target >= (4, 0):
-        made.notes.append(f"RabbitMQ stays at {_shown(now)}: {_shown(target)} needs rabbitmq_ha_mode: quorum.")
-    elif any(host.moving for host in hosts) or now < (3, 13) < target:
-        _plan_move(made, hosts, now, target)
-    elif now == target or target in BROKER_HOPS.get(now, ()):
-        _plan_rolling_broker(made, hosts, final=now != target)
+        draft.notes.append(f"RabbitMQ stays at {_dotted(current)}: {_dotted(target)} needs rabbitmq_ha_mode: quorum.")
+    elif move_is_unfinished or skips_required_series:
+        _plan_move(draft, hosts, current, target)
+    elif current == target or target in BROKER_HOPS.get(current, ()):
+        _plan_rolling_broker(draft, hosts, final=current != target)
     else:
-        made.refuse("inventory", "RabbitMQ", f"{_shown(now)}, offered {_shown(target)}", _hops(now))
+        found = f"{_dotted(current)}, offered {_dotted(target)}"
+        draft.block("inventory", "RabbitMQ", found, _describe_allowed_hops(current))
 
 
-def _hops(series: Version) -> str:
-    return f"{' or '.join(map(_shown, (series, *BROKER_HOPS.get(series, ()))))}: its makers allow no other hop"
+def _describe_allowed_hops(series: Version) -> str:
+    return f"{' or '.join(map(_dotted, (series, *BROKER_HOPS.get(series, ()))))}: the supported upgrade paths"
 
 
-def _plan_rolling_broker(made: Plan, hosts: Sequence[Host], *, final: bool) -> None:
-    undo = "Its makers support no way back." if final else ""
-    for package, name in zip(BROKER, ("Erlang", "RabbitMQ"), strict=True):
-        if changing := made.put(hosts, [package]):
-            made.steps.append(_rolling(name, package, changing, undo, final=final))
+def _plan_rolling_broker(draft: Plan, hosts: Sequence[Host], *, final: bool) -> None:
+    undo = "RabbitMQ does not support a downgrade." if final else ""
+    for package, name in zip(BROKER_PACKAGES, ("Erlang", "RabbitMQ"), strict=True):
+        if changing := draft.schedule(hosts, [package]):
+            draft.steps.append(_rolling_step(name, package, changing, undo, final=final))
     if final or any((host.broker or {})["flags"] for host in hosts):
         undo = "A feature flag stays enabled."
-        made.steps.append(
-            Step("Enable RabbitMQ's feature flags, once every node knows them.", HOST_SECONDS / 4, undo, True)
+        draft.steps.append(
+            Step("Enable RabbitMQ's feature flags, once all nodes support them.", HOST_SECONDS / 4, undo, True)
         )
 
 
-def _plan_move(made: Plan, hosts: Sequence[Host], now: Version, target: Version) -> None:
+def _plan_move(draft: Plan, hosts: Sequence[Host], current: Version, target: Version) -> None:
     old = sorted((host for host in hosts if _series(host.installed) != target), key=lambda host: host.name)
-    made.move, made.old = True, [host.name for host in old]
-    if old and not any(host.packed for host in hosts):
-        chosen = {host.first for host in hosts} & {host.name for host in hosts}
-        made.first = min(chosen) if chosen else _first(made, old) if len(hosts) > 1 else ""
-        staying = [host for host in old if host.name != made.first]
-        made.keeper = next((host.name for host in staying), "")
+    draft.move, draft.old = True, [host.name for host in old]
+    old_cluster_is_drained = any(host.packed for host in hosts)
+    if old and not old_cluster_is_drained:
+        chosen_earlier = {host.first for host in hosts} & {host.name for host in hosts}
+        if chosen_earlier:
+            draft.first = min(chosen_earlier)
+        elif len(hosts) > 1:
+            draft.first = _choose_first_broker(draft, old)
+        staying = [host for host in old if host.name != draft.first]
+        draft.keeper = next((host.name for host in staying), "")
         for host in staying:
             if not (host.broker or {})["nodes"]:
-                made.refuse(host.name, "RabbitMQ", "no answer", "the old cluster running, to hand over its messages")
+                draft.block(host.name, "RabbitMQ", "no answer", "the old cluster running, to hand over its messages")
     for host in old:
-        if streams := _queues(host, "stream"):
-            made.refuse(host.name, "RabbitMQ", f"the streams {streams}", "no stream: the move carries only queues")
+        if streams := _queue_names(host, "stream"):
+            draft.block(host.name, "RabbitMQ", f"the streams {streams}", "no stream: the move carries only queues")
     how = (
-        "One broker begins a new cluster, clients change over, and the others follow. Until then no broker may fail."
+        "One broker starts a new cluster, clients switch to it, and the others follow. Until then no broker may fail."
         if len(hosts) > 1
         else "The broker restarts, and senders must retry meanwhile."
     )
-    text = f"Move RabbitMQ from {_shown(now)} to {_shown(target)}, with its users, queues and messages. {how}"
-    made.steps.append(Step(text, MOVE_SECONDS, "The old cluster is dissolved.", True))
+    text = f"Move RabbitMQ from {_dotted(current)} to {_dotted(target)}, with its users, queues and messages. {how}"
+    draft.steps.append(Step(text, MOVE_SECONDS, "The old cluster is removed.", True))
 
 
-def _first(made: Plan, old: Sequence[Host]) -> str:
-    """Return a host that can leave the old cluster: one that has the only copy of no queue."""
-    able = [host for host in old if not _queues(host, "classic")]
-    if not able:
-        found = "; ".join(f"{_queues(host, 'classic')} on {host.name}" for host in old)
-        made.refuse("inventory", "RabbitMQ", f"classic queues: {found}", "one broker without any: delete them there")
-    return next((host.name for host in able), "")
+def _choose_first_broker(draft: Plan, old: Sequence[Host]) -> str:
+    """Return a broker that can leave the old cluster first: it must not hold the only copy of a classic queue."""
+    candidates = [host for host in old if not _queue_names(host, "classic")]
+    if not candidates:
+        found = "; ".join(f"{_queue_names(host, 'classic')} on {host.name}" for host in old)
+        draft.block("inventory", "RabbitMQ", f"classic queues: {found}", "one broker without any: delete them there")
+    return next((host.name for host in candidates), "")
 
 
-def _queues(host: Host, kind: str) -> str:
+def _queue_names(host: Host, kind: str) -> str:
     return ", ".join(sorted(queue["name"] for queue in (host.broker or {})["queues"] if queue["type"] == kind))
 
 
 @dataclass(frozen=True)
 class System:
-    """One host before an upgrade of Debian; ``bundle`` are the systems that its bundle is for, None without one."""
+    """The state of one host before a Debian upgrade."""
 
     name: str
-    system: str
+    system: str  # Such as "debian 12".
     deployed: bool = True
-    outdated: bool = False
-    begun: bool = False
-    local: bool = False
-    bundle: Collection[str] | None = None
+    outdated: bool = False  # Its Canopsis release differs from the controller's.
+    begun: bool = False  # An earlier Debian upgrade was interrupted.
+    local: bool = False  # The host is the Ansible controller.
+    bundle: Collection[str] | None = None  # The systems that its offline bundle supports; None without a bundle.
 
 
 def plan_system(hosts: Sequence[System]) -> Plan:
-    """Return the steps that bring ``hosts`` to Debian 13; ``old`` are those that have one, the unfinished first."""
-    made = Plan()
+    """Return the plan that upgrades ``hosts`` to Debian 13, starting with any half-upgraded host."""
+    draft = Plan()
     for host in sorted(hosts, key=lambda host: not host.begun):
         if host.begun or host.system != NEW_SYSTEM:
-            _refuse_system(made, host)
-            made.old.append(host.name)
+            _check_system_upgrade(draft, host)
+            draft.old.append(host.name)
             how = f"{host.name}: stop its servers, install Debian 13, build the packages for it, reboot."
-            made.steps.append(Step(how, SYSTEM_SECONDS, "Debian has no way back.", True))
-    return made
+            draft.steps.append(Step(how, SYSTEM_SECONDS, "Debian does not support a downgrade.", True))
+    return draft
 
 
-def _refuse_system(made: Plan, host: System) -> None:
+def _check_system_upgrade(draft: Plan, host: System) -> None:
     if host.local:
-        made.refuse(host.name, "Debian", "the controller itself", "upgrade it by hand, then ./build-install.sh upgrade")
+        draft.block(host.name, "Debian", "the controller itself", "upgrade it by hand, then ./build-install.sh upgrade")
     elif host.system not in (OLD_SYSTEM, NEW_SYSTEM):
-        made.refuse(host.name, "Debian", host.system, f"{OLD_SYSTEM}: upgrade other systems by hand")
+        draft.block(host.name, "Debian", host.system, f"{OLD_SYSTEM}: upgrade other systems by hand")
     elif not host.begun and (host.outdated or not host.deployed):
-        made.refuse(host.name, "Canopsis", "another release than the controller's", "canopsis-deploy upgrade first")
+        draft.block(host.name, "Canopsis", "another release than the controller's", "canopsis-deploy upgrade first")
     elif host.bundle is not None and NEW_SYSTEM not in host.bundle:
         found = f"a bundle for {', '.join(sorted(host.bundle)) or 'no system'}"
-        made.refuse(host.name, "bundle", found, f"one that was made on {NEW_SYSTEM}", "canopsis_bundle")
+        draft.block(host.name, "bundle", found, f"one that was made on {NEW_SYSTEM}", "canopsis_bundle")
 
 
-def text(made: Plan) -> str:
-    """Return the plan as an operator reads it."""
+def text(draft: Plan) -> str:
+    """Format an upgrade plan for the operator, with time estimates and rollback instructions."""
     lines = []
-    for number, step in enumerate(made.steps, 1):
+    for number, step in enumerate(draft.steps, 1):
         lines.append(f"{number}. {step.text} About {_minutes(step.seconds)}.")
         if step.undo:
             lines.append(f"   {'CANNOT BE UNDONE:' if step.final else 'To go back:'} {step.undo}")
-    total = f"In all, about {_minutes(sum(step.seconds for step in made.steps))}."
-    summary = [total, *made.impact] if made.steps else ["There is nothing to upgrade."]
-    return "\n".join([*lines, *summary, *made.notes])
+    total = f"In all, about {_minutes(sum(step.seconds for step in draft.steps))}."
+    summary = [total, *draft.impact] if draft.steps else ["There is nothing to upgrade."]
+    return "\n".join([*lines, *summary, *draft.notes])
 
 
 def _minutes(seconds: float) -> str:

@@ -1,4 +1,4 @@
-"""Waits for a server, without needing the package canopsis."""
+"""A polling helper for Ansible modules that must run without the ``canopsis`` package."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 
 def await_true(probe: Callable[[], bool], timeout: float, pause: float = 0.05) -> bool:
-    """Return whether ``probe`` comes true within ``timeout`` seconds; it is asked every ``pause`` seconds."""
+    """Call ``probe`` every ``pause`` seconds until it returns true. Return False after ``timeout`` seconds."""
     never, deadline = threading.Event(), time.monotonic() + timeout
     while not probe():
         if time.monotonic() >= deadline:

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Do steps of the move from an old cluster of brokers to a new one."""
+"""Run steps of the move from an old RabbitMQ cluster to a new one, for versions without an in-place upgrade."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ DOCUMENTATION = r"""
 module: canopsis_broker_move
 short_description: Steps of the move to a new cluster of brokers
 description:
-  - Acts on the broker of this host. Each step can be repeated; one that an interrupted run left going is waited for.
+  - Acts on the broker of this host. Steps are idempotent, and wait for any step that an interrupted run started.
   - Runs with the Python of the package canopsis, set by C(ansible_python_interpreter).
 options:
   prefix: {description: The prefix of the site., type: path, required: true}
   steps:
     description: >-
-      On the old cluster, C(note) keeps its definitions, C(close) turns its clients away, C(pack) takes its messages
-      and C(retire) puts its stopped broker's data aside. On the new one, C(open) lets the clients in, and
-      C(unpack) hands the messages over and opens too.
+      On the old cluster, C(note) saves its definitions, C(close) disconnects its clients, C(pack) exports its messages
+      and C(retire) moves its stopped broker's data aside. On the new one, C(open) admits clients, and
+      C(unpack) imports the messages and admits clients too.
     type: list
     elements: str
     choices: [note, close, pack, retire, unpack, open]
@@ -73,7 +73,7 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def run(params: dict[str, Any]) -> list[str]:
-    """Do the steps, and return what they did."""
+    """Run the requested steps of the RabbitMQ cluster move, and return a description of each change."""
     hosts, trusted = ((params["address"], params["port"]),), params["tls_ca"]
     move = Move(
         Prefix(Path(params["prefix"])), AmqpSettings(hosts, params["vhost"], tls=bool(trusted), ca_file=trusted)
@@ -83,7 +83,6 @@ def run(params: dict[str, Any]) -> list[str]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Find out whether a host can carry its roles."""
+"""Inspect a host and check that it has the resources for its roles."""
 
 from __future__ import annotations
 
@@ -27,18 +27,18 @@ module: canopsis_capacity
 short_description: Inspect a host and check it against its roles
 description:
   - Looks at disk, memory, working set, ports, Python, processor and open files. Changes nothing.
-  - Says what is to be held against other hosts - names as they resolve, clock, system, release of RabbitMQ.
-  - Fails never; what is wrong is returned, so that all hosts can be shown in one table.
+  - Returns the facts to compare across hosts - name resolution, clock, system, release of RabbitMQ.
+  - Never fails. Problems are returned as findings, so that all hosts can be shown in one table.
 options:
   name: {description: Name of the host in the table., type: str, required: true}
   prefix: {description: The prefix of the site., type: path, required: true}
   user: {description: The user of the site., type: str, default: ""}
   data_path: {description: Where MongoDB keeps its data., type: path, required: true}
   roles: {description: Groups that the host is in., type: list, elements: str, default: []}
-  disk_gb: {description: Space for the data path - free plus held - in GB., type: float, default: 20.0}
-  running_gb: {description: What a database that is there has to have free in GB., type: float, default: 0.0}
+  disk_gb: {description: Space for the data path - free plus used - in GB., type: float, default: 20.0}
+  running_gb: {description: Free space that an existing database needs in GB., type: float, default: 0.0}
   memory_mb: {description: Memory the roles need in MB; 0 computes it., type: int, default: 0}
-  login: {description: Who logs in by SSH; empty - whoever called sudo., type: str, default: ""}
+  login: {description: The SSH user; if empty the user who called sudo., type: str, default: ""}
   read_share: {description: Share of the data that is read regularly., type: float, default: 0.1}
   ports: {description: Ports that must be free or ours, by the variable that sets each., type: dict, default: {}}
   names: {description: Names to resolve., type: list, elements: str, default: []}
@@ -98,27 +98,26 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def nearest(path: Path) -> Path:
-    """Return ``path`` or its nearest parent that is there."""
+    """Return ``path`` if it exists, or else its nearest existing parent."""
     return next(each for each in (path, *path.parents) if each.exists())
 
 
 def mount_of(path: Path) -> str:
-    """Return the mount point of ``path``."""
     real = path.resolve()
     return str(next(each for each in (real, *real.parents) if each.is_mount()))
 
 
 def held(path: Path, prefix: str = "") -> int:
-    """Return the bytes on disk of the files below ``path`` whose names begin with ``prefix``."""
+    """Return the disk usage in bytes of the files below ``path`` whose names start with ``prefix``."""
     size = 0
     for folder, _, names in os.walk(path):
         for name in names:
             if name.startswith(prefix):
-                size += _blocks(Path(folder) / name)
+                size += _disk_usage(Path(folder) / name)
     return size
 
 
-def _blocks(path: Path) -> int:
+def _disk_usage(path: Path) -> int:
     try:
         return path.lstat().st_blocks * 512
     except FileNotFoundError:
@@ -137,7 +136,7 @@ def memory() -> int:
 
 
 def listeners(ports: set[int], prefix: Path, site_user: str) -> list[Listener]:
-    """Return who listens on any of ``ports``."""
+    """Return the processes that listen on any of these TCP ports."""
     sockets = {}
     for name in ("tcp", "tcp6"):
         table = PROC / "net" / name
@@ -147,14 +146,14 @@ def listeners(ports: set[int], prefix: Path, site_user: str) -> list[Listener]:
             if fields[3] == LISTEN and port in ports:
                 sockets[fields[9]] = (port, int(fields[7]))
     owners = _owners(set(sockets)) if sockets else {}
-    # One program may listen on one port by two addresses.
+    # A program can listen on the same port at two addresses; report it once.
     holders = {(port, owners.get(inode), uid) for inode, (port, uid) in sockets.items()}
     found = sorted(holders, key=lambda each: each[0])
     return [_listener(port, _user(uid), pid, prefix, site_user) for port, pid, uid in found]
 
 
 def _owners(inodes: set[str]) -> dict[str, int]:
-    """Return the process that holds each socket, as far as we may look."""
+    """Map socket inodes to the ids of the processes that hold them, skipping processes that cannot be read."""
     found: dict[str, int] = {}
     for process in PROC.iterdir():
         if process.name.isdecimal():
@@ -171,7 +170,7 @@ def _sockets(process: Path) -> set[str]:
 
 
 def _listener(port: int, owner: str, pid: int | None, prefix: Path, site_user: str) -> Listener:
-    """Say who listens. In a container even root may not see which process it is: then its user tells."""
+    """Describe a listening process. In a container even root may not see its pid, so fall back on its user."""
     if pid is None:
         return Listener(port, f"a process of {owner}", owner == site_user)
     command, environment = _text(pid, "cmdline"), _text(pid, "environ")
@@ -195,7 +194,7 @@ def _user(uid: int) -> str:
 
 
 def find(params: dict[str, Any]) -> Found:
-    """Return the figures of this host."""
+    """Measure this host's memory, disk, ports and other resources."""
     data = Path(params["data_path"])
     status = os.statvfs(nearest(data))
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -212,14 +211,14 @@ def find(params: dict[str, Any]) -> Found:
         machine=platform.machine(),
         listeners=tuple(listeners(ports, Path(params["prefix"]), params["user"])),
         database=(data / "WiredTiger").exists(),
-        # Debian's Python has it as a package of its own.
+        # Debian packages setfacl and Python's venv separately.
         acl=bool(shutil.which("setfacl")),
         venv=bool(find_spec("venv") and find_spec("ensurepip")),
     )
 
 
 def resolve(name: str) -> list[str]:
-    """Return the addresses of ``name``, none when it is not known."""
+    """Resolve a host name to its IP addresses. Return an empty list if it is unknown."""
     try:
         return sorted({str(found[4][0]) for found in socket.getaddrinfo(name, None)})
     except OSError:
@@ -236,7 +235,7 @@ def system() -> str:
 
 
 def broker(module: AnsibleModule) -> str:
-    """Return the release of RabbitMQ that the host has or would get, empty where it gets none."""
+    """Return the RabbitMQ series that this host has or would install, or '' if it is not a broker."""
     if "rabbitmq" not in module.params["roles"]:
         return ""
     link = Path(module.params["prefix"]) / "opt/rabbitmq-server/current"
@@ -248,7 +247,7 @@ def broker(module: AnsibleModule) -> str:
 
 
 def nodes(prefix: Path) -> list[str]:
-    """Return the brokers whose data lies below ``prefix``, as far as we may look."""
+    """Return the names of the RabbitMQ nodes that have data below ``prefix``; none if that cannot be read."""
     try:
         found = [path for path in (prefix / "var/lib/rabbitmq/mnesia").iterdir() if path.is_dir()]
     except OSError:
@@ -257,7 +256,7 @@ def nodes(prefix: Path) -> list[str]:
 
 
 def known(prefix: Path) -> list[str]:
-    """Return the hosts that the configuration of a site below ``prefix`` names, as far as we may look."""
+    """Return the MongoDB and RabbitMQ host names in the readable configuration files below ``prefix``."""
     names: set[str] = set()
     for file in ("storage.conf", "amqp.conf"):
         try:
@@ -279,7 +278,7 @@ def interface_addresses() -> list[str]:
 
 
 def mongodb(module: AnsibleModule) -> dict[str, Any]:
-    """Return what decides where mongod listens and which version it is; nothing on a host without MongoDB."""
+    """Return the facts that determine mongod's listen address and version; empty on a host without MongoDB."""
     if "mongodb" not in module.params["roles"]:
         return {}
     prefix = Path(module.params["prefix"])
@@ -299,7 +298,7 @@ def mongodb(module: AnsibleModule) -> dict[str, Any]:
 
 
 def seen(module: AnsibleModule) -> dict[str, Any]:
-    """Return what is held against the other hosts."""
+    """Collect the facts that preflight compares across hosts, such as name resolution, clock and versions."""
     return {
         "names": {name: resolve(name) for name in module.params["names"]},
         "asked_at": module.params["asked_at"],
@@ -314,7 +313,6 @@ def seen(module: AnsibleModule) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     params = module.params
     found = find(params)

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Make the certificates that the hosts of a site lack, on the controller."""
+"""Issue the missing TLS certificates for the hosts of a site. Runs on the Ansible controller."""
 
 from __future__ import annotations
 
@@ -30,21 +30,21 @@ DOCUMENTATION = r"""
 module: canopsis_certificates
 short_description: The authority of a site and a certificate for each host
 description:
-  - Runs on the controller. Makes what is missing, ends soon, or does not name its host, and keeps everything else.
-  - With O(ca_file) it makes nothing and checks the certificates that are given.
+  - Runs on the controller. Issues the certificates that are missing, expire soon, or do not name their host.
+  - With O(ca_file) it issues nothing, and validates the supplied certificates.
   - Keys are never returned or shown.
 options:
   folder: {description: Where the authority and the certificates are kept., type: path, required: true}
   hosts: {description: Names and addresses of each host., type: dict, required: true}
   days: {description: How long a certificate lasts., type: int, default: 397}
   ca_days: {description: How long an authority lasts., type: int, default: 3650}
-  renewal_days: {description: How long before its end a certificate is made anew., type: int, default: 30}
-  renew: {description: Make every certificate anew., type: bool, default: false}
-  renew_before: {description: Make anew what was made before these seconds since the epoch., type: int, default: 0}
-  blank: {description: Hosts that have no key yet; one is made anew for each., type: list, elements: str, default: []}
+  renewal_days: {description: Reissue a certificate this many days before expiry., type: int, default: 30}
+  renew: {description: Reissue every certificate., type: bool, default: false}
+  renew_before: {description: Reissue the certificates issued before this Unix time., type: int, default: 0}
+  blank: {description: Hosts that have no key yet; each gets a new one., type: list, elements: str, default: []}
   ca_step: {description: Step of a change of the authority., type: str, default: "", choices: ["", trust, sign, retire]}
-  ca_file: {description: Authorities of certificates that are given; empty for ours., type: str, default: ""}
-  given: {description: Files certificate and key by host., type: dict, default: {}}
+  ca_file: {description: CAs of the supplied certificates; empty to issue our own., type: str, default: ""}
+  given: {description: Paths of the supplied certificate and key by host., type: dict, default: {}}
 author: [Canopsis]
 """
 
@@ -101,33 +101,33 @@ ARGUMENTS: dict[str, Any] = {
     "given": {"type": "dict", "default": {}},
 }
 SKEW = timedelta(hours=1)
-"""Certificates begin this long ago: clocks of hosts differ."""
+"""Certificates are backdated by this much to allow for clock differences between hosts."""
 
 
 class RefusedError(Exception):
-    """What was asked cannot be done; the text says why and what to do."""
+    """A certificate or key is invalid or unreadable. The message gives the reason and what to do."""
 
 
 @dataclass(frozen=True)
 class Signer:
-    """An authority with its key."""
+    """A certificate with its private key, usually that of a certificate authority (CA)."""
 
     key: Any
     certificate: Any
 
     @property
     def pem(self) -> str:
-        """The certificate."""
+        """The certificate in PEM format, without the key."""
         return str(self.certificate.public_bytes(serialization.Encoding.PEM).decode())
 
 
 def fingerprint(certificate: Any) -> str:  # noqa: ANN401 - cryptography may be absent
-    """Return the SHA-256 of a certificate in hex."""
+    """Return the SHA-256 fingerprint of a certificate in hex."""
     return str(certificate.fingerprint(hashes.SHA256()).hex())
 
 
 def save(path: Path, text: str, mode: int = 0o600) -> None:
-    """Put a file in the place of ``path``; nobody else can read it meanwhile."""
+    """Write a file atomically. The temporary file has its final mode before it has any content."""
     path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
     handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     with os.fdopen(handle, "w") as file:
@@ -139,7 +139,7 @@ def save(path: Path, text: str, mode: int = 0o600) -> None:
 
 
 def key_of(text: str, path: Path) -> Any:  # noqa: ANN401 - cryptography may be absent
-    """Return the private key in a PEM text. Raises RefusedError naming ``path``."""
+    """Parse the private key in PEM text. Raises RefusedError, with ``path`` in the message."""
     try:
         return serialization.load_pem_private_key(blocks(text, key=True).encode(), None)
     except TypeError as error:
@@ -149,7 +149,7 @@ def key_of(text: str, path: Path) -> Any:  # noqa: ANN401 - cryptography may be 
 
 
 def certificates_of(text: str, path: Path) -> list[Any]:
-    """Return the certificates in a PEM text. Raises RefusedError naming ``path``."""
+    """Parse the certificates in PEM text. Raises RefusedError, with ``path`` in the message."""
     try:
         return list(x509.load_pem_x509_certificates(blocks(text, key=False).encode()))
     except ValueError as error:
@@ -157,7 +157,7 @@ def certificates_of(text: str, path: Path) -> list[Any]:
 
 
 def read(path: Path) -> str:
-    """Return a text file. Raises RefusedError naming it."""
+    """Read a PEM file as text. Raises RefusedError if it is unreadable."""
     try:
         return path.read_text(encoding="utf-8")
     except (OSError, UnicodeDecodeError) as error:
@@ -165,7 +165,6 @@ def read(path: Path) -> str:
 
 
 def issued_by(certificate: Any, authority: Any) -> bool:  # noqa: ANN401 - cryptography may be absent
-    """Tell whether ``authority`` signed ``certificate``."""
     try:
         certificate.verify_directly_issued_by(authority)
     except (ValueError, TypeError, InvalidSignature):
@@ -174,21 +173,21 @@ def issued_by(certificate: Any, authority: Any) -> bool:  # noqa: ANN401 - crypt
 
 
 def root_of(chain: Sequence[Any], trusted: Sequence[Any]) -> str:
-    """Return the fingerprint of the one of ``trusted`` that ``chain`` (own certificate first) ends at, or nothing."""
-    certificate, further = chain[0], list(chain[1:])
+    """Return the fingerprint of the trusted CA that a certificate chain (leaf first) leads to, or '' if none."""
+    certificate, intermediates = chain[0], list(chain[1:])
     while True:
         found = next((authority for authority in trusted if issued_by(certificate, authority)), None)
         if found is not None:
             return fingerprint(found)
-        above = next((each for each in further if issued_by(certificate, each)), None)
-        if above is None:
+        issuer = next((each for each in intermediates if issued_by(certificate, each)), None)
+        if issuer is None:
             return ""
-        further.remove(above)
-        certificate = above
+        intermediates.remove(issuer)
+        certificate = issuer
 
 
 def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_path: Path) -> Leaf:
-    """Return what the planner has to know of a certificate. Raises RefusedError."""
+    """Parse a host's certificate and key into its names, validity period and issuer. Raises RefusedError."""
     chain, key = certificates_of(text, path), key_of(key_text, key_path)
     own = chain[0]
     return Leaf(
@@ -201,7 +200,7 @@ def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_pa
 
 
 def names_of(certificate: Any) -> frozenset[str]:  # noqa: ANN401 - cryptography may be absent
-    """Return the names and addresses of a certificate."""
+    """Return the DNS names and IP addresses in a certificate's subjectAltName."""
     try:
         found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
@@ -211,7 +210,7 @@ def names_of(certificate: Any) -> frozenset[str]:  # noqa: ANN401 - cryptography
 
 
 def alternatives(names: Sequence[str]) -> Any:  # noqa: ANN401 - cryptography may be absent
-    """Return the extension with ``names``; addresses also as names, for librabbitmq compares no others."""
+    """Build a subjectAltName extension. IP addresses are also listed as DNS names: librabbitmq checks only those."""
     found: list[Any] = [x509.DNSName(name) for name in names]
     for name in names:
         try:
@@ -240,7 +239,7 @@ def _usage(*, authority: bool) -> Any:  # noqa: ANN401 - cryptography may be abs
 
 
 def new_signer(days: int, now: datetime) -> Signer:
-    """Make an authority. Its name is its own, so that two of them can be told apart."""
+    """Create a certificate authority. Its name has a random suffix to distinguish it from the next one."""
     key = ec.generate_private_key(ec.SECP256R1())
     builder = _build(
         f"Canopsis CA {now:%Y-%m-%d} {os.urandom(4).hex()}", None, key.public_key(), now + timedelta(days), now
@@ -251,24 +250,24 @@ def new_signer(days: int, now: datetime) -> Signer:
 
 
 def new_leaf(host: str, names: Sequence[str], signer: Signer, days: int, now: datetime) -> str:
-    """Return certificate and key of ``host`` as PEM; it ends no later than its authority."""
+    """Issue a certificate for ``host`` that expires no later than its CA. Return it with its key as PEM."""
     key = ec.generate_private_key(ec.SECP256R1())
     ends = min(now + timedelta(days), signer.certificate.not_valid_after_utc)
     builder = _build(host, signer.certificate.subject, key.public_key(), ends, now)
-    above = x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.key.public_key())
+    issuer = x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.key.public_key())
     purposes = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
     for extension, critical in (
         (x509.BasicConstraints(ca=False, path_length=None), True),
         (_usage(authority=False), True),
     ):
         builder = builder.add_extension(extension, critical=critical)
-    for extension in (above, purposes, alternatives(names)):
+    for extension in (issuer, purposes, alternatives(names)):
         builder = builder.add_extension(extension, critical=False)
     return pem(Signer(key, builder.sign(signer.key, hashes.SHA256())))
 
 
 def pem(signer: Signer) -> str:
-    """Return certificate and key as PEM."""
+    """Return a certificate and its private key as one PEM text."""
     key = signer.key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
@@ -276,7 +275,10 @@ def pem(signer: Signer) -> str:
 
 
 class Folder:
-    """The folder on the controller. Key and certificate share a file, so that they change together."""
+    """The folder on the controller with the CAs and host certificates.
+
+    Each certificate shares a file with its key, so that both are replaced atomically.
+    """
 
     def __init__(self, params: dict[str, Any], now: datetime, *, check_mode: bool) -> None:
         self.path = Path(params["folder"])
@@ -293,7 +295,7 @@ class Folder:
         return Signer(key, certificates_of(text, path)[0])
 
     def rotate(self) -> Signer:
-        """Do the step that is asked for, and return the authority that signs. Raises ValueError."""
+        """Run the requested step of a CA rotation, and return the CA that now signs. Raises ValueError."""
         step = self.params["ca_step"]
         action = rotation(step, bool(self.current), bool(self.following), bool(self.old))
         if self.current is None or action == "create":
@@ -325,26 +327,26 @@ class Folder:
             (self.path / "old.pem").unlink()
 
     def write(self, name: str, text: str, why: str, mode: int = 0o600) -> None:
-        """Write a file unless in check mode, and remember why."""
+        """Record ``why`` as a step of this run, and write the file unless in check mode."""
         self.steps.append(why)
         if not self.check_mode:
             save(self.path / name, text, mode)
 
     def trust(self) -> str:
-        """Have ``ca.pem`` with every trusted authority; return its text."""
-        # In an order that outlasts a change of the signer: nobody who trusts the same restarts for it.
+        """Update ``ca.pem`` to contain every trusted CA, and return its text."""
+        # Sorted, so that switching the signing CA does not change the file and restart services.
         text = "".join(sorted(signer.pem for signer in (self.current, self.following, self.old) if signer))
         path = self.path / "ca.pem"
         if not path.exists() or read(path) != text:
             self.write("ca.pem", text, "write ca.pem", 0o644)
         return text
 
-    def leaves(self, signer: Signer, asked: Asked) -> dict[str, str]:
-        """Make the certificates that are to be made; return the fingerprint of each host's."""
+    def leaves(self, signer: Signer, policy: Asked) -> dict[str, str]:
+        """Issue the missing and outdated host certificates, and return each host's certificate fingerprint."""
         hosts = self.params["hosts"]
         trusted = [each.certificate for each in (signer, self.old) if each]
         found = {host: self._leaf(host, trusted) for host in hosts}
-        for step in plan(hosts, found, fingerprint(signer.certificate), asked):
+        for step in plan(hosts, found, fingerprint(signer.certificate), policy):
             text = new_leaf(step.host, hosts[step.host], signer, self.params["days"], self.now)
             self.write(f"{step.host}.pem", text, f"make the certificate of {step.host}: {step.why}")
         return {host: self._fingerprint(host) for host in hosts}
@@ -362,18 +364,18 @@ class Folder:
 
 
 def ours(params: dict[str, Any], now: datetime, *, check_mode: bool) -> dict[str, Any]:
-    """Have the authority and the certificates of the site. Raises RefusedError or ValueError."""
+    """Create or renew the site's own CA and host certificates. Raises RefusedError or ValueError."""
     before = datetime.fromtimestamp(params["renew_before"], UTC) - SKEW
-    asked = Asked(now, timedelta(params["renewal_days"]), params["renew"], frozenset(params["blank"]), before)
+    policy = Asked(now, timedelta(params["renewal_days"]), params["renew"], frozenset(params["blank"]), before)
     folder = Folder(params, now, check_mode=check_mode)
     signer = folder.rotate()
-    note = authority_note(signer.certificate.not_valid_after_utc, asked, timedelta(params["days"]))
-    trusted, leaves = folder.trust(), folder.leaves(signer, asked)
+    note = authority_note(signer.certificate.not_valid_after_utc, policy, timedelta(params["days"]))
+    trusted, leaves = folder.trust(), folder.leaves(signer, policy)
     return _result(folder.steps, [note] if note else [], trusted, leaves)
 
 
 def theirs(params: dict[str, Any], now: datetime) -> dict[str, Any]:
-    """Check the certificates that are given; all that is wrong at once. Raises RefusedError."""
+    """Validate the certificates that the operator supplied. Raises RefusedError with all problems."""
     hosts, given = params["hosts"], params["given"]
     lacking = [
         f"{host}: tls_certificate and tls_key are not both given" for host in hosts if not _complete(given, host)
@@ -420,7 +422,6 @@ def _result(steps: list[str], notes: list[str], trusted: str, leaves: dict[str, 
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Make or check, and return the result. Raises RefusedError or ValueError."""
     now = datetime.now(UTC)
     if module.params["ca_file"]:
         return theirs(module.params, now)
@@ -428,7 +429,6 @@ def run(module: AnsibleModule) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)

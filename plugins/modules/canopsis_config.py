@@ -68,7 +68,7 @@ except ImportError as error:
     PROBLEM = f"{error}: run this module with the Python of the package canopsis (ansible_python_interpreter)"
 
 HIDDEN = ("contents", "items")
-"""Arguments with a few secrets among much that the diff must show."""
+"""Module options that can contain secrets, but whose other values must stay visible in the diff."""
 
 ARGUMENTS: dict[str, Any] = {
     "prefix": {"type": "path", "required": True},
@@ -83,9 +83,9 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def take_params(module: AnsibleModule) -> dict[str, Any]:
-    """Return the arguments, and remove those with secrets from what Ansible reports.
+    """Return the module's options, and hide those that can contain secrets from Ansible's output.
 
-    no_log has kept them out of the host's log. From here on it would mask every id and value in the diff.
+    no_log has already kept them out of the host's log. Left on, it would mask every id and value in the diff.
     """
     params = dict(module.params)
     module.params.update(dict.fromkeys((*HIDDEN, "secrets"), "(not shown)"))
@@ -95,7 +95,7 @@ def take_params(module: AnsibleModule) -> dict[str, Any]:
 
 
 def wanted(params: dict[str, Any]) -> list[Located]:
-    """Return the items of all arguments, with their secrets. Raises InputError, SiteError."""
+    """Collect the configuration items from all options and fill in their secrets. Raises InputError, SiteError."""
     found = items_in(params["files"]) + items_of("items", params["items"])
     for each in params["contents"]:
         lines = text_of(io.BufferedReader(io.BytesIO(base64.b64decode(each["content"]))))
@@ -106,7 +106,7 @@ def wanted(params: dict[str, Any]) -> list[Located]:
 
 
 def run(module: AnsibleModule, params: dict[str, Any]) -> dict[str, Any]:
-    """Plan or apply, and return the result. Raises CanopsisError."""
+    """Apply the configuration through the API, or only plan it in check mode. Raises CanopsisError."""
     items = wanted(params)
     options = {name: params[name] for name in ("kinds", "prune", "prune_windows")}
     api = config.connect(Prefix(Path(params["prefix"])))
@@ -119,7 +119,6 @@ def run(module: AnsibleModule, params: dict[str, Any]) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     params = take_params(module)
     if PROBLEM:

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Give a broker that runs another cookie."""
+"""Change the Erlang cookie of a running RabbitMQ node."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ module: canopsis_cookie
 short_description: Change Erlang's cookie while the broker runs
 description:
   - The node takes the new cookie and keeps its connections, so the cluster needs no full stop.
-  - A node that is not up yet starts again, because with the old cookie it may have found no peer.
-  - Does nothing where no node runs or the file is right; canopsis_files writes the file then.
+  - A node that is still starting is restarted, because with the old cookie it may have found no peer.
+  - Does nothing if no node runs or the file is up to date; canopsis_files writes the file then.
 options:
   prefix: {description: The prefix of the site., type: path, required: true}
   node: {description: Name of the node on this host., type: str, required: true}
@@ -50,8 +50,8 @@ ARGUMENTS: dict[str, Any] = {
     "timeout": {"type": "float", "default": 180},
 }
 COMMAND_SECONDS = 180.0
-# The node renames the file itself: whenever the run is cut off, the tools find the cookie that the node has.
-_TAKE = """
+# The node renames the file itself, so that the file matches the node's cookie even if this run is interrupted.
+_ADOPT_COOKIE = """
 File = filename:join(os:getenv("HOME"), ".erlang.cookie"), {ok, Cookie} = file:read_file(File ++ ".next"),
 ok = file:rename(File ++ ".next", File), erlang:set_cookie(node(), binary_to_atom(Cookie, latin1)),
 rabbit:is_running() orelse erlang:halt(1).
@@ -59,64 +59,62 @@ rabbit:is_running() orelse erlang:halt(1).
 
 
 class RefusedError(Exception):
-    """The node runs and does not answer; the text says why and what to do."""
+    """The RabbitMQ node is running but does not respond. The message gives the reason and what to do."""
 
 
 class Node:
-    """The broker on this host. ``said`` is why it did not answer last."""
+    """The RabbitMQ node on this host."""
 
     def __init__(self, params: dict[str, Any]) -> None:
-        self.params, self.prefix, self.said = params, Path(params["prefix"]), ""
+        self.params, self.prefix, self.last_output = params, Path(params["prefix"]), ""
 
-    def runs(self) -> bool:
-        """Tell whether its program does."""
+    def is_running(self) -> bool:
+        """Return whether the rabbitmq-server service is running."""
         command = [str(self.prefix / "bin/service"), "rabbitmq-server", "status"]
         return subprocess.run(command, capture_output=True, timeout=COMMAND_SECONDS, check=False).returncode == 0
 
-    def does(self, expression: str, **variables: str) -> bool:
-        """Tell whether it answers ``expression``; ``variables`` are added to the environment of the tool."""
+    def evaluate(self, expression: str, **variables: str) -> bool:
+        """Evaluate an Erlang expression on the node, with extra environment variables. Return whether it worked."""
         control = self.prefix / "opt/rabbitmq-server/current/sbin/rabbitmqctl"
         command = [str(control), "--quiet", "-n", self.params["node"], "eval", expression]
-        how: dict[str, Any] = {"capture_output": True, "text": True, "timeout": COMMAND_SECONDS}
-        done = subprocess.run(command, env=os.environ | variables, stdin=subprocess.DEVNULL, check=False, **how)
-        self.said = " ".join((done.stderr or done.stdout).split())[:300]
+        options: dict[str, Any] = {"capture_output": True, "text": True, "timeout": COMMAND_SECONDS}
+        done = subprocess.run(command, env=os.environ | variables, stdin=subprocess.DEVNULL, check=False, **options)
+        self.last_output = " ".join((done.stderr or done.stdout).split())[:300]
         return done.returncode == 0
 
-    def hand_over(self, file: Path) -> None:
-        """Return when it has the cookie, or does not run. Raises RefusedError."""
-        coming = file.with_name(f"{file.name}.next")
+    def change_cookie(self, file: Path) -> None:
+        """Give the node the new cookie, unless it is not running. Raises RefusedError if it does not respond."""
+        next_file = file.with_name(f"{file.name}.next")
 
         def settled() -> bool:
-            if self.does(_TAKE) or not coming.exists() or not self.runs():
+            if self.evaluate(_ADOPT_COOKIE) or not next_file.exists() or not self.is_running():
                 return True
-            # So it is when somebody changed the file alone.
-            return self.does("ok.", RABBITMQ_ERLANG_COOKIE=self.params["cookie"])
+            # The node already has the desired cookie if someone edited only the file.
+            return self.evaluate("ok.", RABBITMQ_ERLANG_COOKIE=self.params["cookie"])
 
-        coming.unlink(missing_ok=True)
-        with os.fdopen(os.open(coming, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o400), "w") as opened:
+        next_file.unlink(missing_ok=True)
+        with os.fdopen(os.open(next_file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o400), "w") as opened:
             opened.write(self.params["cookie"])
             opened.flush()
             os.fsync(opened.fileno())
         try:
             if not await_true(settled, self.params["timeout"], 0.5):
-                raise RefusedError(f"it does not answer ({self.said}); run this again, or stop the broker first")
+                raise RefusedError(f"it does not answer ({self.last_output}); run this again, or stop the broker first")
         finally:
-            coming.unlink(missing_ok=True)
+            next_file.unlink(missing_ok=True)
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Compare, act unless in check mode, and return the result. Raises RefusedError."""
     params = module.params
     file = Path(params["prefix"], "var/lib/rabbitmq/.erlang.cookie")
     if not file.exists() or file.read_bytes().strip() == params["cookie"].encode():
         return {"changed": False, "steps": []}
     if not module.check_mode:
-        Node(params).hand_over(file)
+        Node(params).change_cookie(file)
     return {"changed": True, "steps": [f"change the cookie of {params['node']}"]}
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     try:
         module.exit_json(**run(module))

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Write the configuration files of a role in one step."""
+"""Write all configuration files of an Ansible role in one task."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ module: canopsis_files
 short_description: Folders and configuration files below a prefix, in one step
 description:
   - Compares everything that is wanted with what is there, then writes only what differs.
-  - A file is replaced whole, so a reader sees the old one or the new one.
+  - A file is replaced atomically, so a reader sees the old one or the new one.
 options:
   root:
     description: The prefix. All paths are relative to it.
@@ -84,7 +84,7 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def observe(root: Path, wanted: Wanted) -> Found:
-    """Return the file as it is now."""
+    """Read the current content and mode of a file."""
     path = root / wanted.path
     try:
         return Found(path.read_bytes().decode("utf-8", "replace"), stat.S_IMODE(path.stat().st_mode))
@@ -93,7 +93,7 @@ def observe(root: Path, wanted: Wanted) -> Found:
 
 
 def missing_directories(root: Path, directories: list[dict[str, str]]) -> list[tuple[str, int]]:
-    """Return the folders that are not there or have another mode."""
+    """Return the folders that are missing or have the wrong mode."""
     wanted = [(inside(each["path"]), octal(each["mode"])) for each in directories]
     return [(path, mode) for path, mode in wanted if not _has_mode(root / path, mode)]
 
@@ -103,14 +103,12 @@ def _has_mode(path: Path, mode: int) -> bool:
 
 
 def make_directories(root: Path, directories: list[tuple[str, int]]) -> None:
-    """Make folders and set their modes."""
     for path, mode in directories:
         (root / path).mkdir(parents=True, exist_ok=True)
         (root / path).chmod(mode)
 
 
 def apply(root: Path, steps: Plan) -> None:
-    """Write, set modes and remove as planned."""
     for wanted in steps.write:
         replace(root / wanted.path, wanted)
     for wanted in steps.chmod:
@@ -120,7 +118,7 @@ def apply(root: Path, steps: Plan) -> None:
 
 
 def replace(path: Path, wanted: Wanted) -> None:
-    """Put a new file in the place of ``path`` in one step; its mode is set before it has content."""
+    """Write a file atomically. Its mode is set before it has any content."""
     path.parent.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     try:
@@ -136,7 +134,6 @@ def replace(path: Path, wanted: Wanted) -> None:
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Compare, apply unless in check mode, and return the result."""
     root = Path(module.params["root"])
     wanted = wanted_of(module.params["files"])
     found = {file.path: observe(root, file) for file in wanted}
@@ -152,14 +149,13 @@ def run(module: AnsibleModule) -> dict[str, Any]:
 
 
 def told(error: OSError, root: str) -> str:
-    """Return what to tell of a path below ``root`` that cannot be written; a full disk does not say which."""
+    """Format a write error for the operator. An error without a file name, such as a full disk, names ``root``."""
     if error.filename is None:
         return f"{root}: {error.strerror}"
     return f"{error.filename}: {error.strerror}; check its owner and mode, and those of {Path(error.filename).parent}"
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     try:
         module.exit_json(**run(module))

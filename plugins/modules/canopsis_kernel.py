@@ -50,18 +50,17 @@ MARKS = ("run/systemd/container", ".dockerenv", "run/.containerenv")
 
 
 def in_container(root: Path) -> bool:
-    """Whether the host is a container."""
     return any((root / mark).exists() for mark in MARKS)
 
 
 def texts(root: Path, paths: list[str]) -> dict[str, str]:
-    """Return the text of each of ``paths`` that is there, below ``root``."""
+    """Read those of ``paths`` that exist below ``root``, and return their content by path."""
     files = {path: root / path.lstrip("/") for path in paths}
     return {path: file.read_text() for path, file in files.items() if file.is_file()}
 
 
 def differences(params: dict[str, Any], root: Path) -> dict[str, str]:
-    """Return the files below ``root`` that are to be written, or (with '') removed."""
+    """Return the new content of each kernel setting or boot file that must change; '' means remove the file."""
     if params["state"] == "absent":
         return dict.fromkeys(texts(root, [SYSCTL_FILE, TMPFILES_FILE]), "")
     files = boot_files(params["version"])
@@ -71,7 +70,7 @@ def differences(params: dict[str, Any], root: Path) -> dict[str, str]:
 
 
 def write(root: Path, changes: dict[str, str]) -> None:
-    """Write or remove each file of ``changes``."""
+    """Write each file in ``changes``, or remove it if its new content is empty."""
     for path, content in changes.items():
         file = root / path.lstrip("/")
         if content:
@@ -82,7 +81,6 @@ def write(root: Path, changes: dict[str, str]) -> None:
 
 
 def run(params: dict[str, Any], *, check_mode: bool, root: Path = Path("/")) -> dict[str, Any]:
-    """Do what differs and return the result."""
     reason = reason_to_skip(managed=params["managed"], root=os.geteuid() == 0, container=in_container(root))
     changes = {} if reason else differences(params, root)
     if not check_mode:
@@ -92,7 +90,6 @@ def run(params: dict[str, Any], *, check_mode: bool, root: Path = Path("/")) -> 
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     try:
         module.exit_json(**run(module.params, check_mode=module.check_mode))

@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Wait until the members of a replica set are healthy."""
+"""Wait until the members of a MongoDB replica set are healthy."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ DOCUMENTATION = r"""
 module: canopsis_members
 short_description: Wait until every other member of a replica set is primary or secondary
 description:
-  - A gate before a member is stopped, so that never more than one is away. Needs no credentials.
+  - Run it before stopping a member, so that at most one is down at a time. Needs no credentials.
   - Runs with the Python of the package canopsis, set by C(ansible_python_interpreter).
 options:
   members: {description: All members as host:port., type: list, elements: str, required: true}
-  own: {description: The member that is going to be stopped; it need not be well., type: str, default: ""}
-  tls_ca: {description: Trusted certificates; empty connects in plain., type: str, default: ""}
+  own: {description: The member that is going to be stopped; it need not be healthy., type: str, default: ""}
+  tls_ca: {description: Trusted certificates; empty for no TLS., type: str, default: ""}
   timeout: {description: Seconds that the members may take., type: float, default: 120}
 author: [Canopsis]
 """
@@ -52,12 +52,12 @@ ARGUMENTS: dict[str, Any] = {
     "tls_ca": {"type": "str", "default": ""},
     "timeout": {"type": "float", "default": 120},
 }
-WELL = ("primary", "secondary", "not initiated")
+HEALTHY_STATES = ("primary", "secondary", "not initiated")
 ANSWER_MS = 3000
 
 
 def state_of(hello: dict[str, Any]) -> str:
-    """Return what a member says of itself."""
+    """Return the replica set state, such as ``primary``, from a member's response to ``hello``."""
     if hello.get("isWritablePrimary"):
         return "primary"
     if hello.get("isreplicaset"):
@@ -66,38 +66,37 @@ def state_of(hello: dict[str, Any]) -> str:
 
 
 def ask(member: str, tls_ca: str) -> str:
-    """Return the state of ``member``, or why it does not answer."""
+    """Query the state of a replica set member. Return an error text if it does not respond."""
     options: dict[str, Any] = {"tls": True, "tlsCAFile": tls_ca} if tls_ca else {}
     try:
         with MongoClient(member, directConnection=True, serverSelectionTimeoutMS=ANSWER_MS, **options) as client:
             return state_of(client.admin.command("hello"))
     except PyMongoError as error:
-        # What follows is the driver's own state, of no use to whoever reads a table.
+        # Cut off pymongo's dump of its internal state, which is of no use to an operator.
         return f"no answer: {str(error).partition(' (configured timeouts')[0]}"[:200]
 
 
 def await_well(members: list[str], tls_ca: str, timeout: float) -> dict[str, str]:
-    """Return the states of ``members`` when all are well, or after ``timeout`` seconds."""
+    """Wait until all replica set members are healthy or the timeout expires, and return their states."""
     pause, deadline = threading.Event(), time.monotonic() + timeout
     while True:
         states = {member: ask(member, tls_ca) for member in members}
-        if all(state in WELL for state in states.values()) or time.monotonic() >= deadline:
+        if all(state in HEALTHY_STATES for state in states.values()) or time.monotonic() >= deadline:
             return states
         pause.wait(0.5)
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)
     params = module.params
     others = [member for member in params["members"] if member != params["own"]]
     states = await_well(others, params["tls_ca"], 0.0 if module.check_mode else params["timeout"])
-    away = [f"{member} ({state})" for member, state in states.items() if state not in WELL]
-    if away and not module.check_mode:
+    unhealthy = [f"{member} ({state})" for member, state in states.items() if state not in HEALTHY_STATES]
+    if unhealthy and not module.check_mode:
         module.fail_json(
-            msg=f"{params['own'] or 'a member'} is not stopped: {', '.join(away)}; bring these back first, "
+            msg=f"{params['own'] or 'a member'} was not stopped: {', '.join(unhealthy)}; bring these back first, "
             "see var/log/mongodb.log there",
             states=states,
         )

@@ -30,9 +30,9 @@ DOCUMENTATION = r"""
 module: canopsis_rabbitmq
 short_description: Virtual host, users, permissions and policies by desired state
 description:
-  - Speaks to the management API on this host. Waits until the broker answers.
-  - A password is compared with the salted hash that the broker keeps, so nothing is set that is right already.
-  - An administrator whose password is another is set through rabbitmqctl, which gets it on standard input.
+  - Uses the management API on this host. Waits until the broker responds.
+  - A password is compared with the salted hash that the broker keeps, and is set only if it differs.
+  - If the administrator cannot log in, its password is reset through the standard input of rabbitmqctl.
 options:
   url: {description: The management API., type: str, required: true}
   vhost: {description: The virtual host of the site., type: str, required: true}
@@ -42,7 +42,7 @@ options:
   seed_password: {description: Password that a new broker gives its administrator., type: str, required: true}
   control: {description: The command rabbitmqctl of this site., type: path, required: true}
   users:
-    description: Users there must be.
+    description: Users that must exist.
     type: list
     elements: dict
     default: []
@@ -112,18 +112,18 @@ ARGUMENTS: dict[str, Any] = {
 
 
 class RefusedError(Exception):
-    """The broker refuses or does not answer; the text says why and what to do."""
+    """RabbitMQ rejected a change or does not respond. The message gives the reason and what to do."""
 
 
 class Broker:
-    """The management API of one broker, as its administrator."""
+    """A client for the management API of one RabbitMQ node, logged in as the administrator."""
 
     def __init__(self, params: dict[str, Any]) -> None:
         self.params = params
         self.password = params["admin_password"]
 
-    def call(self, method: str, path: str, body: object = None) -> Any:  # noqa: ANN401 - whatever the answer is
-        """Return the answer to one request. Raises urllib's errors."""
+    def call(self, method: str, path: str, body: object = None) -> Any:  # noqa: ANN401 - any JSON value
+        """Send a request to the management API and return the parsed response. Raises urllib's errors."""
         request = urllib.request.Request(f"{self.params['url']}/api{path}", method=method)  # noqa: S310 - a URL of the inventory
         login = f"{self.params['admin_user']}:{self.password}"
         request.add_header("Authorization", "Basic " + base64.b64encode(login.encode()).decode())
@@ -134,12 +134,12 @@ class Broker:
             trusted = ssl.create_default_context(cafile=self.params["tls_ca"])
             handlers.append(urllib.request.HTTPSHandler(context=trusted))
         opener = urllib.request.build_opener(*handlers)
-        with opener.open(request, data=data, timeout=20) as answer:
-            text = answer.read()
+        with opener.open(request, data=data, timeout=20) as response:
+            text = response.read()
         return json.loads(text) if text else None
 
     def status(self) -> int:
-        """Return the HTTP status of a first request, 0 when nobody answers."""
+        """Probe the management API and return the HTTP status, or 0 if the connection fails."""
         try:
             self.call("GET", "/users")
         except urllib.error.HTTPError as error:
@@ -149,7 +149,7 @@ class Broker:
         return 200
 
     def wait(self) -> int:
-        """Wait until the broker answers; return the status. Raises RefusedError."""
+        """Wait until the management API is up, and return its HTTP status. Raises RefusedError on timeout."""
         pause, deadline = threading.Event(), time.monotonic() + self.params["timeout"]
         while (status := self.status()) in (0, 404, 500, 503):
             if time.monotonic() >= deadline:
@@ -158,7 +158,7 @@ class Broker:
         return status
 
     def ensure_admin(self, *, check_mode: bool) -> list[str]:
-        """Be the administrator: as wanted, as before a rotation, as a new broker has it, or by rabbitmqctl."""
+        """Log in with the desired, the alternate or the initial password. If all fail, reset it with rabbitmqctl."""
         if self.wait() != UNAUTHORIZED:
             return []
         for password in filter(None, map(self.params.get, ("admin_other_password", "seed_password"))):
@@ -190,7 +190,7 @@ class Broker:
             raise RefusedError(f"rabbitmqctl {arguments[0]}: {done.stderr.strip() or done.stdout.strip()}")
         return done.stdout
 
-    def _check_mode(self) -> None:
+    def _check_ha_mode(self) -> None:
         mode, version = self.params["ha_mode"], self.call("GET", "/overview")["rabbitmq_version"]
         policies, queues = (
             [row for row in self.call("GET", path) if row["vhost"] == self.params["vhost"]]
@@ -201,9 +201,9 @@ class Broker:
             raise RefusedError(refusal)
 
     def requests(self) -> list[Request]:
-        """Return what has to be asked of the broker."""
+        """Return the API requests that bring the virtual host, users, permissions and policies up to date."""
         params = self.params
-        self._check_mode()
+        self._check_ha_mode()
         policies = site_policies(params["ha_mode"], params["nodes"], params["policies"])
         admin = {"name": params["admin_user"], "password": params["admin_password"], "tags": "administrator"}
         everything = {"name": params["admin_user"], "configure": ".*", "write": ".*", "read": ".*"}
@@ -218,20 +218,19 @@ class Broker:
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Plan, act unless in check mode, and return the result. Raises RefusedError."""
     broker = Broker(module.params)
     lines = broker.ensure_admin(check_mode=module.check_mode)
-    # In check mode an administrator whose password is to change cannot look further.
+    # Check mode does not reset the administrator's password, so it cannot log in to compare the rest.
     requests = broker.requests() if module.check_mode is False or not lines else []
-    for request in requests if not module.check_mode else ():
-        broker.call(request.method, request.path, dict(request.body))
+    if not module.check_mode:
+        for request in requests:
+            broker.call(request.method, request.path, dict(request.body))
     lines += [request.says for request in requests]
     diff = {"before": "", "after": "".join(f"{line}\n" for line in lines)}
     return {"changed": bool(lines), "steps": lines, "diff": diff}
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     try:
         module.exit_json(**run(module))

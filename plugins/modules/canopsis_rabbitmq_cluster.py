@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Make brokers one cluster, or take one out of it."""
+"""Join RabbitMQ nodes into one cluster, or remove nodes from it."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ DOCUMENTATION = r"""
 module: canopsis_rabbitmq_cluster
 short_description: Membership of a RabbitMQ cluster by desired state
 description:
-  - Observes every node, plans, then acts or refuses with the reason. No node is special by its position.
-  - Speaks to every node through rabbitmqctl, by the cookie that all of them share; runs on any host with a broker.
+  - Inspects every node, then applies the changes or fails with the reason. The order of nodes does not matter.
+  - Reaches every node through rabbitmqctl and the shared Erlang cookie; runs on any host with a broker.
 options:
   name: {description: Name of the cluster., type: str, required: true}
   nodes: {description: Names of all wanted nodes., type: list, elements: str, required: true}
@@ -41,12 +41,12 @@ options:
   tools: {description: Folder of rabbitmqctl and rabbitmq-queues., type: path, required: true}
   awaited: {description: Nodes that were started and must run., type: list, elements: str, default: []}
   users: {description: Users that a node may lose by joining., type: list, elements: str, default: []}
-  reset: {description: Nodes that may lose what they hold by joining., type: list, elements: str, default: []}
+  reset: {description: Nodes whose data may be erased when they join., type: list, elements: str, default: []}
   expelled: {description: Nodes to take out; nothing joins then., type: list, elements: str, default: []}
   lost: {description: Nodes that never come back; nothing joins then., type: list, elements: str, default: []}
   data: {description: Folder of the nodes' data; for the state seen., type: path, default: ''}
   state:
-    description: C(seen) only waits for the node on this host and tells whether it runs and when it stopped.
+    description: C(seen) only waits for the node on this host and reports whether it runs and when it stopped.
     type: str
     choices: [joined, seen]
     default: joined
@@ -97,8 +97,8 @@ ARGUMENTS: dict[str, Any] = {
 }
 COMMAND_SECONDS = 180.0
 PAUSE = 0.2
-# Every queue of the node as [virtual host, name, type, nodes]; of a classic one the nodes with an up-to-date copy.
-# Queues that go with their connection are nobody's loss.
+# Lists each queue as [virtual host, name, type, nodes]. For a classic queue, only nodes with a synchronized copy count.
+# Exclusive and transient queues are skipped, because losing them is harmless.
 _QUEUES = """
 [[element(2, amqqueue:get_name(Q)), element(4, amqqueue:get_name(Q)), atom_to_binary(amqqueue:get_type(Q), utf8),
   case amqqueue:get_type(Q) of
@@ -108,13 +108,14 @@ _QUEUES = """
            false -> [] end, is_pid(P)]
   end] || Q <- rabbit_amqqueue:list(), amqqueue:is_durable(Q), amqqueue:get_exclusive_owner(Q) =:= none]
 """
-# [virtual host, name, node] of each replica of a quorum queue that does not run on a node that does.
-_SILENT = """
+# Lists [virtual host, name, node] for each quorum queue replica that is stopped although its node is running.
+_STOPPED_REPLICAS = """
 [[element(2, amqqueue:get_name(Q)), element(4, amqqueue:get_name(Q)), N] || Q <- rabbit_amqqueue:list(),
   amqqueue:get_type(Q) =:= rabbit_quorum_queue, N <- maps:get(nodes, amqqueue:get_type_state(Q)),
   lists:member(N, [node() | nodes()]), rpc:call(N, erlang, whereis, [element(1, amqqueue:get_pid(Q))]) =:= undefined]
 """
-# RabbitMQ gives a replica up that failed three times: a new one may, when fed what a consumer on its node had before.
+# RabbitMQ stops restarting a replica after three failures. A new replica can fail that way while it replays deliveries
+# to an earlier consumer on its node.
 _REVIVE = """
 [begin {ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(V, queue, N)),
   ra:restart_server(quorum_queues, {element(1, amqqueue:get_pid(Q)), node()}) end || {V, N} <- %s]
@@ -124,71 +125,71 @@ _USERS = "[element(2, U) || U <- rabbit_auth_backend_internal:all_users()]"
 
 
 def _pairs(queues: Iterable[Queue]) -> str:
-    """Return queues as Erlang writes a list of them."""
+    """Format queues as an Erlang list of {VirtualHost, Name} tuples."""
     return f"[{', '.join(f'{{{_binary(vhost)}, {_binary(name)}}}' for vhost, name in queues)}]"
 
 
 def _binary(text: str) -> str:
-    """Return ``text`` as Erlang writes a binary, whatever is in it."""
+    """Format ``text`` as an Erlang binary of byte values, which needs no escaping."""
     return f"<<{','.join(map(str, text.encode()))}>>"
 
 
 class RefusedError(Exception):
-    """The plan refuses, or a node does; the text says why and what to do."""
+    """The change is unsafe or a RabbitMQ node rejected it. The message gives the reason and what to do."""
 
 
 class Cluster:
-    """The nodes named in the parameters, spoken to one by one."""
+    """Inspects and changes a RabbitMQ cluster through rabbitmqctl and rabbitmq-queues."""
 
     def __init__(self, params: dict[str, Any]) -> None:
         self.params = params
         self.tools = Path(params["tools"])
 
     def run(self, tool: str, node: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-        """Run one command on ``node``."""
+        """Run a RabbitMQ command-line tool against ``node``, without checking its exit code."""
         names = ["--longnames"] if "." in node.rpartition("@")[2] else []
         command = [str(self.tools / tool), "--quiet", *names, "-n", node, *arguments]
         return subprocess.run(command, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
 
-    def demand(self, tool: str, node: str, *arguments: str) -> str:
-        """Return the output of a command that must succeed. Raises RefusedError."""
+    def run_checked(self, tool: str, node: str, *arguments: str) -> str:
+        """Run a RabbitMQ command-line tool and return its output. Raises RefusedError if it fails."""
         done = self.run(tool, node, *arguments)
         if done.returncode:
-            said = " ".join((done.stderr.strip() or done.stdout.strip()).split())[:600]
-            raise RefusedError(f"{tool} -n {node} {' '.join(arguments)}: {said}")
+            output = " ".join((done.stderr.strip() or done.stdout.strip()).split())[:600]
+            raise RefusedError(f"{tool} -n {node} {' '.join(arguments)}: {output}")
         return done.stdout
 
-    def ask(self, node: str, expression: str) -> Any:  # noqa: ANN401 - whatever the answer is
-        """Return the value of an Erlang expression on ``node``. Raises RefusedError."""
-        answer = self.demand("rabbitmqctl", node, "eval", "--formatter", "json", f"{expression}.")
-        return json.loads(answer[answer.index("{") :])["value"]
+    def evaluate(self, node: str, expression: str) -> Any:  # noqa: ANN401 - any JSON value
+        """Evaluate an Erlang expression on ``node`` and return its value. Raises RefusedError."""
+        output = self.run_checked("rabbitmqctl", node, "eval", "--formatter", "json", f"{expression}.")
+        return json.loads(output[output.index("{") :])["value"]
 
     def status(self, name: str) -> dict[str, Any] | None:
-        """Return what one node says of its cluster; None while it does not run."""
+        """Return a node's ``cluster_status`` output, or None if it is not running."""
         done = self.run("rabbitmqctl", name, "cluster_status", "--formatter", "json")
         if done.returncode or "{" not in done.stdout:
             return None
-        said: dict[str, Any] = json.loads(done.stdout[done.stdout.index("{") :])
-        return said if name in said["running_nodes"] else None
+        status: dict[str, Any] = json.loads(done.stdout[done.stdout.index("{") :])
+        return status if name in status["running_nodes"] else None
 
     def observe(self, name: str) -> dict[str, Node]:
-        """Return one node as it is, and those that run in its cluster."""
-        said = self.status(name)
-        if said is None:
+        """Return the state of one node and of the running nodes in its cluster, by name."""
+        status = self.status(name)
+        if status is None:
             return {name: Node(name, running=False)}
-        up = tuple(sorted(said["running_nodes"]))
-        members = tuple(sorted({*said["disk_nodes"], *said.get("ram_nodes", ())}))
-        versions = {node: said["versions"].get(node, {}).get("rabbitmq_version", "") for node in up}
-        found = {node: Node(node, True, members, up, said["cluster_name"], 0, versions[node]) for node in up}
-        return found if len(members) > 1 else {name: self._alone(found[name])}
+        up = tuple(sorted(status["running_nodes"]))
+        members = tuple(sorted({*status["disk_nodes"], *status.get("ram_nodes", ())}))
+        versions = {node: status["versions"].get(node, {}).get("rabbitmq_version", "") for node in up}
+        found = {node: Node(node, True, members, up, status["cluster_name"], 0, versions[node]) for node in up}
+        return found if len(members) > 1 else {name: self._with_own_data(found[name])}
 
-    def _alone(self, node: Node) -> Node:
-        users, queues = self.ask(node.name, f"[{_USERS}, {_QUEUES}]")
+    def _with_own_data(self, node: Node) -> Node:
+        users, queues = self.evaluate(node.name, f"[{_USERS}, {_QUEUES}]")
         return replace(node, queues=len(queues), users=tuple(sorted({*users} - {*self.params["users"]})))
 
     def queues(self, name: str) -> Queues:
-        """Return the queues that ``name`` knows. Raises RefusedError."""
-        found, silent = self.ask(name, f"[{_QUEUES}, {_SILENT}]")
+        """Ask the node ``name`` which nodes hold the replicas of each queue. Raises RefusedError."""
+        found, silent = self.evaluate(name, f"[{_QUEUES}, {_STOPPED_REPLICAS}]")
         rows = [(vhost, queue, kind, tuple(nodes)) for vhost, queue, kind, nodes in found]
         return Queues(
             {(vhost, queue): nodes for vhost, queue, kind, nodes in rows if kind == "rabbit_quorum_queue"},
@@ -200,7 +201,7 @@ class Cluster:
         )
 
     def observe_all(self) -> list[Node]:
-        """Return every wanted node; those that were started are given their time. Raises RefusedError."""
+        """Return the state of every node, waiting for those that were just started. Raises RefusedError."""
         found: dict[str, Node] = {}
         awaited = {self.params["local"], *self.params["awaited"]}
 
@@ -208,7 +209,7 @@ class Cluster:
             for name in sorted(self.params["nodes"], key=lambda each: each != self.params["local"]):
                 if name not in found or not found[name].running:
                     found.update(self.observe(name))
-            return all(found[name].running for name in awaited) and not self._unknown(found)
+            return all(found[name].running for name in awaited) and not self._has_unknown_down_node(found)
 
         await_true(all_run, self.params["timeout"], PAUSE)
         late = sorted(name for name in awaited if not found[name].running)
@@ -219,19 +220,19 @@ class Cluster:
             )
         return [found[name] for name in self.params["nodes"]]
 
-    def _unknown(self, found: dict[str, Node]) -> bool:
-        """Whether a node does not answer that no cluster knows: only then is it needed to go on."""
+    def _has_unknown_down_node(self, found: dict[str, Node]) -> bool:
+        """Return whether a node is down and in no known cluster. A known member that is down does not block a plan."""
         members = {each for node in found.values() for each in node.members}
         return any(not node.running and node.name not in members for node in found.values())
 
     def apply(self, steps: tuple[Step, ...]) -> None:
-        """Do the steps, each until it has taken effect. Raises RefusedError."""
+        """Apply the steps of a plan, and wait until each takes effect. Raises RefusedError."""
         self._act(steps)
         filled = [step for step in steps if step.action in ("revive", "grow")]
         if filled:
             self._verify(filled[0].through)
         if any(step.action == "join" for step in steps):
-            self.demand("rabbitmq-queues", steps[0].through, "rebalance", "quorum")
+            self.run_checked("rabbitmq-queues", steps[0].through, "rebalance", "quorum")
 
     def _act(self, steps: Iterable[Step]) -> None:
         acts = {
@@ -251,19 +252,19 @@ class Cluster:
 
     def _forget(self, step: Step) -> None:
         self.run("rabbitmqctl", step.node, "stop_app")
-        # A queue that has no majority just now keeps the node among its replicas, and finds it again when it joins.
+        # A queue without a majority cannot shrink. It keeps the node as a replica, and uses it again when it rejoins.
         self.run("rabbitmq-queues", step.through, "shrink", step.node, "--errors-only")
-        self.demand("rabbitmqctl", step.through, "forget_cluster_node", step.node)
+        self.run_checked("rabbitmqctl", step.through, "forget_cluster_node", step.node)
 
     def _join(self, step: Step) -> None:
         for arguments in (("stop_app",), ("reset",), ("join_cluster", step.through), ("start_app",)):
-            self.demand("rabbitmqctl", step.node, *arguments)
+            self.run_checked("rabbitmqctl", step.node, *arguments)
         if not await_true(lambda: self._is_up(step), self.params["timeout"], PAUSE):
             raise RefusedError(f"{step.node} joined {step.through} and does not run; see var/log/rabbitmq/ there")
 
     def _is_up(self, step: Step) -> bool:
-        said = self.status(step.through)
-        return said is not None and step.node in said["running_nodes"]
+        status = self.status(step.through)
+        return status is not None and step.node in status["running_nodes"]
 
     def _grow(self, step: Step) -> None:
         for vhost in sorted({vhost for vhost, _ in step.queues}):
@@ -272,9 +273,9 @@ class Cluster:
             self.run("rabbitmq-queues", step.through, "grow", step.node, "all", *where)
 
     def _verify(self, through: str) -> None:
-        """Go on until every quorum queue has its replicas and they run.
+        """Add and restart replicas until every quorum queue has all of its replicas running.
 
-        A queue whose leader has just changed refuses to grow for a moment; a new replica that is fed may be given up.
+        Retries are needed because a queue cannot grow just after a leader change, and a new replica can crash.
         """
         lacking: list[Step] = []
 
@@ -290,18 +291,17 @@ class Cluster:
             raise RefusedError(f"replicas are still missing: {few}; see var/log/rabbitmq/ there and run this again")
 
     def _shrink(self, step: Step) -> None:
-        """Shrink until no queue has a replica there.
+        """Remove all quorum queue replicas from a node, retrying until none is left.
 
-        A queue whose leader has just changed refuses for a moment; one that lacks a majority does until its other
-        replicas are revived. Where a replica left when nobody waited for the answer any more, RabbitMQ still counts it,
-        and refuses for ever, until it is told to look.
+        Shrinking fails just after a leader change, and while a queue lacks a majority. If an earlier removal finished
+        after its command timed out, RabbitMQ still lists the replica until the queue's node list is repaired.
         """
         left: list[Queue] = []
-        said = ""
+        output = ""
 
         def gone() -> bool:
-            nonlocal said
-            said = self.run("rabbitmq-queues", step.through, "shrink", step.node, "--errors-only").stdout
+            nonlocal output
+            output = self.run("rabbitmq-queues", step.through, "shrink", step.node, "--errors-only").stdout
             queues = self.queues(step.through)
             left[:] = [queue for queue, nodes in queues.quorum.items() if step.node in nodes]
             if left:
@@ -314,35 +314,34 @@ class Cluster:
             raise RefusedError(
                 f"{', '.join(name for _, name in left)} still have a replica on {step.node}: "
                 "most of the brokers that hold them must run; "
-                f"see var/log/rabbitmq/ of {step.through}. RabbitMQ said: {' '.join(said.split())}"
+                f"see var/log/rabbitmq/ of {step.through}. RabbitMQ said: {' '.join(output.split())}"
             )
 
     def _running(self, through: str) -> list[str]:
-        said = self.status(through)
-        return said["running_nodes"] if said else []
+        status = self.status(through)
+        return status["running_nodes"] if status else []
 
     def _drop(self, step: Step) -> None:
         for vhost, name in step.queues:
-            self.demand("rabbitmqctl", step.through, "delete_queue", "-p", vhost, name)
+            self.run_checked("rabbitmqctl", step.through, "delete_queue", "-p", vhost, name)
 
     def _expel(self, step: Step) -> None:
-        """A node that can be asked leaves by itself and is blank then; one that is gone is forgotten."""
+        """Remove a node from the cluster. A reachable node is reset, and an unreachable one is forgotten."""
         if self.run("rabbitmqctl", step.node, "stop_app").returncode == 0:
             self.run("rabbitmqctl", step.node, "reset")
-        said = self.status(step.through)
-        if said is None or step.node in said["disk_nodes"]:
-            self.demand("rabbitmqctl", step.through, "forget_cluster_node", step.node)
-        said = self.status(step.through)
-        if said is None or step.node in said["disk_nodes"]:
+        status = self.status(step.through)
+        if status is None or step.node in status["disk_nodes"]:
+            self.run_checked("rabbitmqctl", step.through, "forget_cluster_node", step.node)
+        status = self.status(step.through)
+        if status is None or step.node in status["disk_nodes"]:
             raise RefusedError(f"{step.node} is still a member of the cluster of {step.through}")
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Plan, act unless in check mode, and return the result. Raises RefusedError."""
     cluster = Cluster(module.params)
     if module.params["state"] == "seen":
         return {"changed": False, "steps": [], "notes": [], "seen": seen(cluster)}
-    wanted = _wanted(cluster)
+    wanted = _make_plan(cluster)
     if wanted.refusal:
         raise RefusedError(wanted.refusal)
     if not module.check_mode:
@@ -352,7 +351,7 @@ def run(module: AnsibleModule) -> dict[str, Any]:
     return {"changed": bool(lines), "steps": lines, "notes": list(wanted.notes), "diff": diff}
 
 
-def _wanted(cluster: Cluster) -> Plan:
+def _make_plan(cluster: Cluster) -> Plan:
     params = cluster.params
     if params["expelled"]:
         return _removals(cluster)
@@ -373,17 +372,16 @@ def _removals(cluster: Cluster) -> Plan:
 
 
 def seen(cluster: Cluster) -> dict[str, Any]:
-    """Wait for the node on this host; return whether it ``running``, and its ``peers`` and ``written``."""
+    """Wait for the local node. Return whether it runs, its peers at its last shutdown, and its last write time."""
     local, folder = cluster.params["local"], Path(cluster.params["data"], cluster.params["local"])
     running = await_true(lambda: cluster.status(local) is not None, cluster.params["timeout"], PAUSE)
-    said = folder / "nodes_running_at_shutdown"
-    peers = re.findall(r"[\w-]+@[\w.-]+", said.read_text()) if said.exists() else None
+    peers_file = folder / "nodes_running_at_shutdown"
+    peers = re.findall(r"[\w-]+@[\w.-]+", peers_file.read_text()) if peers_file.exists() else None
     written = max((path.stat().st_mtime for path in folder.glob("*.DCD")), default=0.0)
     return {"running": running, "peers": peers and [peer for peer in peers if peer != local], "written": written}
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     try:
         module.exit_json(**run(module))

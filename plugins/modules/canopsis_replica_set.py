@@ -24,10 +24,10 @@ DOCUMENTATION = r"""
 module: canopsis_replica_set
 short_description: A replica set and its users by desired state
 description:
-  - Observes every member, plans, then acts or refuses with the reason. No member is special by its position.
+  - Inspects every member, then applies the changes or fails with the reason. The order of members does not matter.
   - Run it on every host with a member, one after the other. One of them acts, the host of the primary when it is
     among O(actors), because the first administrator is made through the localhost exception.
-  - Passwords are proven by a login, never read or shown.
+  - Passwords are checked by a login, never read or shown.
   - Runs with the Python of the package canopsis, set by C(ansible_python_interpreter).
 options:
   name: {description: Name of the replica set., type: str, required: true}
@@ -39,7 +39,7 @@ options:
   admin_other_password: {description: A password that it may have instead; it is replaced., type: str, default: ""}
   absent: {description: Users to delete unless wanted., type: list, elements: str, default: []}
   users:
-    description: Users there must be.
+    description: Users that must exist.
     type: list
     elements: dict
     default: []
@@ -111,9 +111,8 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def run(params: dict[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
-    """Plan, act unless in check mode, and return the result. Raises RefusedError."""
     site = ReplicaSet(params)
-    # What was asked for by name is done through whichever member answers.
+    # Removal and recovery work through any reachable member, so they do not need the local one.
     anywhere = bool(params["expelled"]) or params["recover"]
     try:
         if anywhere or await_true(lambda: bool(site.hello(params["local"])), 2 if check_mode else params["timeout"]):
@@ -127,14 +126,14 @@ def run(params: dict[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
 
 def _run(site: ReplicaSet, *, check_mode: bool) -> dict[str, Any]:
     if site.params["recover"]:
-        return _follow(site, plan_recovery(_settled(site)), check_mode=check_mode)
+        return _apply_plan(site, plan_recovery(_settled(site)), check_mode=check_mode)
     if site.params["expelled"]:
-        return _follow(site, plan_expulsion(site.params["expelled"], site.observed()), check_mode=check_mode)
+        return _apply_plan(site, plan_expulsion(site.params["expelled"], site.observed()), check_mode=check_mode)
     return _keep(site, check_mode=check_mode)
 
 
 def _settled(site: ReplicaSet) -> list[Member]:
-    """Return the members as they are once a primary that lost its majority has stepped down."""
+    """Return the state of the members, after waiting for a primary without a majority to step down."""
     found: list[Member] = []
 
     def steady() -> bool:
@@ -145,17 +144,18 @@ def _settled(site: ReplicaSet) -> list[Member]:
     return found
 
 
-def _follow(site: ReplicaSet, wanted: Plan, *, check_mode: bool) -> dict[str, Any]:
-    """Do the steps of a plan, or refuse with its reason."""
+def _apply_plan(site: ReplicaSet, wanted: Plan, *, check_mode: bool) -> dict[str, Any]:
+    """Apply the steps of a replica set plan. Raises RefusedError if the plan was rejected."""
     if wanted.refusal:
         raise RefusedError(wanted.refusal)
-    for step in wanted.steps if not check_mode else ():
-        site.apply(step)
+    if not check_mode:
+        for step in wanted.steps:
+            site.apply(step)
     return _result([step.text() for step in wanted.steps if step.changes], wanted.notes)
 
 
 def _keep(site: ReplicaSet, *, check_mode: bool) -> dict[str, Any]:
-    """Have the set and its users, when it is the turn of the host here."""
+    """Bring the replica set and its users up to date, if this host is the one chosen to do so."""
     here, actors = site.params["address"], site.params["actors"] or [site.params["address"]]
     observed = site.observed()
     wanted = plan(site.params["name"], observed, here)
@@ -174,7 +174,7 @@ def _all_users(params: dict[str, Any]) -> list[str]:
 
 
 def _act(site: ReplicaSet, wanted: Plan, actors: list[str], *, check_mode: bool) -> tuple[list[str], tuple[str, ...]]:
-    """Initiate, make the administrator (a set takes new members from nobody else), add, then the users."""
+    """Initiate the set, create the administrator, add members (only it may do that), then update the users."""
     lines = []
     for step in wanted.steps:
         if step.action == "initiate":
@@ -186,16 +186,17 @@ def _act(site: ReplicaSet, wanted: Plan, actors: list[str], *, check_mode: bool)
     if made and check_mode:
         return [step.text() for step in wanted.steps if step.changes] + _all_users(site.params), wanted.notes
     if made:
-        # Only the administrator sees who has no vote yet.
+        # Plan again, because only the administrator can see which members have no vote yet.
         wanted = plan(site.params["name"], site.observed(), site.params["address"])
     lines += made + [step.text() for step in wanted.steps if step.changes]
-    for step in _mine(wanted, actors) if not check_mode else ():
-        site.apply(step)
+    if not check_mode:
+        for step in _steps_of_this_run(wanted, actors):
+            site.apply(step)
     return lines + site.ensure_users(check_mode=check_mode), wanted.notes
 
 
-def _mine(wanted: Plan, actors: list[str]) -> list[Step]:
-    """Return the steps without the waits for hosts that are not in this run."""
+def _steps_of_this_run(wanted: Plan, actors: list[str]) -> list[Step]:
+    """Return the steps of a plan, except those that wait for a host outside this Ansible run."""
     return [step for step in wanted.steps if step.changes or step.address in actors]
 
 
@@ -205,7 +206,6 @@ def _result(lines: list[str], notes: tuple[str, ...]) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)

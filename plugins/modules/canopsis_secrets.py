@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Make the secrets that a site lacks."""
+"""Generate the secrets that are missing from a site's secrets file."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ options:
     type: path
     required: true
   names:
-    description: Which secrets there must be, each with its kind (password, keyfile, cookie).
+    description: The required secrets, each with its kind (password, keyfile, cookie).
     type: dict
     required: true
 author: [Canopsis]
@@ -54,7 +54,7 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def save(path: Path, text: str) -> None:
-    """Put a file that only its owner can read in the place of ``path``."""
+    """Atomically write a file that only its owner can read."""
     path.parent.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     with os.fdopen(handle, "w") as file:
@@ -65,7 +65,6 @@ def save(path: Path, text: str) -> None:
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Complete the file unless in check mode, and return the result."""
     path, names = Path(module.params["path"]), module.params["names"]
     text = path.read_text(encoding="utf-8") if path.exists() else ""
     secrets = parse(text)
@@ -79,7 +78,6 @@ def run(module: AnsibleModule) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     try:
         module.exit_json(**run(module))

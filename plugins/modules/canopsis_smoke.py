@@ -20,7 +20,7 @@ module: canopsis_smoke
 short_description: Send an event, read its alarm, close it
 description:
   - Posts an event through each URL and waits until its alarm is seen through all of them, then brings it to OK.
-  - Changes nothing of the site's configuration; in check mode it only looks whether the API answers.
+  - Changes nothing of the site's configuration; in check mode it only checks that the API responds.
 options:
   urls: {description: The web hosts., type: list, elements: str, required: true}
   authkey: {description: Key for the API., type: str, required: true}
@@ -54,11 +54,11 @@ ARGUMENTS: dict[str, Any] = {
 
 
 class FailedError(Exception):
-    """The site does not do what it should; the text says what and where to look."""
+    """The smoke test failed. The message describes the failure and names the logs to check."""
 
 
 class Site:
-    """The API of a site through one of its web hosts."""
+    """A client for the Canopsis API on one web server."""
 
     def __init__(self, url: str, authkey: str, tls_ca: str = "") -> None:
         self.url = url
@@ -69,21 +69,21 @@ class Site:
             handlers.append(urllib.request.HTTPSHandler(context=context))
         self._opener = urllib.request.build_opener(*handlers)
 
-    def call(self, method: str, path: str, body: object = None) -> Any:  # noqa: ANN401 - whatever the answer is
-        """Return the answer. Raises OSError when there is none, or a refusal."""
+    def call(self, method: str, path: str, body: object = None) -> Any:  # noqa: ANN401 - any JSON value
+        """Send an API request and return the parsed response. Raises OSError for network and HTTP errors."""
         request = urllib.request.Request(f"{self.url}/api/v1{path}", method=method)  # noqa: S310 - a URL of the inventory
         request.add_header("X-Canopsis-Authkey", self.authkey)
         request.add_header("Content-Type", "application/json")
         data = None if body is None else json.dumps(body).encode()
-        with self._opener.open(request, data=data, timeout=10) as answer:
-            return json.loads(answer.read())
+        with self._opener.open(request, data=data, timeout=10) as response:
+            return json.loads(response.read())
 
     def send(self, resource: str, state: int) -> None:
-        """Post a check of ``resource``."""
+        """Send a check event with this state for a resource of the smoke test."""
         self.call("POST", "/events", _event(resource, state))
 
     def states(self, resource: str) -> list[int]:
-        """Return the states of the alarms of ``resource``."""
+        """Return the state of the smoke test's alarm for ``resource``, in a list that is empty if there is none."""
         query = urllib.parse.urlencode({"component": COMPONENT, "resource": resource, "show": "all", "limit": 1})
         return [alarm["state"] for alarm in self.call("GET", f"/alarms?{query}")["data"]]
 
@@ -102,7 +102,7 @@ def _event(resource: str, state: int) -> dict[str, Any]:
 
 
 def await_state(site: Site, resource: str, state: int, deadline: float) -> str:
-    """Wait until the alarm of ``resource`` has ``state``; return why it has not, or an empty text."""
+    """Wait until the alarm of ``resource`` has ``state``. Return '' on success, or the reason at the deadline."""
     pause, why = threading.Event(), ""
     while True:
         try:
@@ -119,7 +119,7 @@ def await_state(site: Site, resource: str, state: int, deadline: float) -> str:
 
 
 def post(site: Site, resource: str, state: int, deadline: float) -> None:
-    """Post a check; a site that is just starting may answer that it cannot yet. Raises FailedError."""
+    """Send a check event, retrying until the deadline while the site is starting. Raises FailedError."""
     pause = threading.Event()
     while True:
         try:
@@ -137,7 +137,10 @@ def post(site: Site, resource: str, state: int, deadline: float) -> None:
 
 
 def attempt(sites: list[Site], sender: Site, timeout: float) -> float:
-    """Open and close an alarm through ``sender``, seen through all; return the seconds. Raises FailedError."""
+    """Open and close an alarm through one web server, and wait until every web server shows each change.
+
+    Return the longer of the two delays in seconds. Raises FailedError.
+    """
     resource = urllib.parse.urlsplit(sender.url).netloc
     seconds = 0.0
     for state in (CRITICAL, OK):
@@ -155,7 +158,6 @@ def attempt(sites: list[Site], sender: Site, timeout: float) -> float:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     params = module.params
     try:

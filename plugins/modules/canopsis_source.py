@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Pack the sources on the controller, unpack them on a host."""
+"""Pack the Canopsis sources on the Ansible controller, or unpack them on a host."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Pack or unpack and return the result. Packing changes nothing of a site."""
+    """Pack or unpack the source archive. Packing is never reported as a change, since it affects no host."""
     archive = Path(module.params["archive"])
     if module.params["source"]:
         content = pack(Path(module.params["source"]))
@@ -67,7 +67,6 @@ def run(module: AnsibleModule) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(
         argument_spec=ARGUMENTS,
         supports_check_mode=True,

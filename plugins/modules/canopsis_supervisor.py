@@ -1,5 +1,5 @@
 #!/usr/bin/python
-"""Put program files of supervisord into effect."""
+"""Start, restart or remove supervisord programs to match their configuration files."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ DOCUMENTATION = r"""
 module: canopsis_supervisor
 short_description: Programs of supervisord by desired state
 description:
-  - Starts supervisord where it does not run. Adds, changes and takes out programs by name; only what changed restarts.
-  - Waits until each program has run for its startsecs and, where its port can be asked, answers.
+  - Starts supervisord where it does not run. Adds, changes and removes programs by name; only what changed restarts.
+  - Waits until each program has run for its startsecs and, if its port can be probed, responds.
   - Runs with the Python of the package canopsis, set by C(ansible_python_interpreter).
 options:
   prefix: {description: The prefix of the site., type: path, required: true}
   programs: {description: Names of the programs that must run., type: list, elements: str, default: []}
-  family: {description: Pattern of names; programs of it that are not listed are taken out., type: str, default: ''}
-  drifted: {description: A file of these programs was put right in this run., type: bool, default: false}
+  family: {description: Pattern of names; matching programs that are not listed are removed., type: str, default: ''}
+  drifted: {description: A file of these programs was rewritten in this run., type: bool, default: false}
   written:
     description: >-
       Paths that canopsis_files wrote, relative to the prefix. A dry run has written none, and takes their programs as
@@ -31,12 +31,12 @@ options:
     elements: str
     default: []
   hold:
-    description: Leave alone what runs; held names what would restart, for a task that does it host by host.
+    description: Do not restart running programs, but return them in RV(held) for a rolling restart.
     type: bool
     default: false
   wait: {description: Wait until the programs run and answer., type: bool, default: true}
   timeout: {description: Seconds a program may take., type: float, default: 120}
-  state: {description: Whether programs run or are taken out., type: str, choices: [started, absent], default: started}
+  state: {description: Whether programs run or are removed., type: str, choices: [started, absent], default: started}
 author: [Canopsis]
 """
 
@@ -69,7 +69,7 @@ try:
     if TYPE_CHECKING:
         from canopsis.ops.host import daemon, services
         from canopsis.ops.host.supervisor import DOWN, Supervisor
-    else:  # The names that every release knows: a host may not be updated yet.
+    else:  # Import from the paths that all releases have, because the host may not be updated yet.
         from canopsis.ops.supervisor import DOWN, Supervisor
 
         from canopsis.ops import daemon, services
@@ -78,7 +78,7 @@ try:
 except ImportError as error:
     PROBLEM = f"{error}: run this module with the Python of the package canopsis (ansible_python_interpreter)"
 
-LONGEST_STOP = 300.0
+STOP_TIMEOUT_SECONDS = 300.0
 ARGUMENTS: dict[str, Any] = {
     "prefix": {"type": "path", "required": True},
     "programs": {"type": "list", "elements": "str", "default": []},
@@ -94,7 +94,7 @@ Say = Callable[[str], None]
 
 
 class Site:
-    """The programs of one prefix."""
+    """The supervisord programs of one Canopsis installation."""
 
     def __init__(self, prefix: Path, say: Say) -> None:
         self.prefix = Prefix(prefix)
@@ -102,14 +102,14 @@ class Site:
         self.supervisor = Supervisor(self.prefix.socket)
 
     def up(self) -> bool:
-        """Whether supervisord answers."""
+        """Return whether supervisord responds."""
         return daemon.answers(self.prefix)
 
     def plan(self, params: dict[str, Any], *, unwritten: Sequence[str] = ()) -> tuple[Plan, tuple[str, ...]]:
-        """Return what has to be done, and which programs are held back from it; ``unwritten`` are files to come."""
+        """Return the plan, and the programs whose restart is postponed. Check mode passes the ``unwritten`` files."""
         states = {program.name: program.state for program in self.supervisor.programs()}
         if params["state"] == "absent":
-            # Its files are not asked: an interrupted removal may have deleted them.
+            # Do not reread the program files, because an interrupted removal may have deleted them.
             return Plan(remove=tuple(name for name in params["programs"] if name in states)), ()
         reread = self.supervisor.reread()
         files = Files(reread.added, reread.changed, reread.removed).with_written(unwritten, states)
@@ -117,7 +117,7 @@ class Site:
         return steps.holding(states) if params["hold"] else (steps, ())
 
     def apply(self, steps: Plan) -> None:
-        """Stop what has to stop, all at once, then put files into effect and start."""
+        """Stop the affected programs in parallel, then load their new configuration and start them."""
         self._stop((*steps.remove, *steps.replace, *steps.restart))
         for name in (*steps.remove, *steps.replace):
             self.supervisor.remove(name)
@@ -130,18 +130,19 @@ class Site:
         for name in names:
             self.supervisor.stop(name)
         for name in names:
-            program = self.supervisor.wait(name, DOWN, LONGEST_STOP)
+            program = self.supervisor.wait(name, DOWN, STOP_TIMEOUT_SECONDS)
             if program.state not in DOWN:
-                raise ValueError(f"{name} is {program.state} {LONGEST_STOP:g} s after its stop; see {program.logs}")
+                raise ValueError(
+                    f"{name} is {program.state} {STOP_TIMEOUT_SECONDS:g} s after its stop; see {program.logs}"
+                )
 
     def await_ready(self, names: list[str], timeout: float) -> None:
-        """Wait until ``names`` run and answer. Raises SiteError with the end of the log of one that does not."""
+        """Wait until the programs are running and respond. Raises SiteError with the log tail of a failed one."""
         for name in names:
             services.start(self.prefix, name, self.say, timeout)
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Plan, apply unless in check mode, wait, and return the result."""
     params = module.params
     site = Site(Path(params["prefix"]), module.log)
     started = not site.up()
@@ -167,7 +168,6 @@ def _result(lines: list[str], held: tuple[str, ...] = ()) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)

@@ -13,7 +13,7 @@ DOCUMENTATION = r"""
 module: canopsis_user
 short_description: A user of the API by desired state
 description:
-  - What is right already is not set again. A password is compared with the hash that the database keeps.
+  - Only values that differ are written. A password is compared with the hash that the database keeps.
   - Runs with the Python of the package canopsis, set by C(ansible_python_interpreter).
 options:
   prefix: {description: The prefix of the site., type: path, required: true}
@@ -56,7 +56,7 @@ try:
         from canopsis.store.access import users
         from canopsis.store.access.users import User
         from canopsis.store.mongo import client
-    else:  # The names that every release knows: a host may not be updated yet.
+    else:  # Import from the paths that all releases have, because the host may not be updated yet.
         from canopsis.cli.accounts import Accounts
         from canopsis.cli.trail import operator
         from canopsis.cli.user import wanted
@@ -82,7 +82,6 @@ ARGUMENTS: dict[str, Any] = {
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:
-    """Compare, save unless in check mode, and return the result."""
     params = module.params
     with client.opened(settings.storage(Prefix(Path(params["prefix"])), params["service"])) as db:
         old = users.get(db, params["name"])
@@ -105,7 +104,6 @@ def run(module: AnsibleModule) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)
@@ -114,7 +112,7 @@ def main() -> None:
     except StoreError as error:
         if not module.check_mode:
             module.fail_json(msg=str(error))
-        # What this run would put right may be just what keeps us from looking.
+        # The real run may first fix whatever makes the database unavailable.
         module.warn(f"the users cannot be compared now: {error}")
         module.exit_json(changed=False, steps=[])
     except CanopsisError as error:

@@ -1,11 +1,12 @@
 #!/usr/bin/python
-"""Tell what the servers of a host run, and raise their data to it."""
+"""Report the versions and health of a host's servers, and enable their new features after an upgrade."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ DOCUMENTATION = r"""
 module: canopsis_versions
 short_description: Versions and health of a host's servers, for an upgrade
 description:
-  - C(seen) only looks. C(raised) sets MongoDB's feature compatibility version and enables RabbitMQ's stable feature
+  - C(seen) only reports. C(raised) sets MongoDB's feature compatibility version and enables RabbitMQ's stable feature
     flags, but only while every member runs the same series.
   - Runs with the Python of the new release of the package canopsis, set by C(ansible_python_interpreter).
 options:
@@ -34,7 +35,7 @@ options:
       tls_ca: {description: File with the trusted CAs; empty for no TLS., type: str, default: ""}
   broker: {description: Whether this host has a broker., type: bool, default: false}
   service: {description: The service whose login reads the database's version; empty for none., type: str, default: ""}
-  timeout: {description: Seconds that a server may take to become well., type: float, default: 30}
+  timeout: {description: Seconds that a server may take to become healthy., type: float, default: 30}
 author: [Canopsis]
 """
 
@@ -82,26 +83,26 @@ ARGUMENTS: dict[str, Any] = {
     "service": {"type": "str", "default": ""},
     "timeout": {"type": "float", "default": 30},
 }
-FRESH_SECONDS = 86400
-"""The backup of an upgrade that began earlier than this is too old to go on with."""
-FIRST_CONFIRMED = 7
-Seen = dict[str, Any]
+MAX_BACKUP_AGE_SECONDS = 86400
+"""An interrupted upgrade that started longer ago than this takes a new backup when it is resumed."""
+FIRST_SERIES_NEEDING_CONFIRM = 7
+Status = dict[str, Any]
 
 
-def when_well(look: Callable[[], Seen], timeout: float) -> Seen:
-    """Return what ``look`` finds once that has no trouble, or after ``timeout`` seconds."""
-    found: Seen = {}
+def wait_until_healthy(get_status: Callable[[], Status], timeout: float) -> Status:
+    """Poll a server's status until it reports no trouble or the timeout expires, and return the last status."""
+    found: Status = {}
 
-    def well() -> bool:
-        found.update(look())
+    def is_healthy() -> bool:
+        found.update(get_status())
         return not found["trouble"]
 
-    await_true(well, timeout, 0.5)
+    await_true(is_healthy, timeout, 0.5)
     return found
 
 
-def member(site: ReplicaSet, address: str) -> Seen:
-    """Return what the member at ``address`` runs, and what is wrong with the set as it sees it."""
+def member(site: ReplicaSet, address: str) -> Status:
+    """Return a MongoDB member's version, replication lag and data size, and any problems that it sees in the set."""
     try:
         admin = site.admin(address)
         rows = admin.command("replSetGetStatus")["members"]
@@ -109,40 +110,42 @@ def member(site: ReplicaSet, address: str) -> Seen:
         running, size = admin.command("buildInfo")["version"], admin.command("listDatabases")["totalSize"]
     except ERRORS as error:
         return {"trouble": f"no answer: {words(error).partition(' (configured timeouts')[0]}"[:200]}
-    unwell = [f"{row['name']} is {row['stateStr']}" for row in rows if row["stateStr"] not in ("PRIMARY", "SECONDARY")]
+    unhealthy = [
+        f"{row['name']} is {row['stateStr']}" for row in rows if row["stateStr"] not in ("PRIMARY", "SECONDARY")
+    ]
     leading = [row["optimeDate"] for row in rows if row["stateStr"] == "PRIMARY"]
     own = [row["optimeDate"] for row in rows if row.get("self")]
     return {
-        "trouble": ", ".join(unwell) or ("" if leading else "no primary"),
-        "lag": (max(leading) - max(own)).total_seconds() if leading and not unwell else 0.0,
+        "trouble": ", ".join(unhealthy) or ("" if leading else "no primary"),
+        "lag": (max(leading) - max(own)).total_seconds() if leading and not unhealthy else 0.0,
         "version": running,
         "compatibility": compatibility["version"],
         "bytes": int(size),
     }
 
 
-def broker(prefix: Prefix) -> Seen:
-    """Return the nodes of this host's broker, its queues, the flags to enable and what is wrong."""
+def broker(prefix: Prefix) -> Status:
+    """Return the local RabbitMQ node's cluster members, queues, disabled feature flags and problems."""
     try:
-        said = rabbitmqctl.cluster_status(prefix)
-        wrong = [f"{node} does not run" for node in said["disk_nodes"] if node not in said["running_nodes"]]
-        queues = [] if wrong else rabbitmqctl.own_queues(prefix)
+        status = rabbitmqctl.cluster_status(prefix)
+        problems = [f"{node} does not run" for node in status["disk_nodes"] if node not in status["running_nodes"]]
+        queues = [] if problems else rabbitmqctl.own_queues(prefix)
     except CanopsisError as error:
         return {"trouble": str(error), "nodes": [], "queues": [], "flags": [], "series": []}
-    wrong += [f"a {each.get('resource', each['type'])} alarm on {each['node']}" for each in said["alarms"]]
-    wrong += [f"{node} is cut off from others" for node in said["partitions"]]
-    flags = [each for each in said["feature_flags"] if each["stability"] != "experimental"]
+    problems += [f"a {each.get('resource', each['type'])} alarm on {each['node']}" for each in status["alarms"]]
+    problems += [f"{node} is cut off from others" for node in status["partitions"]]
+    flags = [each for each in status["feature_flags"] if each["stability"] != "experimental"]
     return {
-        "trouble": ", ".join(wrong),
-        "nodes": said["disk_nodes"],
+        "trouble": ", ".join(problems),
+        "nodes": status["disk_nodes"],
         "queues": queues,
         "flags": [each["name"] for each in flags if each["state"] == "disabled"],
-        "series": sorted({each["rabbitmq_version"].rpartition(".")[0] for each in said["versions"].values()}),
+        "series": sorted({each["rabbitmq_version"].rpartition(".")[0] for each in status["versions"].values()}),
     }
 
 
 def schema(prefix: Prefix, service: str) -> dict[str, int] | None:
-    """Return the version of the stored data, and the one that this release knows; None without an answer."""
+    """Return the schema version of the database and that of this release, or None if the database is unavailable."""
     try:
         with client.opened(settings.storage(prefix, service)) as db:
             return {"stored": migrations.version(db), "known": migrations.VERSION}
@@ -150,16 +153,16 @@ def schema(prefix: Prefix, service: str) -> dict[str, int] | None:
         return None
 
 
-def seen(params: dict[str, Any], site: ReplicaSet) -> Seen:
-    """Return all that a plan needs of this host."""
+def seen(params: dict[str, Any], site: ReplicaSet) -> Status:
+    """Collect the server state of this host that the upgrade planner needs."""
     prefix, timeout = Prefix(Path(params["prefix"])), params["timeout"]
     mark, moving = prefix.path / "var/lib/upgrading", (prefix.path / FOLDER).is_dir()
     first = prefix.path / FOLDER / "first"
     return {
-        "database": params["database"] and when_well(lambda: member(site, site.params["address"]), timeout),
-        "broker": when_well(lambda: broker(prefix), 0 if moving else timeout) if params["broker"] else None,
+        "database": params["database"] and wait_until_healthy(lambda: member(site, site.params["address"]), timeout),
+        "broker": wait_until_healthy(lambda: broker(prefix), 0 if moving else timeout) if params["broker"] else None,
         "schema": schema(prefix, params["service"]) if params["service"] else None,
-        "begun": mark.exists() and time.time() - mark.stat().st_mtime < FRESH_SECONDS,
+        "begun": mark.exists() and time.time() - mark.stat().st_mtime < MAX_BACKUP_AGE_SECONDS,
         "moving": moving,
         "first": first.read_text().strip() if first.exists() else "",
         "packed": (prefix.path / FOLDER / "packed").exists(),
@@ -167,35 +170,35 @@ def seen(params: dict[str, Any], site: ReplicaSet) -> Seen:
 
 
 def raise_database(site: ReplicaSet, *, check_mode: bool) -> list[str]:
-    """Raise the data to the series that all members run. Raises RefusedError."""
-    found = [when_well(lambda at=at: member(site, at), site.params["timeout"]) for at in site.params["members"]]  # type: ignore[misc]
+    """Raise MongoDB's feature compatibility version once all members run the same series. Raises RefusedError."""
+    found = [wait_until_healthy(partial(member, site, at), site.params["timeout"]) for at in site.params["members"]]
     if trouble := ", ".join(sorted({each["trouble"] for each in found} - {""})):
         raise RefusedError(f"MongoDB's data stays as it is: {trouble}. Bring every member back, and run this again")
     running = {".".join(each["version"].split(".")[:2]) for each in found}
-    if len(running) > 1 or running == {each["compatibility"] for each in found}:
+    members_differ = len(running) > 1
+    already_raised = running == {each["compatibility"] for each in found}
+    if members_differ or already_raised:
         return []
     series = running.pop()
     if not check_mode:
-        confirmed = {"confirm": True} if int(series.partition(".")[0]) >= FIRST_CONFIRMED else {}
+        confirmed = {"confirm": True} if int(series.partition(".")[0]) >= FIRST_SERIES_NEEDING_CONFIRM else {}
         site.admin(site.primary()).command("setFeatureCompatibilityVersion", series, **confirmed)
     return [f"raise the data of MongoDB to {series}"]
 
 
 def raise_broker(prefix: Prefix, timeout: float, *, check_mode: bool) -> list[str]:
-    """Enable the stable feature flags when all nodes run one series. Raises RefusedError."""
-    found = when_well(lambda: broker(prefix), timeout)
+    """Enable RabbitMQ's stable feature flags once all nodes run the same series. Raises RefusedError."""
+    found = wait_until_healthy(lambda: broker(prefix), timeout)
     if found["trouble"]:
-        raise RefusedError(
-            f"RabbitMQ's feature flags stay as they are: {found['trouble']}. Mend it, and run this again"
-        )
+        raise RefusedError(f"RabbitMQ's feature flags stay as they are: {found['trouble']}. Fix it, and run this again")
     flags = found["flags"] if len(found["series"]) == 1 else []
-    for flag in flags if not check_mode else ():
-        rabbitmqctl.enable_feature_flag(prefix, flag)
+    if not check_mode:
+        for flag in flags:
+            rabbitmqctl.enable_feature_flag(prefix, flag)
     return [f"enable the feature flag {flag}" for flag in flags]
 
 
 def run(params: dict[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
-    """Look or act, and return the result. Raises RefusedError."""
     with closing(
         ReplicaSet({"admin_user": "admin", "timeout": params["timeout"], **(params["database"] or {})})
     ) as site:
@@ -208,7 +211,6 @@ def run(params: dict[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     if PROBLEM:
         module.fail_json(msg=PROBLEM)

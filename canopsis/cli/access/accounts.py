@@ -23,46 +23,49 @@ from canopsis.store.mongo.client import Store
 
 @dataclass(frozen=True, slots=True)
 class Accounts:
-    """The users of a site, as ``author`` changes them."""
+    """Changes users in the database, and records each change in the audit trail under the name ``author``."""
 
     db: Store
     author: str
 
-    def change(self, name: str, wanted: Callable[[User | None], User | None]) -> bool:
-        """Make of a user what ``wanted`` returns; False when they are that. Raises what ``users.change`` does."""
+    def change(self, name: str, update: Callable[[User | None], User | None]) -> bool:
+        """Create, update or delete a user, and return whether anything changed. Raises InputError, StoreError.
+
+        ``update`` receives the current user and returns the desired one. None stands for no user.
+        """
         old = users.get(self.db, name)
-        new = wanted(old)
+        new = update(old)
         if new == old:
             return False
-        deed = "create" if old is None else "delete" if new is None else "update"
-        begun = entry(self.author, f"users:{deed}", _path(name))
-        audit.add(self.db, begun)
+        action = "create" if old is None else "delete" if new is None else "update"
+        audit_entry = entry(self.author, f"users:{action}", _path(name))
+        audit.add(self.db, audit_entry)
         try:
-            users.change(self.db, name, wanted)
+            users.change(self.db, name, update)
         except InputError as error:
-            audit.conclude(self.db, begun.id, int(HTTPStatus.BAD_REQUEST), str(error), {})
+            audit.conclude(self.db, audit_entry.id, int(HTTPStatus.BAD_REQUEST), str(error), {})
             raise
         facts = {"before": old and facts_of(old), "after": new and facts_of(new)}
-        audit.conclude(self.db, begun.id, int(HTTPStatus.OK), "", facts)
+        audit.conclude(self.db, audit_entry.id, int(HTTPStatus.OK), "", facts)
         return True
 
     def existing(self, name: str) -> User:
-        """Return a user. Raises InputError naming all there are, StoreError."""
+        """Return a user by name. Raises StoreError, or InputError with the list of users if the name is unknown."""
         user = users.get(self.db, name)
         if user is None:
-            there = ", ".join(each.name for each in users.listing(self.db)) or "(no users yet)"
-            raise InputError("NAME", name, there)
+            available = ", ".join(each.name for each in users.listing(self.db)) or "(no users yet)"
+            raise InputError("NAME", name, available)
         return user
 
     def demand_roles(self, roles: Sequence[str]) -> None:
-        """Raise InputError for a role that there is not; StoreError."""
-        there = [*SHIPPED, *sorted(own_roles(self.db))]
+        """Raise InputError if any of the roles does not exist. Raises StoreError if the database fails."""
+        available = [*SHIPPED, *sorted(own_roles(self.db))]
         for role in roles:
-            if role not in there:
-                raise InputError("--role", role, ", ".join(there))
+            if role not in available:
+                raise InputError("--role", role, ", ".join(available))
 
     def logout(self, name: str) -> bool:
-        """End all sessions of a user; False when there was none. Raises StoreError."""
+        """End all sessions of a user, and return whether there were any. Raises StoreError."""
         if not sessions.end(self.db, name):
             return False
         done = entry(self.author, "sessions:delete", _path(name))
@@ -72,9 +75,9 @@ class Accounts:
 
 
 def perform(args: argparse.Namespace) -> int:
-    """Do what the verb of a command does to the users of this site; return its exit code.
+    """Open the database, run the selected ``user`` or ``key`` sub-command, and return the exit code.
 
-    Raises SiteError for who may not change them.
+    Raises SiteError if the operating system user is not allowed to manage this site.
     """
     author = operator()
     verb: Callable[[Accounts, argparse.Namespace], None] = args.run
@@ -88,7 +91,7 @@ def _path(name: str) -> str:
 
 
 def tell(args: argparse.Namespace, name: str, *, changed: bool) -> None:
-    """Say whether a user was changed."""
+    """Print whether a user was changed, as text or as JSON."""
     if args.json:
         show_json({"user": name, "changed": changed})
     else:

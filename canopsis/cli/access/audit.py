@@ -37,7 +37,6 @@ _WIDTH = 160
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis audit``; return its exit code."""
     args = _parse(argv)
     run: Callable[[Iterator[Mapping[str, Any]], argparse.Namespace], None] = args.run
     query = {name: getattr(args, name) for name in _FILTERS}
@@ -47,7 +46,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _time_for_api(given: str | None) -> str | None:
-    """Return a time as the API takes it: there ``-7d`` is seven days ago, which would be an option here."""
+    """Convert a relative time like ``7d`` to the API's ``-7d``, which argparse would mistake for an option."""
     return f"-{given}" if given and has_unit(given) else given
 
 
@@ -60,8 +59,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     export = verbs.add_parser("export", help="print all entries as JSON lines, newest first")
     for verb, run in ((listing, _list), (export, _export)):
         verb.set_defaults(run=run)
-        for name, told in _FILTERS.items():
-            verb.add_argument(f"--{name}", help=told)
+        for name, help_text in _FILTERS.items():
+            verb.add_argument(f"--{name}", help=help_text)
     return parse.parse_args(argv)
 
 

@@ -11,13 +11,13 @@ from canopsis.store.access.audit import Entry
 
 
 def operator() -> str:
-    """Return which user of the operating system runs this: with sudo, who began it.
+    """Return the operating system user who runs this command or, under sudo, who called sudo.
 
-    To be asked before the command becomes the owner of the site.
+    Call this before the process switches to the user that owns the site.
     """
     return os.environ.get("SUDO_USER") or user_name(os.getuid())
 
 
-def entry(author: str, deed: str, path: str = "") -> Entry:
-    """Return an entry without its outcome; ``deed`` is as in ``users:update``, ``path`` where the API has the thing."""
-    return Entry(id=new_id(), at=datetime.now(UTC), user=author, via="command", right=deed, path=path)
+def entry(author: str, action: str, path: str = "") -> Entry:
+    """Return an audit entry with no outcome yet, for a right such as ``users:update`` and the matching API path."""
+    return Entry(id=new_id(), at=datetime.now(UTC), user=author, via="command", right=action, path=path)

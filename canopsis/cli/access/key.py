@@ -24,14 +24,13 @@ canopsis key revoke alice --name laptop
 """
 
 MAIN = "main"
-"""The name of a key that gets none."""
+"""The name of an API key that is created without ``--name``."""
 
 _HEADER = ("USER", "KEY", "ROLE", "UNTIL", "CREATED", "LAST USED")
 
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis key``; return its exit code."""
     return perform(_parse(argv))
 
 
@@ -83,7 +82,7 @@ def _time(value: Any) -> str | None:  # noqa: ANN401 - a date, or None
 
 
 def make_key(site: Accounts, args: argparse.Namespace) -> None:
-    """Make a key and print it."""
+    """Create an API key for a user and print its secret."""
     user = site.existing(args.user)
     if args.role:
         site.demand_roles([args.role])
@@ -98,6 +97,5 @@ def make_key(site: Accounts, args: argparse.Namespace) -> None:
 
 
 def revoke_key(site: Accounts, args: argparse.Namespace) -> None:
-    """Take a key away."""
     user = site.existing(args.user)
     tell(args, user.name, changed=site.change(user.name, lambda old: old and old.without_key(args.name)))

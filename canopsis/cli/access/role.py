@@ -1,4 +1,4 @@
-"""``canopsis role``: ``canopsis rules`` for roles."""
+"""``canopsis role``: list, show, apply or delete roles. It shares its implementation with ``canopsis rules``."""
 
 from __future__ import annotations
 
@@ -19,5 +19,4 @@ canopsis api GET /api/v1/rights           list all rights
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis role``; return its exit code."""
     return rules.run("canopsis role", "List or change roles.", EXAMPLES, KIND.name, argv)

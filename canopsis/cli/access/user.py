@@ -38,7 +38,6 @@ MIN_KEY, MAX_KEY = 16, 256
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis user``; return its exit code."""
     return perform(_parse(argv))
 
 
@@ -105,7 +104,7 @@ def _key(site: Accounts, args: argparse.Namespace) -> None:
 
 
 def _limits(key: AuthKey) -> str:
-    """Return the name of a key, and what it may less than its user."""
+    """Format an API key's name with its restrictions: its role and its expiry time."""
     found: list[str] = [key.role] if key.role else []
     if key.until is not None:
         ended = "ended" if key.until <= time.time() else "until"
@@ -124,13 +123,13 @@ def _ensure(site: Accounts, args: argparse.Namespace) -> None:
         key=_secret(args.authkey_file, "--authkey-file"),
         key_name=args.key_name,
     )
-    told = {"full_name": args.full_name, "mail": args.mail}
-    user = msgspec.structs.replace(user, **{name: value for name, value in told.items() if value is not None})
+    profile = {"full_name": args.full_name, "mail": args.mail}
+    user = msgspec.structs.replace(user, **{name: value for name, value in profile.items() if value is not None})
     tell(args, user.name, changed=site.change(user.name, lambda _old: user))
 
 
 def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key: str | None, key_name: str) -> User:
-    """Return ``user`` as it is to be; what is None stays. Raises InputError for a poor password or key."""
+    """Return ``user`` with the given roles, password and key; None keeps a value. Raises InputError for weak ones."""
     if roles is not None:
         user = msgspec.structs.replace(user, roles=list(roles))
     if password is not None and not verify(user.password, password):
@@ -139,13 +138,13 @@ def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key
 
 
 def with_key(user: User, name: str, key: str) -> User:
-    """Return ``user`` with the key called ``name``, instead of the one it had. Raises InputError for a poor one."""
+    """Return ``user`` with the API key ``name`` added or replaced. Raises InputError for a short or invalid key."""
     if not MIN_KEY <= len(key) <= MAX_KEY or not key.isascii() or not key.isprintable() or " " in key:
         raise InputError(
             "authkey", f"{len(key)} characters", f"{MIN_KEY} to {MAX_KEY} ASCII letters, digits and punctuation marks"
         )
-    has = any(each.id == name and each.sha256 == digest(key) for each in user.authkeys)
-    return user if has else user.with_key(AuthKey(name, digest(key), created=time.time()))
+    already_set = any(each.id == name and each.sha256 == digest(key) for each in user.authkeys)
+    return user if already_set else user.with_key(AuthKey(name, digest(key), created=time.time()))
 
 
 def _enable(site: Accounts, args: argparse.Namespace) -> None:

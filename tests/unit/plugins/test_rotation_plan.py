@@ -126,7 +126,7 @@ def test_a_previous_value_that_was_left_behind_does_not_come_back():
         (State(), [], "name what to rotate"),
         (SIGN, ["api"], "database,keyfile is under way"),
         (WAITING, ["database"], "secrets of keyfile have a previous value"),
-        (DONE, ["authority"], "still that of the last rotation"),
+        (DONE, ["authority"], "left over from the last rotation"),
     ],
 )
 def test_another_rotation_than_the_prepared_one_is_refused(state, asked, says):
@@ -138,8 +138,8 @@ def test_another_rotation_than_the_prepared_one_is_refused(state, asked, says):
     ("record", "new", "old", "says"),
     [
         (Record(), NEW, {"keyfile": "x"}, "names keyfile; allowed: mongodb_keyfile"),
-        (Record(), NEW, {KEY: NEW[KEY]}, "mongodb_keyfile a new one"),
-        (Record(), NEW, {KEY: None}, "needs the text"),
+        (Record(), NEW, {KEY: NEW[KEY]}, "mongodb_keyfile needs a different new value"),
+        (Record(), NEW, {KEY: None}, "needs the old value"),
         (SIGN.record, NEW, {}, "began with other values"),
         (SIGN.record, NEW | {KEY: "third key"}, OLD, "other values of mongodb_keyfile:"),
         (DONE.record, NEW | {KEY: "third key"}, OLD, "retired already"),

@@ -173,7 +173,7 @@ def test_e04_a_site_that_is_unwell_is_refused(state, found):
 )
 def test_e03_rabbitmq_takes_only_the_hops_of_its_makers(now, offered, allowed):
     (finding,) = plan(three({"rabbitmq-server": f"{now}-a"}, {"rabbitmq-server": f"{offered}-b"})).findings
-    assert finding.needed == f"{allowed}: its makers allow no other hop"
+    assert finding.needed == f"{allowed}: the supported upgrade paths"
 
 
 def test_an_allowed_hop_rolls_and_enables_the_flags_last():
