@@ -52,6 +52,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         due_at: When the rule's delay (``after``) ran out.
         changed_at: When it joined its group or last got worse. An earlier acknowledgement does not cover it.
         muting: Whether it is acknowledged, snoozed or otherwise muted.
+        muted_at: When the sender first saw it muted.
         reached_alone: Whether another rule, which escalates this alarm separately, has reached somebody.
     """
 
@@ -116,6 +117,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
         owners: The team, owner and assignee that decide the recipients. None if migrated from an earlier release.
         escalates: False if its alarms are acknowledged, so that one delivered message is enough.
         muted_at: When the cause was acknowledged or snoozed, if the run continues for alarms grouped under it.
+        follower_muted_at: When a grouped alarm was last muted while the run continued for other alarms.
         step: The last escalation step reached.
         step_at: When that step was reached.
         reminded_at: The time from which the next reminder is counted.
