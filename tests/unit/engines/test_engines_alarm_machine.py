@@ -142,6 +142,8 @@ class Expected:
     output: str
     cancelled: bool = False
     acked: tuple[str, str] | None = None
+    cancelled_at_state: int = 0
+    acked_at_state: int = 0
     open: bool = True
     steps: list[Told] = field(default_factory=list)
 
@@ -198,9 +200,13 @@ class Model:
             before, status = alarm.state, alarm.status
             alarm.state, alarm.output = event.state, event.output
             self._moved("state", before, alarm.state, name, alarm)
+            ends_cancellation = alarm.cancelled and alarm.state > alarm.cancelled_at_state
+            alarm.cancelled = alarm.cancelled and not ends_cancellation
             self._moved("status", status, alarm.status, name, alarm)
-            if alarm.state and not before:
+            if (alarm.state and not before) or alarm.state > alarm.acked_at_state:
                 self._ackremove(event, name, alarm)
+            if ends_cancellation:
+                alarm.steps.append(("uncancel", alarm.state, name))
 
     @staticmethod
     def _moved(what: str, before: int, after: int, name: str, alarm: Expected):
@@ -210,7 +216,7 @@ class Model:
     def _ack(self, event: Event, name: str, alarm: Expected):
         mark = (event.author, event.output)
         if alarm.acked != mark:
-            alarm.acked = mark
+            alarm.acked, alarm.acked_at_state = mark, alarm.state
             alarm.steps.append(("ack", alarm.state, name))
 
     def _ackremove(self, _event: Event, name: str, alarm: Expected):
@@ -230,6 +236,7 @@ class Model:
     def _set_cancelled(self, cancelled: bool, kind: str, name: str, alarm: Expected):
         if alarm.cancelled != cancelled:
             status, alarm.cancelled = alarm.status, cancelled
+            alarm.cancelled_at_state = alarm.state
             alarm.steps.append((kind, alarm.state, name))
             self._moved("status", status, alarm.status, name, alarm)
 
@@ -412,7 +419,7 @@ class Worker(RuleBasedStateMachine):
     def an_alarm_is_small_and_its_counter_right(self):
         for alarm in self.database.alarms.values():
             own = [step for step in alarm["steps"] if step["type"] != "statecounter"]
-            assert len(own) <= core_steps.KEPT
+            assert len(own) <= core_steps.MAX_INLINE_STEPS
             older = len(self.database.steps(alarm)) - len(own)
             counters = [step for step in alarm["steps"] if step["type"] == "statecounter"]
             assert [step["value"] for step in counters] == ([older] if older else [])
@@ -428,6 +435,6 @@ class Worker(RuleBasedStateMachine):
 
 
 def test_b1_b2_b3_b4_b5_every_event_counts_once_in_its_place(monkeypatch):
-    monkeypatch.setattr(core_steps, "KEPT", 4)
-    monkeypatch.setattr(core_steps, "MOST", 7)
+    monkeypatch.setattr(core_steps, "MAX_INLINE_STEPS", 4)
+    monkeypatch.setattr(core_steps, "MAX_SEGMENT_STEPS", 7)
     run_state_machine_as_test(Worker, settings=settings())
