@@ -29,7 +29,7 @@ from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.monitoring.health import Health
-from canopsis.runtime.write_retry import SafeStore
+from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import alarms
 from canopsis.store.lists import groups
 from canopsis.store.mongo import client, migrations
@@ -112,7 +112,7 @@ class Worker:
     def __init__(self, db: Store, port: int) -> None:
         self._db, self._port = db, port
         self._engine, self._log = AlarmEngine(AlarmOptions(), 8), EventStore()
-        self._store = SafeStore(db, threading.Event(), Health())
+        self._store = RetryingStore(db, threading.Event(), Health())
 
     def measure(self, events: list[Event], batch: int) -> dict[str, Any]:
         """Work through ``events``; return CPU microseconds an event."""

@@ -187,7 +187,7 @@ def cuts(page: Page, site: ConsoleSite, seconds: float) -> Rows:
 
 def size() -> Rows:
     """Weigh what the browser loads before a plot is shown."""
-    files = [name for name in console.names() if name.endswith((".js", ".css")) and name != console.LATER]
+    files = [name for name in console.names() if name.endswith((".js", ".css")) and name != console.NOT_PRELOADED]
     total = sum(len(console.read(name).packed) for name in files)
     yield "files, packed", f"{total / 1000:.0f} kB", "150 kB"
 

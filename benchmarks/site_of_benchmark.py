@@ -115,9 +115,9 @@ def servers_in(folder: Path) -> tuple[RabbitMQ, MongoDB]:
     """Return a broker and a database with their data in ``folder``, not started; the cache is that of a site."""
     import servers  # noqa: PLC0415 - the path is set above
 
-    from plugins.module_utils.canopsis_capacity import ASKS, GB, cache_gb  # noqa: PLC0415 - the path is set above
+    from plugins.module_utils.canopsis_capacity import GB, ROLE_MEMORY_MB, cache_gb  # noqa: PLC0415 - the path is set above
 
-    cache = cache_gb(HOST_GB * GB, ASKS)
+    cache = cache_gb(HOST_GB * GB, ROLE_MEMORY_MB)
     return servers.RabbitMQ(folder / "rabbitmq"), servers.MongoDB(folder / "mongodb", cache_gb=cache)
 
 

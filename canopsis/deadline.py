@@ -12,7 +12,7 @@ _RECHECK_SECONDS = 0.05
 
 
 @contextmanager
-def ended_after(seconds: float, sock_of: Callable[[], socket.socket | None]) -> Iterator[threading.Event]:
+def socket_deadline(seconds: float, sock_of: Callable[[], socket.socket | None]) -> Iterator[threading.Event]:
     """Shut down a socket if the block takes longer than ``seconds``, and raise the resulting error as TimeoutError.
 
     A reader may mistake the shutdown for the end of the data, so the yielded event is set when the time runs out.

@@ -28,7 +28,7 @@ _FAILURES = (
 
 
 @dataclass(slots=True)
-class Found(Generic[T]):
+class LoadedExtensions(Generic[T]):
     """The loaded extensions by name, and the error message for each extension that failed to load."""
 
     things: dict[str, T] = field(default_factory=dict)
@@ -43,13 +43,13 @@ def in_package(package: str, attribute: str, kind: type[T]) -> Iterator[T]:
             yield extension
 
 
-def of_site(group: str, kind: type[T], taken: dict[str, T], name: str) -> Found[T]:
+def load_entry_points(group: str, kind: type[T], taken: dict[str, T], name: str) -> LoadedExtensions[T]:
     """Load the extensions in an entry point group, and return them together with the built-in ones (``taken``).
 
     An entry point's name must equal the attribute of its object that ``name`` specifies. A package that fails to load
     does not affect the others.
     """
-    found: Found[T] = Found(dict(taken))
+    found: LoadedExtensions[T] = LoadedExtensions(dict(taken))
     for point in sorted(entry_points(group=group), key=lambda point: (point.name, point.value)):
         where = f"{point.value} of the package {point.dist.name if point.dist else '?'}"
         if point.name in found.things:

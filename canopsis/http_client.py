@@ -21,7 +21,7 @@ from urllib.parse import urlsplit
 
 from canopsis import __version__
 from canopsis.core.retry_after import seconds_to_wait
-from canopsis.deadline import ended_after
+from canopsis.deadline import socket_deadline
 from canopsis.errors import HttpError
 from canopsis.outbound_proxy import NO_PROXY, ProxySettings
 
@@ -90,7 +90,7 @@ class Client:
         with closing(self.connect(url)) as connection, self._http_errors(url, self.timeout, sent=True):
             # The connection drops its reference to the socket when the response says "Connection: close".
             sock = connection.sock
-            deadline = nullcontext() if self.streaming else ended_after(self.timeout, lambda: sock)
+            deadline = nullcontext() if self.streaming else socket_deadline(self.timeout, lambda: sock)
             with deadline, _unwrapped_errors():
                 response = self._exchange(connection, method, target, body=body, headers=unique_headers)
 
@@ -105,7 +105,7 @@ class Client:
             connection = self._new_connection(url, timeout)
             # Sockets limit a TCP or TLS handshake as a whole, but not a proxy's response to CONNECT.
             is_proxied = self.proxy.applies_to(url)
-            deadline = ended_after(timeout, lambda: connection.sock) if is_proxied else nullcontext()
+            deadline = socket_deadline(timeout, lambda: connection.sock) if is_proxied else nullcontext()
             try:
                 with deadline as expired, _unwrapped_errors():
                     connection.connect()

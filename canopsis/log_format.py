@@ -7,16 +7,16 @@ from typing import IO
 
 from canopsis.errors import bounded
 
-LONGEST = 16_384
+MAX_RECORD_LENGTH = 16_384
 """Maximum characters of a log record with its traceback. An error message can contain entire documents."""
 
 
-class Bounded(logging.Formatter):
+class TruncatingFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
-        return bounded(super().format(record), LONGEST)
+        return bounded(super().format(record), MAX_RECORD_LENGTH)
 
 
 def write_to(stream: IO[str], level: int) -> None:
     handler = logging.StreamHandler(stream)
-    handler.setFormatter(Bounded("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+    handler.setFormatter(TruncatingFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
     logging.basicConfig(handlers=[handler], level=level, force=True)

@@ -17,7 +17,7 @@ _MMAP_THRESHOLD, _ARENA_MAX = -3, -8
 """The ``mallopt`` parameter numbers, from ``malloc.h``."""
 
 
-def give_back() -> bool:
+def tune_malloc() -> bool:
     """Tune malloc to release large blocks. Call this before starting threads. Return False if it is unsupported."""
     try:
         mallopt = ctypes.CDLL(None).mallopt

@@ -17,7 +17,7 @@ from canopsis.api.backend.interfaces import Backend
 from canopsis.api.handlers import health, login_logout, login_redirects
 from canopsis.api.http import compression, cors
 from canopsis.api.http.body import drain
-from canopsis.api.http.call import EXTENSION, attach, current_site
+from canopsis.api.http.call import EXTENSION, create_site, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import install
 from canopsis.api.http.masking import hide_keys
@@ -62,20 +62,20 @@ _HEADERS = {
 
 def create_app(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Flask:
     """Return the Flask application of the REST API. It connects to MongoDB and RabbitMQ on first use."""
-    return build(web, _backend(store, amqp))
+    return build_app(web, _backend(store, amqp))
 
 
 def create_stream(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Flask:
     """Return a Flask application that serves only the live alarm stream and the health checks."""
     backend = _backend(store, amqp)
-    return build(web, backend, (health.resource, stream_endpoint.resource), Streams(backend.database))
+    return build_app(web, backend, (health.resource, stream_endpoint.resource), Streams(backend.database))
 
 
 def _backend(store: StoreSettings, amqp: AmqpSettings) -> Backend:
     return Backend(MongoDatabase(store), AmqpBroker(amqp), time.time, new_id=new_id)
 
 
-def build(
+def build_app(
     web: WebSettings, backend: Backend, resources: Sequence[Resource] = RESOURCES, streams: Streams | None = None
 ) -> Flask:
     """Return a Flask application that serves ``resources``, using the database and broker of ``backend``."""
@@ -87,10 +87,10 @@ def build(
     for resource in resources:
         app.register_blueprint(resource.blueprint)
     endpoints = [endpoint for resource in resources for endpoint in resource.endpoints]
-    app.extensions[EXTENSION] = attach(web, backend, endpoints, streams)
+    app.extensions[EXTENSION] = create_site(web, backend, endpoints, streams)
     cors.allow(app, web.allowed_origins, allow_same_host=streams is not None)
     app.after_request(_add_headers)
-    app.after_request(compression.pack)
+    app.after_request(compression.compress_json)
     app.after_request(_drain)
     if web.debug:
         app.after_request(_log)

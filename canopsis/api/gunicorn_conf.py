@@ -9,7 +9,7 @@ from typing import Any as _Any
 
 from canopsis.api.server.limits import THREADS as _THREADS
 from canopsis.api.server.traffic import SHARED as _TRAFFIC
-from canopsis.malloc_tuning import give_back as _give_back
+from canopsis.malloc_tuning import tune_malloc as _give_back
 
 worker_class = "canopsis.api.server.post_worker.PostWorker"
 threads = _THREADS

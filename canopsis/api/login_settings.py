@@ -7,7 +7,7 @@ import msgspec
 
 from canopsis.settings import CaFile, setting
 
-NAME = "{name}"
+NAME_PLACEHOLDER = "{name}"
 """The placeholder in ``user_dn`` for the user name typed at login."""
 
 
@@ -93,5 +93,5 @@ LOGIN_SETTINGS: Mapping[str, type[LoginSettings]] = {
 }
 """The settings class of each login method that has its own configuration section."""
 
-REDIRECTING = ("cas", "oidc")
+REDIRECT_PROVIDERS = ("cas", "oidc")
 """The login methods that redirect the browser back to Canopsis, and therefore need its public URL."""

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 
 from canopsis.errors import CanopsisError, ConfigError, InputError, SiteError
-from canopsis.formats.encodings import lines_of
+from canopsis.formats.encodings import read_lines
 from canopsis.ops.prefix import Prefix, become_owner
 
 DONE = 0
@@ -40,7 +40,7 @@ def command(main: Main) -> Main:
     return _guarded(main, "interrupted")
 
 
-def command_that_goes_on(main: Main) -> Main:
+def resumable_command(main: Main) -> Main:
     """Like the ``command`` decorator, but after Ctrl-C it advises running the command again to resume."""
     return _guarded(main, "interrupted: run the same command again to continue")
 
@@ -54,10 +54,10 @@ def _guarded(main: Main, interrupted: str) -> Main:
         try:
             return main(argv)
         except CanopsisError as error:
-            complain(str(error))
+            print_error(str(error))
             return USAGE if isinstance(error, ConfigError | InputError) else NOT_DONE
         except KeyboardInterrupt:
-            murmur(interrupted)
+            print_progress(interrupted)
             return 128 + signal.SIGINT
         except BrokenPipeError:
             # The reader, such as a pager or head, has exited. Discard any remaining output.
@@ -77,7 +77,7 @@ def own_prefix() -> Prefix:
 def read_text(name: str) -> str:
     """Return the text of a file, or of standard input for ``-``. Raises SiteError."""
     try:
-        return "".join(lines_of(name))
+        return "".join(read_lines(name))
     except OSError as error:
         raise SiteError(f"{name} cannot be read: {error.strerror or error}") from None
 
@@ -90,19 +90,19 @@ def escape_controls(text: str) -> str:
     return _CONTROL_CHARACTER.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
 
 
-def say(line: str) -> None:
+def print_line(line: str) -> None:
     """Print a line to standard output, with control characters escaped, and flush it."""
     print(escape_controls(line), flush=True)
 
 
-def murmur(line: str) -> None:
+def print_progress(line: str) -> None:
     """Print a progress message to standard error, so that it stays out of output that scripts parse."""
     print(escape_controls(line), file=sys.stderr, flush=True)
 
 
-def complain(text: str) -> None:
+def print_error(text: str) -> None:
     """Print an error message to standard error."""
-    murmur(f"error: {text}")
+    print_progress(f"error: {text}")
 
 
 def write_export(content: bytes) -> None:
@@ -122,7 +122,7 @@ def clear_screen() -> None:
 def show_json(data: object, *, lines: bool = False) -> None:
     """Print ``data`` as JSON: indented by default, or on a single line if ``lines`` is true."""
     is_unicode = (sys.stdout.encoding or "").lower().startswith("utf")
-    say(json.dumps(data, indent=None if lines else 2, ensure_ascii=not is_unicode))
+    print_line(json.dumps(data, indent=None if lines else 2, ensure_ascii=not is_unicode))
 
 
 def table(header: Sequence[str], rows: Iterable[Sequence[object]]) -> str:

@@ -12,13 +12,24 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NoReturn
 
-from canopsis.cli.common import DONE, NOT_DONE, USAGE, command, complain, murmur, parser, say, show_json, table
-from canopsis.deploy.folder import MAKES_ITS_OWN, VARIABLES, init, logs_in_as
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    USAGE,
+    command,
+    parser,
+    print_error,
+    print_line,
+    print_progress,
+    show_json,
+    table,
+)
+from canopsis.deploy.folder import LOCAL_SAMPLE, VARIABLES, init, ssh_user_of
 from canopsis.deploy.home import Site, find_home
-from canopsis.deploy.playbooks import Call, Playbook, call, playbooks
+from canopsis.deploy.playbooks import Playbook, PlaybookCommand, call, playbooks
 from canopsis.deploy.rotation import PLANNING, Rotation
 from canopsis.deploy.rotation import VERB as ROTATE
-from canopsis.deploy.secrets import Report, Secrets, file_of
+from canopsis.deploy.secrets import Secrets, SecretsReport, file_of
 from canopsis.deploy.vault import Vault
 
 INIT_EXAMPLES = """
@@ -52,10 +63,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     if verb == "local":
         return _local(found, rest)
     if verb in ("-h", "--help", "help"):
-        say(_help(found))
+        print_line(_help(found))
         return DONE
     if verb not in found:
-        complain(_unknown(verb, ["local", "init", "secrets", *found]))
+        print_error(_unknown(verb, ["local", "init", "secrets", *found]))
         return USAGE
     return _play(found[verb], rest)
 
@@ -92,14 +103,14 @@ def _play(playbook: Playbook, arguments: Sequence[str]) -> int:
     """Replace this process with ansible-playbook, so that exit codes and signals pass through unchanged."""
     if "-h" in arguments or "--help" in arguments:
         usage = f"usage: canopsis-deploy {playbook.verb} [ARGUMENT OF ansible-playbook…]"
-        say(f"{usage}\n\n{playbook.about}\n\n{playbook.path}")
+        print_line(f"{usage}\n\n{playbook.about}\n\n{playbook.path}")
         return DONE
     site = Site.find(Path.cwd())
     site.check(find_home())
     if playbook.verb == ROTATE and not _READ_ONLY_OPTIONS.intersection(arguments):
         return _rotate(site, playbook, arguments)
     invocation = call(site, playbook, arguments)
-    murmur(str(invocation))
+    print_progress(str(invocation))
     return become(invocation, site.environ())
 
 
@@ -110,12 +121,12 @@ def _rotate(site: Site, playbook: Playbook, arguments: Sequence[str]) -> int:
     args, _ = parse.parse_known_args(arguments)
     file = file_of(args.inventory or site.inventory())
     invocation = call(site, playbook, arguments)
-    murmur(str(invocation))
+    print_progress(str(invocation))
     planning = call(site, replace(playbook, path=find_home() / PLANNING), arguments)
-    return Rotation(find_home(), _vault(site, args), file, planning, invocation, murmur).run()
+    return Rotation(find_home(), _vault(site, args), file, planning, invocation, print_progress).run()
 
 
-def become(invocation: Call, environ: Mapping[str, str]) -> NoReturn:
+def become(invocation: PlaybookCommand, environ: Mapping[str, str]) -> NoReturn:
     os.execve(invocation.arguments[0], invocation.arguments, environ)  # noqa: S606 - no shell is wanted
 
 
@@ -126,7 +137,7 @@ def _local(found: Mapping[str, Playbook], argv: Sequence[str]) -> int:
     where = "folder for the inventory and ansible.cfg; created if missing (%(default)s)"
     parse.add_argument("--folder", type=Path, default=Path("canopsis-local"), metavar="DIR", help=where)
     args, rest = parse.parse_known_args(argv)
-    init(find_home(), args.folder, MAKES_ITS_OWN)
+    init(find_home(), args.folder, LOCAL_SAMPLE)
     arguments = [_with_absolute_file(argument) for argument in rest]
     os.chdir(args.folder)
     return _play(found["site"], arguments)
@@ -146,12 +157,14 @@ def _init(argv: Sequence[str]) -> int:
     args = parse.parse_args(argv)
     result = init(find_home(), args.folder, args.inventory, args.user)
     for name in result.wrote:
-        say(f"wrote  {args.folder / name}")
+        print_line(f"wrote  {args.folder / name}")
     for name in result.kept:
-        say(f"kept   {args.folder / name}")
-    if user := logs_in_as(args.folder):
-        say(f"SSH:  as {user} (ansible_user in {args.folder / VARIABLES}){'' if user == 'root' else ', with sudo'}")
-    say(f"Next: cd {args.folder}; edit hosts.yml; canopsis-deploy secrets init; canopsis-deploy preflight")
+        print_line(f"kept   {args.folder / name}")
+    if user := ssh_user_of(args.folder):
+        print_line(
+            f"SSH:  as {user} (ansible_user in {args.folder / VARIABLES}){'' if user == 'root' else ', with sudo'}"
+        )
+    print_line(f"Next: cd {args.folder}; edit hosts.yml; canopsis-deploy secrets init; canopsis-deploy preflight")
     return DONE
 
 
@@ -189,11 +202,13 @@ def _generate_secrets(secrets: Secrets, *, as_json: bool) -> int:
     if as_json:
         show_json({"file": str(secrets.file), "made": made})
     elif not secrets.file.exists() or (not made and secrets.check().own):
-        say("nothing to do: every host of this inventory generates its own secrets")
+        print_line("nothing to do: every host of this inventory generates its own secrets")
     else:
-        say(f"{secrets.file}: generated {', '.join(made) if made else 'nothing, none is missing'}")
+        print_line(f"{secrets.file}: generated {', '.join(made) if made else 'nothing, none is missing'}")
         if not secrets.vault.closes(secrets.file):
-            say(f"The file is plain text that only you can read. To encrypt it: ansible-vault encrypt {secrets.file}")
+            print_line(
+                f"The file is plain text that only you can read. To encrypt it: ansible-vault encrypt {secrets.file}"
+            )
     return DONE
 
 
@@ -206,7 +221,7 @@ def _check(secrets: Secrets, *, as_json: bool) -> int:
     return DONE if report.ok else NOT_DONE
 
 
-def _as_json(report: Report) -> dict[str, object]:
+def _as_json(report: SecretsReport) -> dict[str, object]:
     return {
         "file": str(report.file),
         "vaulted": report.vaulted,
@@ -218,18 +233,18 @@ def _as_json(report: Report) -> dict[str, object]:
     }
 
 
-def _show(report: Report) -> None:
+def _show(report: SecretsReport) -> None:
     if report.own:
-        say("every host of this inventory generates its own secrets")
+        print_line("every host of this inventory generates its own secrets")
         return
     rows = [(name, "missing", f"on {', '.join(hosts)}") for name, hosts in report.missing.items()]
     rows += [(name, "unknown", "no role has this variable: check its spelling") for name in report.unknown]
     if report.open_to_others:
         rows.append((report.file.name, "readable", f"chmod 600 {report.file}"))
     if not rows:
-        say(f"{report.file}: all secrets are present{', encrypted' if report.vaulted else ''}")
+        print_line(f"{report.file}: all secrets are present{', encrypted' if report.vaulted else ''}")
         return
-    say(f"{report.file}:")
-    say(table(("SECRET", "IS", ""), rows))
+    print_line(f"{report.file}:")
+    print_line(table(("SECRET", "IS", ""), rows))
     if report.missing:
-        say("`canopsis-deploy secrets init` generates the missing secrets.")
+        print_line("`canopsis-deploy secrets init` generates the missing secrets.")

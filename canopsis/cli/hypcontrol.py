@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from canopsis.cli import service
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, NOT_DONE, command_that_goes_on, own_prefix, parser, say
+from canopsis.cli.common import DONE, NOT_DONE, own_prefix, parser, print_line, resumable_command
 from canopsis.ops.host import hypcontrol, services
 
 EXAMPLES = """
@@ -16,7 +16,7 @@ hypcontrol stop       everything in reverse, then supervisord
 """
 
 
-@command_that_goes_on
+@resumable_command
 def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("hypcontrol", "Start, stop or check all services of this host.", EXAMPLES)
     parse.add_argument("verb", choices=("start", "stop", "restart", "status"), metavar="start|stop|restart|status")
@@ -32,7 +32,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.verb == "status":
         names = [name for step in hypcontrol.steps_of_host(prefix) for name in step.services]
         return service.show([state for name in names for state in services.status(prefix, name)], as_json=args.json)
-    good = hypcontrol.stop(prefix, say) if args.verb in ("stop", "restart") else True
+    good = hypcontrol.stop(prefix, print_line) if args.verb in ("stop", "restart") else True
     if args.verb in ("start", "restart"):
-        good = hypcontrol.start(prefix, say, args.timeout) and good
+        good = hypcontrol.start(prefix, print_line, args.timeout) and good
     return DONE if good else NOT_DONE

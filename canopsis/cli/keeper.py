@@ -19,7 +19,7 @@ def main() -> None:
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     prefix = Prefix(Path(path))
     threading.Thread(target=keeper.measure, args=(prefix, _LOG.warning, threading.Event()), daemon=True).start()
-    keeper.keep(prefix, _LOG.warning)
+    keeper.supervise(prefix, _LOG.warning)
 
 
 if __name__ == "__main__":

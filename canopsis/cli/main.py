@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from canopsis.cli.common import DONE, USAGE, Main, complain, say
+from canopsis.cli.common import DONE, USAGE, Main, print_error, print_line
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +58,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = list(sys.argv[1:] if argv is None else argv)
     name = arguments[0] if arguments else ""
     if name in ("-h", "--help", "help"):
-        say(_help())
+        print_line(_help())
         return DONE
     if name == "--version":
         arguments, name = ["version"], "version"
     if name not in COMMANDS:
-        complain(_unknown(name))
+        print_error(_unknown(name))
         return USAGE
     return load(name)(arguments[1:])
 

@@ -8,14 +8,14 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.send_options import add_options, sender_of
 from canopsis.core.event_types import FIELDS, SENT_BY_SOURCES
 from canopsis.errors import InputError
-from canopsis.formats.encodings import lines_of
-from canopsis.ops.client.sending import Result, Sender, chunks
+from canopsis.formats.encodings import read_lines
+from canopsis.ops.client.sending import Sender, SendResult, chunks
 from canopsis.ops.client.spool import Spool
-from canopsis.ops.formats.event_files import Event, Found, Unreadable, read_csv, read_json
+from canopsis.ops.formats.event_files import Event, ParsedEvent, UnreadableLine, read_csv, read_json
 
 EXAMPLES = """
 send-event --component web1 --resource disk --state 2 --output 'disk is full' --perf-data '/=95%;80;90'
@@ -54,7 +54,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if args.json:
             show_json({"accepted": accepted}, lines=True)
         elif not args.quiet:
-            say(f"{accepted} accepted")
+            print_line(f"{accepted} accepted")
         return DONE
     all_accepted = _send(sender, _events(args), args)
     return DONE if all_accepted else NOT_DONE
@@ -100,7 +100,7 @@ def given(args: argparse.Namespace) -> Event:
     return event
 
 
-def _events(args: argparse.Namespace) -> Iterator[Found]:
+def _events(args: argparse.Namespace) -> Iterator[ParsedEvent]:
     flags = given(args)
     defaults = {"connector": "send-event", "connector_name": socket.gethostname(), "event_type": "check"} | flags
     if args.component and not args.file:
@@ -108,40 +108,42 @@ def _events(args: argparse.Namespace) -> Iterator[Found]:
         return
     for found in _read(args):
         # An event's own fields override the flags, which are defaults for all events.
-        yield found if isinstance(found, Unreadable) else defaults | found
+        yield found if isinstance(found, UnreadableLine) else defaults | found
 
 
-def _read(args: argparse.Namespace) -> Iterator[Found]:
+def _read(args: argparse.Namespace) -> Iterator[ParsedEvent]:
     read = read_csv if args.csv else read_json
     name = args.file or "-"
     try:
-        yield from read(lines_of(name))
+        yield from read(read_lines(name))
     except OSError as error:
         raise InputError("FILE", name, f"a readable file ({error.strerror})") from error
 
 
-def _send(sender: Sender | Spool, events: Iterable[Found], args: argparse.Namespace) -> bool:
+def _send(sender: Sender | Spool, events: Iterable[ParsedEvent], args: argparse.Namespace) -> bool:
     counts = {"accepted": 0, "refused": 0, "spooled": 0}
     all_accepted = True
     for chunk in chunks(enumerate(events), args.batch):
-        sendable = [found for _, found in chunk if not isinstance(found, Unreadable)]
+        sendable = [found for _, found in chunk if not isinstance(found, UnreadableLine)]
         results = iter(sender.send(sendable) if sendable else ())
         for index, found in chunk:
-            outcome = _unreadable_result(found) if isinstance(found, Unreadable) else _result(next(results))
+            outcome = _unreadable_result(found) if isinstance(found, UnreadableLine) else _result(next(results))
             counts[outcome["status"]] += 1
             all_accepted = all_accepted and not outcome["error"]
             _show(index, outcome, args)
     if not args.json and sum(counts.values()) != 1:
-        murmur(", ".join(f"{count} {status}" for status, count in counts.items() if count or status != "spooled"))
+        print_progress(
+            ", ".join(f"{count} {status}" for status, count in counts.items() if count or status != "spooled")
+        )
     return all_accepted
 
 
-def _unreadable_result(found: Unreadable) -> dict[str, Any]:
+def _unreadable_result(found: UnreadableLine) -> dict[str, Any]:
     error = f"line {found.line}: {found.reason}"
     return {"status": "refused", "event_id": "", "error": error, "field": "", "warnings": []}
 
 
-def _result(result: Result) -> dict[str, Any]:
+def _result(result: SendResult) -> dict[str, Any]:
     status = "spooled" if result.spooled else "refused" if result.error else "accepted"
     return {
         "status": status,
@@ -157,9 +159,9 @@ def _show(index: int, outcome: dict[str, Any], args: argparse.Namespace) -> None
         show_json({"index": index} | outcome, lines=True)
         return
     if outcome["error"]:
-        complain(f"event {index}: {outcome['status']}: {outcome['error']}")
+        print_error(f"event {index}: {outcome['status']}: {outcome['error']}")
         return
     for text in outcome["warnings"]:
-        murmur(f"warning: event {index}: {text}")
+        print_progress(f"warning: event {index}: {text}")
     if not args.quiet:
-        say(f"event {index}: {outcome['status']} {outcome['event_id']}")
+        print_line(f"event {index}: {outcome['status']} {outcome['event_id']}")

@@ -6,9 +6,9 @@ import argparse
 from pathlib import Path
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import murmur
+from canopsis.cli.common import print_progress
 from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.sending import PATIENCE, Sender
+from canopsis.ops.client.sending import DEFAULT_RETRY_SECONDS, Sender
 from canopsis.ops.client.spool import Spool
 from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
@@ -23,7 +23,9 @@ def add_options(parse: argparse.ArgumentParser) -> None:
 
 def add_retry(parse: argparse.ArgumentParser) -> None:
     """Add the ``--retry-for`` option to a command that sends events."""
-    retry = f"retry this long if the site is unavailable (default: {PATIENCE:g}, and only after a Retry-After)"
+    retry = (
+        f"retry this long if the site is unavailable (default: {DEFAULT_RETRY_SECONDS:g}, and only after a Retry-After)"
+    )
     parse.add_argument("--retry-for", type=seconds_argument, metavar="SECONDS", help=retry)
 
 
@@ -35,4 +37,4 @@ def direct_sender_of(args: argparse.Namespace) -> Sender:
 def sender_of(args: argparse.Namespace) -> Sender | Spool:
     """Return an event sender, wrapped in a disk spool if ``--spool`` is given. Raises ConfigError, SiteError."""
     sender = direct_sender_of(args)
-    return Spool(args.spool, sender, lambda text: murmur(f"warning: {text}")) if args.spool else sender
+    return Spool(args.spool, sender, lambda text: print_progress(f"warning: {text}")) if args.spool else sender

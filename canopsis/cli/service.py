@@ -8,9 +8,19 @@ from collections.abc import Sequence
 from dataclasses import asdict
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, NOT_DONE, command_that_goes_on, murmur, own_prefix, parser, say, show_json, table
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    own_prefix,
+    parser,
+    print_line,
+    print_progress,
+    resumable_command,
+    show_json,
+    table,
+)
 from canopsis.ops.host import services, system_service
-from canopsis.ops.host.services import State
+from canopsis.ops.host.services import ProgramState
 from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
@@ -23,9 +33,9 @@ service webserver status         exit code 0: it runs; 1: it does not
 _VERBS = {"start": services.start, "restart": services.restart}
 
 
-@command_that_goes_on
+@resumable_command
 def main(argv: Sequence[str] | None = None) -> int:
-    system_service.hand_on(sys.argv[1:] if argv is None else argv)
+    system_service.delegate_to_system(sys.argv[1:] if argv is None else argv)
     args = _parse(argv)
     prefix = own_prefix()
     if args.status_all or args.verb == "status":
@@ -55,7 +65,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _act(prefix: Prefix, args: argparse.Namespace) -> int:
-    report = murmur if args.json else say
+    report = print_progress if args.json else print_line
     if args.verb == "stop":
         outcomes = services.stop(prefix, args.name, report)
     else:
@@ -64,14 +74,14 @@ def _act(prefix: Prefix, args: argparse.Namespace) -> int:
         show_json([asdict(outcome) for outcome in outcomes])
     else:
         for outcome in outcomes:
-            say(outcome.text)
+            print_line(outcome.text)
     return DONE
 
 
-def show(states: Sequence[State], *, as_json: bool) -> int:
+def show(states: Sequence[ProgramState], *, as_json: bool) -> int:
     """Print the state of each service. Return exit code 0 if all are running, and 1 otherwise."""
     if as_json:
         show_json([asdict(state) for state in states])
     else:
-        say(table(("PROGRAM", "STATE", ""), ((s.program, s.state, s.description) for s in states)))
+        print_line(table(("PROGRAM", "STATE", ""), ((s.program, s.state, s.description) for s in states)))
     return DONE if all(state.ok for state in states) else NOT_DONE

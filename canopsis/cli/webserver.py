@@ -13,7 +13,7 @@ from dataclasses import replace
 from flask import Flask
 
 from canopsis.api.app import create_app, create_stream
-from canopsis.api.server.access_log import Masking
+from canopsis.api.server.access_log import MaskingFormatter
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Process, processes
 from canopsis.engines import registry
@@ -51,7 +51,7 @@ def make(prefix: Prefix, create: Create = create_app) -> Flask:
     web = settings.webserver(prefix)
     set_site_proxy(settings.proxy(prefix))
     handler = logging.StreamHandler()
-    handler.setFormatter(Masking("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+    handler.setFormatter(MaskingFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
     logging.basicConfig(level=logging.INFO if web.debug else logging.WARNING, handlers=[handler])
     web = replace(web, chain=chain(prefix))
     return create(web, settings.storage(prefix, SERVICE), settings.amqp(prefix, SERVICE))

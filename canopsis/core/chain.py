@@ -29,7 +29,7 @@ class Link:
 
 
 @dataclass(frozen=True, slots=True)
-class Fault:
+class ChainFault:
     """An error in the engine chain: the engine and setting (either may be empty), what was found and what is needed."""
 
     engine: str
@@ -46,13 +46,13 @@ class Fault:
         return f"{self.found}; needed: {self.needed}"
 
 
-def faults(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str] | None = None) -> list[Fault]:
+def faults(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str] | None = None) -> list[ChainFault]:
     """Validate a chain of engines and return all errors.
 
     ``known`` lists the installed engines. ``broken`` maps those that failed to load to the reason.
     """
     if not chain:
-        return [Fault("", "", "there is no engine to process events", "at least one")]
+        return [ChainFault("", "", "there is no engine to process events", "at least one")]
     return [*_names(chain, known, broken or {}), *_missing(chain), *_cycles(chain), *_instance_mismatches(chain)]
 
 
@@ -62,38 +62,38 @@ def nearest(name: str, known: Iterable[str]) -> str:
     return next(iter(get_close_matches(name, names, 1, _MIN_SIMILARITY)), "one of " + ", ".join(names))
 
 
-def _names(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str]) -> Iterator[Fault]:
+def _names(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, str]) -> Iterator[ChainFault]:
     for name, count in Counter(link.name for link in chain).items():
         if count > 1:
-            yield Fault(name, "", f"{name} is listed {count} times", "once")
+            yield ChainFault(name, "", f"{name} is listed {count} times", "once")
         if name in broken:
-            yield Fault(name, "", f"the engine {name} cannot be loaded", broken[name])
+            yield ChainFault(name, "", f"the engine {name} cannot be loaded", broken[name])
         elif name not in known:
-            yield Fault(name, "", f"unknown engine {name}", nearest(name, known))
+            yield ChainFault(name, "", f"unknown engine {name}", nearest(name, known))
 
 
-def _missing(chain: Sequence[Link]) -> Iterator[Fault]:
+def _missing(chain: Sequence[Link]) -> Iterator[ChainFault]:
     names = {link.name for link in chain}
     for link in chain:
         for target in link.next:
             if target not in names:
                 found = f"{link.name} is followed by {target}, which does not exist"
-                yield Fault(link.name, "next", found, nearest(target, names))
+                yield ChainFault(link.name, "next", found, nearest(target, names))
 
 
-def _cycles(chain: Sequence[Link]) -> Iterator[Fault]:
+def _cycles(chain: Sequence[Link]) -> Iterator[ChainFault]:
     try:
         TopologicalSorter({link.name: link.next for link in chain}).prepare()
     except CycleError as error:
         cycle = list(reversed(error.args[1]))
-        yield Fault(cycle[0], "next", f"events go in a circle: {' -> '.join(cycle)}", "an end")
+        yield ChainFault(cycle[0], "next", f"events go in a circle: {' -> '.join(cycle)}", "an end")
 
 
-def _instance_mismatches(chain: Sequence[Link]) -> Iterator[Fault]:
+def _instance_mismatches(chain: Sequence[Link]) -> Iterator[ChainFault]:
     counts: dict[str, set[int]] = {}
     for link in chain:
         own = counts.setdefault(link.process, {link.instances})
         if link.instances not in own:
             own.add(link.instances)
             found = f"instances of process {link.process}: {' and '.join(map(str, sorted(own)))}"
-            yield Fault(link.name, "instances", found, "the same number for each of its engines")
+            yield ChainFault(link.name, "instances", found, "the same number for each of its engines")

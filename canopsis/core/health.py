@@ -25,21 +25,21 @@ UNREAD_FOR = 20.0
 BACKLOG, BACKLOG_FOR = 1000, 60.0
 """A queue has a backlog if it holds this many messages and has not shrunk for this many seconds."""
 
-BEHIND = 2.0
+THROTTLE_LAG = 2.0
 """Seconds of event lag at which bulk posts and housekeeping pause. Message timestamps are in whole seconds."""
 
 MAX_EVENT_LAG = 30.0
 """Maximum healthy event lag, in seconds. Queue length is a poor measure: one message can hold thousands of events."""
 
-DEAD_LETTER_THRESHOLD, LETTERS_WITHIN = 10, 300.0
+DEAD_LETTER_THRESHOLD, DEAD_LETTER_WINDOW = 10, 300.0
 """This many dead letters within this many seconds are reported as a problem."""
 
 SEVERITIES: Sequence[Severity] = ("down", "degraded", "starting", "warning")
 
-NAMED_RULES = 20
+MAX_LISTED_RULES = 20
 """Maximum number of unusable rules of one kind that the health report names."""
 
-NAMED_SOURCES = 20
+MAX_LISTED_SOURCES = 20
 """Maximum number of silent sources that the health report lists individually."""
 
 MAX_UNNOTIFIED_FINDINGS = 20
@@ -164,7 +164,7 @@ class Instance:
 
 
 @dataclass(frozen=True, slots=True)
-class Letters:
+class DeadLetterSummary:
     """The number of recent dead letters, and the reason for the newest one."""
 
     count: int = 0
@@ -202,7 +202,7 @@ class UnnotifiedAlarms:
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
+class HealthFacts:
     """The status data from which a site's health is computed. Data that could not be fetched is None.
 
     ``schema`` holds the database's schema version and the required one. ``logins`` are the authentication servers.
@@ -213,7 +213,7 @@ class Facts:
     chain: Sequence[Process] = ()
     queues: Sequence[Queue] | None = None
     schema: tuple[int, int] = (0, 0)
-    letters: Letters = Letters()
+    letters: DeadLetterSummary = DeadLetterSummary()
     logins: Sequence[Server] = ()
     unusable: Sequence[UnusableRule] = ()
     silent: Sequence[SilentSource] = ()
@@ -231,7 +231,7 @@ def processes(documents: Mapping[str, Any]) -> tuple[Process, ...]:
     )
 
 
-def problems(facts: Facts) -> tuple[Problem, ...]:
+def problems(facts: HealthFacts) -> tuple[Problem, ...]:
     found = [*_of_servers(facts.servers), *_of_schema(*facts.schema), *_of_logins(facts.logins)]
     if facts.instances is not None:
         found += [*_of_processes(facts), *_of_hosts(facts.instances)]
@@ -242,7 +242,7 @@ def problems(facts: Facts) -> tuple[Problem, ...]:
     return tuple(sorted(found, key=lambda problem: SEVERITIES.index(problem.severity)))
 
 
-def refusals(servers: Sequence[Server], entry: Queue | None, idle_for: float, grace: float) -> list[str]:
+def not_ready_reasons(servers: Sequence[Server], entry: Queue | None, idle_for: float, grace: float) -> list[str]:
     """Return the reasons why a web server is not ready, or an empty list. They are safe to show without a login.
 
     ``entry`` is the queue of incoming events (None if unknown), and ``idle_for`` its seconds without a consumer.
@@ -322,7 +322,7 @@ def _of_schema(current: int, needed: int) -> Iterator[Problem]:
         yield Problem("degraded", "the database", what, "install the newer release on every host")
 
 
-def _of_processes(facts: Facts) -> Iterator[Problem]:
+def _of_processes(facts: HealthFacts) -> Iterator[Problem]:
     names = [process.name for process in facts.chain]
     for process in facts.chain:
         alive = [each for each in facts.of_process(process.name) if each.alive]
@@ -394,7 +394,7 @@ def _of_hosts(instances: Sequence[Instance]) -> Iterator[Problem]:
         )
 
 
-def _of_queues(facts: Facts) -> Iterator[Problem]:
+def _of_queues(facts: HealthFacts) -> Iterator[Problem]:
     owners = {queue: process.name for process in facts.chain for queue in process.queues}
     for queue in facts.queues or ():
         readers = [each for each in facts.of_process(owners.get(queue.name, "")) if each.alive]
@@ -411,9 +411,9 @@ def _of_queues(facts: Facts) -> Iterator[Problem]:
             yield Problem("degraded", f"queue {queue.name}", what, todo)
 
 
-def _of_dead_letters(letters: Letters) -> Iterator[Problem]:
+def _of_dead_letters(letters: DeadLetterSummary) -> Iterator[Problem]:
     if letters.count >= DEAD_LETTER_THRESHOLD:
-        what = f"{letters.count} in {LETTERS_WITHIN / 60:.0f} minutes, the newest: {letters.reason}"
+        what = f"{letters.count} in {DEAD_LETTER_WINDOW / 60:.0f} minutes, the newest: {letters.reason}"
         yield Problem("degraded", "dead letters", what, "see: canopsis dead-letters list")
 
 
@@ -431,20 +431,20 @@ def _of_unnotified(groups: Sequence[UnnotifiedAlarms]) -> Iterator[Problem]:
 
 
 def _of_sources(silent: Sequence[SilentSource]) -> Iterator[Problem]:
-    for each in silent[:NAMED_SOURCES]:
+    for each in silent[:MAX_LISTED_SOURCES]:
         since = datetime.fromtimestamp(each.silent_since, UTC)
         what = f"has been silent since {since:%Y-%m-%d %H:%M} UTC: its problems go unseen"
         todo = "check that it runs and reaches this site; if it is gone for good, disable or delete its entity"
         yield Problem("warning", f"source {each.name}", what, todo)
-    if len(silent) > NAMED_SOURCES:
+    if len(silent) > MAX_LISTED_SOURCES:
         todo = "see: canopsis api GET /api/v1/silent-sources"
-        yield Problem("warning", "sources", f"{len(silent) - NAMED_SOURCES} more are silent", todo)
+        yield Problem("warning", "sources", f"{len(silent) - MAX_LISTED_SOURCES} more are silent", todo)
 
 
 def _of_rules(unusable: Sequence[UnusableRule]) -> Iterator[Problem]:
     for kind in dict.fromkeys(each.kind for each in unusable):
         ids = [each.id for each in unusable if each.kind == kind]
-        more = f" and {len(ids) - NAMED_RULES} more" if len(ids) > NAMED_RULES else ""
-        what = f"this release cannot use {', '.join(ids[:NAMED_RULES])}{more}"
+        more = f" and {len(ids) - MAX_LISTED_RULES} more" if len(ids) > MAX_LISTED_RULES else ""
+        what = f"this release cannot use {', '.join(ids[:MAX_LISTED_RULES])}{more}"
         todo = f"see why, then correct or delete each: canopsis rules list --kind {kind}"
         yield Problem("warning", f"rules ({kind})", what, todo)

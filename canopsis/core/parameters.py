@@ -24,10 +24,12 @@ MAX_TEXT = 1024
 ANY_KEY = ".NAME"
 """The suffix of a parameter family: ``infos.NAME`` accepts ``infos.site``. It yields (key, value) pairs."""
 
-UNSEEN = r"\u0000-\u001f\u007f-\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff\ufffd"
+INVISIBLE_CHARACTERS = (
+    r"\u0000-\u001f\u007f-\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff\ufffd"
+)
 """Invisible characters other than the space, for use in a regular expression's character class."""
 
-PRINTABLE = rf"^[^{UNSEEN}]*$"
+PRINTABLE = rf"^[^{INVISIBLE_CHARACTERS}]*$"
 
 _STATE_WORD = "[oO][kK]|[wW][aA][rR][nN][iI][nN][gG]|[cC][rR][iI][tT][iI][cC][aA][lL]|[uU][nN][kK][nN][oO][wW][nN]"
 _STATE = rf"\s*({_STATE_WORD})\s*"

@@ -97,7 +97,9 @@ def _parse_date(text: str, wanted: inspect.Type) -> object:
     return as_iso(text) if isinstance(wanted, inspect.DateTimeType) else None
 
 
-def refusal(error: msgspec.ValidationError, document: object, struct: type[msgspec.Struct]) -> tuple[str, object, str]:
+def describe_validation_error(
+    error: msgspec.ValidationError, document: object, struct: type[msgspec.Struct]
+) -> tuple[str, object, str]:
     """Return the field path (empty for the root), the given value and the allowed values for a validation error.
 
     msgspec provides these details only in its message, so the message is parsed.

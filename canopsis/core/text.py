@@ -22,7 +22,7 @@ _INVISIBLE = frozenset("\u034f\u115f\u1160\u17b4\u17b5\u2800\u3164\uffa0")
 _INVISIBLE_CATEGORIES = frozenset({"Cf", "Zs", "Zl", "Zp"})
 
 
-def whole(text: str) -> str:
+def replace_surrogates(text: str) -> str:
     """Replace each lone surrogate, which stands for an invalid UTF-8 byte, with U+FFFD."""
     if text.isascii():
         return text
@@ -59,7 +59,7 @@ def name_of(text: str) -> str:
     text = _trimmed(text) if len(text) <= _MAX_INPUT_LENGTH else ""
     if not text or has_control(text):
         return ""
-    found = unicodedata.normalize("NFC", whole(text))
+    found = unicodedata.normalize("NFC", replace_surrogates(text))
     return found if len(found) <= MAX_NAME else ""
 
 

@@ -15,7 +15,7 @@ MARK = "# Made by canopsis-deploy init; it renews the paths and keeps the rest."
 HOSTS = "hosts.yml"
 SECRETS = Path("group_vars", "canopsis", "secrets.yml")
 VARIABLES = Path("group_vars", "canopsis", "main.yml")
-MAKES_ITS_OWN = "local"
+LOCAL_SAMPLE = "local"
 """The sample inventory whose secrets file is safe to copy: it only refers to secrets that the host generates."""
 
 _LOGIN = re.compile(r"(?m)^ansible_user: .*$")
@@ -92,7 +92,7 @@ def _reject_colon(home: Path) -> None:
         raise SiteError(f"{home}: Ansible cannot use a path with a colon; install Canopsis in another folder")
 
 
-def logs_in_as(folder: Path) -> str:
+def ssh_user_of(folder: Path) -> str:
     path = folder / VARIABLES
     found = _LOGIN.search(path.read_text(encoding="utf-8")) if path.is_file() else None
     return found[0].partition(": ")[2] if found else ""
@@ -102,7 +102,7 @@ def _files(sample: Path) -> Iterator[tuple[Path, Path]]:
     for path in sorted(sample.rglob("*")):
         name = path.relative_to(sample)
         # Skip secrets that were generated in a checkout: they belong to another site.
-        if path.is_file() and (name != SECRETS or sample.name == MAKES_ITS_OWN):
+        if path.is_file() and (name != SECRETS or sample.name == LOCAL_SAMPLE):
             yield name, path
 
 

@@ -110,7 +110,7 @@ class Site:
         return {**os.environ, **locale_for(os.environ), "ANSIBLE_CONFIG": str(self.config)}
 
 
-def ask(site: Site, name: str, arguments: Sequence[str], text: str | None = None) -> str:
+def run_ansible_program(site: Site, name: str, arguments: Sequence[str], text: str | None = None) -> str:
     """Run an Ansible program with optional standard input, and return its output. Raises SiteError on failure."""
     environ = {**site.environ(), "ANSIBLE_NOCOLOR": "1", "ANSIBLE_DEPRECATION_WARNINGS": "0"}
     done = subprocess.run(

@@ -43,7 +43,7 @@ def about(path: Path) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class PlaybookCommand:
     """An ``ansible-playbook`` command. It prints with its environment variables, so it can be rerun from any folder."""
 
     config: Path
@@ -56,6 +56,6 @@ class Call:
         )
 
 
-def call(site: Site, playbook: Playbook, arguments: Sequence[str]) -> Call:
+def call(site: Site, playbook: Playbook, arguments: Sequence[str]) -> PlaybookCommand:
     """Build the command that runs a playbook with extra arguments. Raises SiteError if Ansible is missing."""
-    return Call(site.config, (find_program("ansible-playbook"), str(playbook.path), *arguments))
+    return PlaybookCommand(site.config, (find_program("ansible-playbook"), str(playbook.path), *arguments))

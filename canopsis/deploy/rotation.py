@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from canopsis.deploy.playbooks import Call
+from canopsis.deploy.playbooks import PlaybookCommand
 from canopsis.deploy.secrets import Planner, load_planner, read
 from canopsis.deploy.vault import Vault
 from canopsis.errors import SiteError
@@ -51,8 +51,8 @@ class Rotation:
     home: Path
     vault: Vault
     file: Path
-    planning: Call
-    call: Call
+    planning: PlaybookCommand
+    call: PlaybookCommand
     say: Callable[[str], None]
 
     def run(self) -> int:
@@ -72,7 +72,7 @@ class Rotation:
                 self._drop_old_secrets(file)
             return code
 
-    def _play(self, call: Call, variables: Mapping[str, str]) -> tuple[int, RotationReport | None]:
+    def _play(self, call: PlaybookCommand, variables: Mapping[str, str]) -> tuple[int, RotationReport | None]:
         """Run a playbook. Return its exit code and its report, which is None if it did not finish."""
         with tempfile.TemporaryDirectory(prefix="canopsis-rotation.") as folder:
             path = Path(folder, "report.json")

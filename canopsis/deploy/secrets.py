@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Protocol, cast
 
 from canopsis.deploy.folder import SECRETS
-from canopsis.deploy.home import Site, ask
-from canopsis.deploy.vault import MODE, Vault, is_open, is_vaulted
+from canopsis.deploy.home import Site, run_ansible_program
+from canopsis.deploy.vault import MODE, Vault, is_exposed, is_vaulted
 from canopsis.errors import InputError, SiteError
 
 GENERATES = "environment_secrets_generate"
@@ -52,7 +52,9 @@ class Inventory:
 
     @classmethod
     def read(cls, vault: Vault, path: Path) -> Inventory:
-        text = ask(vault.site, "ansible-inventory", ["--inventory", str(path), "--list", *vault.options])
+        text = run_ansible_program(
+            vault.site, "ansible-inventory", ["--inventory", str(path), "--list", *vault.options]
+        )
         data = json.loads(text)
         hosts: dict[str, set[str]] = {}
         for group, content in data.items():
@@ -81,7 +83,9 @@ class Specs:
     def read(cls, site: Site, home: Path) -> Specs:
         roles = sorted(path.name for path in (home / "roles").iterdir() if path.is_dir())
         data = json.loads(
-            ask(site, "ansible-doc", ["--type", "role", "--json", "--roles-path", str(home / "roles"), *roles])
+            run_ansible_program(
+                site, "ansible-doc", ["--type", "role", "--json", "--roles-path", str(home / "roles"), *roles]
+            )
         )
         options = {role: data[role]["entry_points"]["main"]["options"] for role in roles}
         secrets = {
@@ -102,7 +106,7 @@ def defaults_of(role: Path) -> frozenset[str]:
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class SecretsReport:
     """The result of checking a site's secrets.
 
     ``missing`` maps each missing secret to the hosts that need it. ``unknown`` lists secrets that no role declares.
@@ -132,16 +136,18 @@ class Secrets:
     def file(self) -> Path:
         return file_of(self.path)
 
-    def check(self) -> Report:
+    def check(self) -> SecretsReport:
         """Look for missing, unknown or exposed secrets. Raises SiteError if the inventory or file is unreadable."""
         inventory, specs = self._inventory(), Specs.read(self.vault.site, self.home)
         if not inventory.hosts():
-            return Report(self.file, is_vaulted(self.file), own=True)
+            return SecretsReport(self.file, is_vaulted(self.file), own=True)
         planner = load_planner(self.home)
         unknown = sorted(
             name for name in read(planner, self.vault, self.file) if name.partition(".")[0] not in specs.options
         )
-        return Report(self.file, is_vaulted(self.file), missing(planner, specs, inventory), unknown, is_open(self.file))
+        return SecretsReport(
+            self.file, is_vaulted(self.file), missing(planner, specs, inventory), unknown, is_exposed(self.file)
+        )
 
     def init(self) -> list[str]:
         """Generate the missing secrets and return their names. Existing secrets are kept.
@@ -162,7 +168,7 @@ class Secrets:
             self.vault.write(
                 self.file, planner.render(planner.complete(read(planner, self.vault, self.file), wanted, os.urandom))
             )
-        elif is_open(self.file):
+        elif is_exposed(self.file):
             self.file.chmod(MODE)
         return names
 

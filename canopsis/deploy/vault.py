@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from canopsis.deploy.home import Site, ask
+from canopsis.deploy.home import Site, run_ansible_program
 from canopsis.errors import SiteError
-from canopsis.whole_files import write_whole
+from canopsis.whole_files import write_atomically
 
 MAGIC = "$ANSIBLE_VAULT;"
 MODE = 0o600
@@ -32,7 +32,7 @@ class Vault:
             raise SiteError(f"{path} cannot be read: {error}") from error
         if not text.startswith(MAGIC):
             return text
-        return ask(self.site, "ansible-vault", ["decrypt", *self.options, "--output", "-", str(path)])
+        return run_ansible_program(self.site, "ansible-vault", ["decrypt", *self.options, "--output", "-", str(path)])
 
     def write(self, path: Path, clear: str) -> None:
         """Write a file with mode 0600. Raises SiteError.
@@ -51,7 +51,9 @@ class Vault:
     def _encrypt(self, path: Path, clear: str) -> str:
         label = label_of(path)
         chosen = ["--encrypt-vault-id", label] if label else []
-        return ask(self.site, "ansible-vault", ["encrypt", *self.options, *chosen, "--output", "-"], clear)
+        return run_ansible_program(
+            self.site, "ansible-vault", ["encrypt", *self.options, *chosen, "--output", "-"], clear
+        )
 
 
 def is_vaulted(path: Path) -> bool:
@@ -66,7 +68,7 @@ def label_of(path: Path) -> str:
     return header[3] if len(header) > 3 else ""
 
 
-def is_open(path: Path) -> bool:
+def is_exposed(path: Path) -> bool:
     """Return whether a file is unencrypted and has permissions beyond 0600."""
     return path.exists() and not is_vaulted(path) and bool(stat.S_IMODE(path.stat().st_mode) & ~MODE)
 
@@ -74,4 +76,4 @@ def is_open(path: Path) -> bool:
 def replace(path: Path, text: str) -> None:
     """Write a file atomically, readable only by its owner, creating its folder if necessary."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_whole(path, text.encode())
+    write_atomically(path, text.encode())

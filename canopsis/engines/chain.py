@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.engines.registry import own
+from canopsis.engines.registry import builtin_engines
 from canopsis.runtime.manifest import placed
 from canopsis.runtime.settings import BEAT_INTERVAL, PARTITIONS, ChainSettings, EngineSettings
 
@@ -10,7 +10,7 @@ from canopsis.runtime.settings import BEAT_INTERVAL, PARTITIONS, ChainSettings, 
 def default_chain(partitions: int = PARTITIONS, beat_interval: float = BEAT_INTERVAL) -> ChainSettings:
     engines = [
         EngineSettings(manifest.name, manifest.place.process, following, manifest.place.beat_interval or beat_interval)
-        for manifest, following in placed(own().values())
+        for manifest, following in placed(builtin_engines().values())
         if manifest.place is not None
     ]
     return ChainSettings(tuple(engines), partitions)

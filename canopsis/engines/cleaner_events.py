@@ -8,8 +8,8 @@ from typing import Any
 from canopsis.core.events import json_body
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InvalidEvent
-from canopsis.runtime.contract import Batch, Context, Dead, Effects, Engine, Raw
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, RawMessage, RejectedMessage
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.runtime.monitoring.source_counters import UNKNOWN, source_of, source_of_raw
 from canopsis.transport.topology import EVENTS
 
@@ -25,13 +25,13 @@ class CleanerEvents(Engine):
         return effects
 
 
-def _clean(raw: Raw, ctx: Context, effects: Effects) -> None:
+def _clean(raw: RawMessage, ctx: Context, effects: Effects) -> None:
     try:
         elements = decode(raw.body)
     except InvalidEvent as error:
         effects.incoming += 1
         effects.count(UNKNOWN, "refused")
-        effects.dead.append(Dead.of(raw, str(error), error.field))
+        effects.dead.append(RejectedMessage.of(raw, str(error), error.field))
         return
     effects.incoming += len(elements)
     received = raw.received
@@ -54,7 +54,7 @@ def _clean(raw: Raw, ctx: Context, effects: Effects) -> None:
 class _IdGenerator:
     """Generates ids for the events of one message. A redelivered message gets the same ids."""
 
-    def __init__(self, raw: Raw, ctx: Context) -> None:
+    def __init__(self, raw: RawMessage, ctx: Context) -> None:
         self._ctx = ctx
         self._stable = raw.message_id or ("" if raw.stamp is None else str(raw.stamp))
         self._body = raw.body
@@ -74,10 +74,12 @@ class _IdGenerator:
         return str(digest.hexdigest())
 
 
-def _dead_element(raw: Raw, element: dict[str, Any], index: int, count: int, error: InvalidEvent) -> Dead:
+def _dead_element(
+    raw: RawMessage, element: dict[str, Any], index: int, count: int, error: InvalidEvent
+) -> RejectedMessage:
     if count == 1:
-        return Dead.of(raw, str(error), error.field)
-    return Dead.of(raw, str(error), error.field, body=json_body.encode(element), index=index)
+        return RejectedMessage.of(raw, str(error), error.field)
+    return RejectedMessage.of(raw, str(error), error.field, body=json_body.encode(element), index=index)
 
 
 MANIFEST = Manifest(
@@ -85,5 +87,5 @@ MANIFEST = Manifest(
     lambda _options, _partitions: CleanerEvents(),
     input="raw",
     binding=(EVENTS, "#"),
-    place=Place("cleaner"),
+    place=ChainPosition("cleaner"),
 )

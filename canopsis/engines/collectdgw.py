@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Annotated
 
-from canopsis.runtime.contract import Batch, Context, Dead, Drop, Effects, Engine, Raw
-from canopsis.runtime.manifest import Manifest, Options, Place, paths
+from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine, RawMessage, RejectedMessage
+from canopsis.runtime.manifest import ChainPosition, Manifest, Options, paths
 from canopsis.sources import types_db
-from canopsis.sources.collectd import Mapped, map_message
+from canopsis.sources.collectd import ConversionResult, map_message
 from canopsis.sources.rates import FIRST, Counters
 from canopsis.transport.topology import COLLECTD
 
@@ -55,10 +55,10 @@ class CollectdGateway(Engine):
             self._expired_at = now
 
 
-def _add_to_effects(raw: Raw, index: int, mapped: Mapped, alone: bool, effects: Effects) -> None:
+def _add_to_effects(raw: RawMessage, index: int, mapped: ConversionResult, alone: bool, effects: Effects) -> None:
     if mapped.error is not None:
         body = raw.body if alone else mapped.source.encode()
-        effects.dead.append(Dead.of(raw, str(mapped.error), mapped.error.field, body=body, index=index))
+        effects.dead.append(RejectedMessage.of(raw, str(mapped.error), mapped.error.field, body=body, index=index))
     elif mapped.event is not None:
         effects.forward.append(mapped.event)
     else:
@@ -71,6 +71,6 @@ MANIFEST = Manifest(
     input="raw",
     binding=(COLLECTD, "collectd"),
     options=CollectdOptions,
-    place=Place("cleaner", next=("cleaner_events",)),
+    place=ChainPosition("cleaner", next=("cleaner_events",)),
     check=lambda options: types_db.types_with(options.types_db),
 )

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from canopsis.runtime.contract import Batch, Context, Dead, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, RejectedMessage
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.transport.topology import DEAD
 
 _REASONS = {
@@ -20,7 +20,7 @@ class DeadLetters(Engine):
     """Consumes the broker's dead letter exchange, ``canopsis.dead``. It forwards nothing."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - required by the interface
-        dead = [Dead.of(raw, reason_of(raw.headers)) for raw in batch.raw]
+        dead = [RejectedMessage.of(raw, reason_of(raw.headers)) for raw in batch.raw]
         return Effects(dead=dead, incoming=len(dead))
 
 
@@ -40,5 +40,5 @@ MANIFEST = Manifest(
     lambda _options, _partitions: DeadLetters(),
     input="raw",
     binding=(DEAD, "#"),
-    place=Place("cleaner", next=()),
+    place=ChainPosition("cleaner", next=()),
 )

@@ -7,10 +7,10 @@ from canopsis.core.entities.facts import FACTS, UNKNOWN, KnownEntity
 from canopsis.core.events.envelope import Decision, Envelope
 from canopsis.core.events.event import Event
 from canopsis.core.matching.prefilter import Prefilter
-from canopsis.core.rules.event_filter import KIND, Filters, Verdict, judge, with_facts
+from canopsis.core.rules.event_filter import KIND, FilterResult, Filters, apply_filters, with_facts
 from canopsis.engines.context.memory import KnownEntities
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.rules import RuleCount
 
@@ -44,7 +44,7 @@ class EventFilter(Engine):
         effects, facts = Effects(), self._entities.facts
         for event in batch.events:
             known = facts.get(event.entity_id, UNKNOWN)
-            verdict = judge(filters, event, ctx.now, known) if self._may_match(event, known) else None
+            verdict = apply_filters(filters, event, ctx.now, known) if self._may_match(event, known) else None
             if verdict is None:
                 effects.forward.append(event)
             else:
@@ -68,7 +68,7 @@ class EventFilter(Engine):
             found = self._concerned[event.entity_id] = known, prefilter.concerns_entity(with_facts(event, known))
         return found[1] or prefilter.concerns_event(event)
 
-    def _apply_verdict(self, verdict: Verdict, event: Event, effects: Effects, now: float) -> None:
+    def _apply_verdict(self, verdict: FilterResult, event: Event, effects: Effects, now: float) -> None:
         filtered = verdict.event
         if verdict.dropped:
             effects.drop.append(Drop(event.event_id, verdict.trail[-1].rule, verdict.reason))
@@ -96,12 +96,12 @@ def _prefilter_of(filters: Filters) -> Prefilter | None:
     return None if found.other_fields.intersection(FACTS) else found
 
 
-def _record_decisions(verdict: Verdict, envelope: Envelope) -> None:
+def _record_decisions(verdict: FilterResult, envelope: Envelope) -> None:
     for step in verdict.trail:
         envelope.note(verdict.event, Decision(KIND.name, step.type, step.rule, step.failure))
 
 
-def _count(verdict: Verdict, effects: Effects, now: float) -> None:
+def _count(verdict: FilterResult, effects: Effects, now: float) -> None:
     for step in verdict.trail:
         count = RuleCount(
             1, int(step.outcome == "drop"), int(bool(step.failure)), step.failure, step.event.event_id, now
@@ -112,6 +112,6 @@ def _count(verdict: Verdict, effects: Effects, now: float) -> None:
 MANIFEST = Manifest(
     "event_filter",
     lambda _options, partitions: EventFilter(partitions),
-    place=Place(after=("cleaner_events",)),
+    place=ChainPosition(after=("cleaner_events",)),
     moves=True,
 )

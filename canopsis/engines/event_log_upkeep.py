@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from canopsis.runtime.contract import Context, Dead, Effects
+from canopsis.runtime.contract import Context, Effects, RejectedMessage
 from canopsis.store import metrics
 from canopsis.store.history import event_log, legacy_log, segments
 from canopsis.store.history.event_log import HOURLY, MERGED, PROGRESS, Progress
@@ -28,7 +28,7 @@ def merge(now: float, ctx: Context) -> Effects:
     """
     before = segments.position((now - QUIET_SECONDS) // segments.HOUR * segments.HOUR)
     done = ctx.ask(event_log.progress, MERGED).segment
-    found = ctx.ask(event_log.whole_behind, done, before, SEGMENTS_AT_ONCE)
+    found = ctx.ask(event_log.segments_after, done, before, SEGMENTS_AT_ONCE)
     if not found:
         return Effects()
     hourly = ctx.ask(event_log.progress, HOURLY).segment
@@ -56,7 +56,7 @@ def _fits(run: Sequence[Document], more: Document) -> bool:
     hours = {int(segments.received_at(part["_id"]) // segments.HOUR) for part in (run[0], more)}
     count = sum(part["n"] for part in run) + more["n"]
     size = sum(len(part["z"]) for part in run) + len(more["z"])
-    return len(hours) == 1 and count <= segments.MOST_EVENTS and size <= MAX_SEGMENT_BYTES
+    return len(hours) == 1 and count <= segments.MAX_SEGMENT_EVENTS and size <= MAX_SEGMENT_BYTES
 
 
 def move(ctx: Context) -> Effects:
@@ -80,9 +80,9 @@ def _hours_of(document: Mapping[str, Any]) -> list[Operation]:
     return metrics.hourly(key["e"], {metric: [(key["t"], value)] for metric, value in document["v"].items()})
 
 
-def _dead(document: Mapping[str, Any], why: str) -> Dead:
+def _dead(document: Mapping[str, Any], why: str) -> RejectedMessage:
     reason = f"this document of an earlier release cannot be read: {why}"
-    return Dead(repr(document).encode("utf-8", "backslashreplace"), reason, key=repr(document["_id"]))
+    return RejectedMessage(repr(document).encode("utf-8", "backslashreplace"), reason, key=repr(document["_id"]))
 
 
 def _move_events(documents: Sequence[Document], effects: Effects, ctx: Context) -> None:

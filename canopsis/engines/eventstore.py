@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import structs
 
-from canopsis.core.event_types import KEPT
+from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
 from canopsis.core.events.event import Event
 from canopsis.engines import event_log_upkeep
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store.coordination import leases
 from canopsis.store.history import event_log
 
@@ -22,7 +22,7 @@ class EventStore(Engine):
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event, and log those of stored types with the decisions made about them. Raises StoreError."""
         effects = Effects(forward=list(batch.events))
-        kept = [event for event in batch.events if type(event) in KEPT]
+        kept = [event for event in batch.events if type(event) in LOGGED_EVENTS]
         inserts = event_log.inserts(_new_events(kept, batch.envelope.logged, ctx), batch.envelope.trail, ctx.now)
         if inserts:
             effects.write[event_log.COLLECTION] = [*inserts]
@@ -80,6 +80,6 @@ def _with_derived_id(event: Event) -> Event:
 MANIFEST = Manifest(
     "eventstore",
     lambda _options, _partitions: EventStore(),
-    place=Place(after=("context", "alarm", "perfdata")),
+    place=ChainPosition(after=("context", "alarm", "perfdata")),
     beats=True,
 )

@@ -15,7 +15,7 @@ from canopsis.core.notifications.routing import Routing, is_relevant, route_chan
 from canopsis.core.notifications.rule import KIND, Mode, Rules
 from canopsis.core.rules.notifying import receiver
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import news, notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.rules import RuleCount
@@ -55,7 +55,7 @@ class NotificationEngine(Engine):
             changes.append(routing.change)
 
         if changes:
-            effects.write[news.COLLECTION] = [news.posted(news.NOTICES, changes, ctx.new_id(), ctx.now)]
+            effects.write[news.COLLECTION] = [news.insert_entry(news.NOTICES, changes, ctx.new_id(), ctx.now)]
         return effects
 
 
@@ -64,7 +64,7 @@ def _earlier_senders(rules: Rules, alerts: Sequence[Alert], ctx: Context) -> dic
     resolved = {alert["alarm_id"] for alert in alerts if not alert["open"] and RESOLVED in happened(alert)}
     senders: dict[str, set[str]] = {}
     if resolved and any(rule.act.mode is Mode.EVERY_CHANGE for rule in rules.rules):
-        for alarm_id, rule_id in ctx.ask(notifications.told, resolved):
+        for alarm_id, rule_id in ctx.ask(notifications.notified_pairs, resolved):
             senders.setdefault(alarm_id, set()).add(rule_id)
     return senders
 
@@ -72,7 +72,7 @@ def _earlier_senders(rules: Rules, alerts: Sequence[Alert], ctx: Context) -> dic
 def _queue_messages(routing: Routing, alert: Alert, effects: Effects, now: float) -> None:
     for rule in routing.send_now:
         outbox = effects.write.setdefault(notifications.COLLECTION, [])
-        queued_at = now + len(outbox) * notifications.APART
+        queued_at = now + len(outbox) * notifications.ORDER_STEP
         is_watched = rule.rule.id in routing.change.queued
         outbox.append(notifications.waiting(rule.rule.id, alert, rule.act.tells(alert), queued_at, watched=is_watched))
 
@@ -91,5 +91,5 @@ def _record_decisions(routing: Routing, event: Event, alert: Alert, effects: Eff
 MANIFEST = Manifest(
     _ENGINE,
     lambda _options, _partitions: NotificationEngine(),
-    place=Place(after=("alarm",), before=("perfdata", "eventstore")),
+    place=ChainPosition(after=("alarm",), before=("perfdata", "eventstore")),
 )

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import metrics
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.event_log import Progress
@@ -25,7 +25,7 @@ VALUES_AT_ONCE = 100_000
 DOCUMENTS_AT_ONCE = 5_000
 """Limits on one compaction step, which amount to about a second of database work."""
 
-MOST_REMEMBERED = 1_000_000
+MAX_CACHED_SERIES = 1_000_000
 """The cache is cleared when it holds this many series. Their names are then written again."""
 
 Series = tuple[str, str]
@@ -66,7 +66,7 @@ class Perfdata(Engine):
             for item in event.perf_data_array:
                 if (entity, item.metric) not in known:
                     new[entity, item.metric] = item.unit
-        if len(known) >= MOST_REMEMBERED:
+        if len(known) >= MAX_CACHED_SERIES:
             known.clear()
         known.update(new)
         return [metrics.name(entity, metric, unit) for (entity, metric), unit in new.items()]
@@ -105,7 +105,7 @@ class _Compaction:
         )
 
     def _read(self, reached: Progress, before: int, ctx: Context) -> None:
-        found = ctx.ask(event_log.values_behind, reached.segment, before, SEGMENTS_AT_ONCE)
+        found = ctx.ask(event_log.values_after, reached.segment, before, SEGMENTS_AT_ONCE)
         self._end_segment = reached.segment
         by_entity: dict[str, list[bytes]] = {}
         size = 0
@@ -120,5 +120,8 @@ class _Compaction:
 
 
 MANIFEST = Manifest(
-    "perfdata", lambda _options, partitions: Perfdata(partitions), place=Place(after=("context", "alarm")), beats=True
+    "perfdata",
+    lambda _options, partitions: Perfdata(partitions),
+    place=ChainPosition(after=("context", "alarm")),
+    beats=True,
 )

@@ -40,7 +40,7 @@ def text_of(file: io.BufferedReader[Any]) -> io.TextIOWrapper:
     return io.TextIOWrapper(file, _detect_encoding(file.peek(4)[:4]), _ERROR_HANDLER, newline="")
 
 
-def lines_of(name: str) -> Iterator[str]:
+def read_lines(name: str) -> Iterator[str]:
     """Lazily yield the lines of a file, or of standard input if the name is ``-``. Raises OSError."""
     # Read bytes, because the encoding of sys.stdin depends on the locale.
     with sys.stdin.buffer if name == "-" else Path(name).open("rb") as file:

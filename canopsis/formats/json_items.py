@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from canopsis.errors import InputError
 
-LARGEST = 4 << 20
+MAX_ITEM_CHARS = 4 << 20
 """Maximum length of one JSON item, in characters."""
 
 _WHITESPACE = re.compile(r"[ \t\r\n]*")
@@ -19,7 +19,7 @@ _UNFINISHED_NUMBER = re.compile(r"(\.|[eE][+-]?)?")
 _DECODER = json.JSONDecoder()
 
 
-class Item(NamedTuple):
+class JsonItem(NamedTuple):
     """A JSON value read from a file, with its first line number and the key of its enclosing array, if any."""
 
     line: int
@@ -27,7 +27,7 @@ class Item(NamedTuple):
     within: str = ""
 
 
-def items(chunks: Iterator[str], lists: Collection[str]) -> Iterator[Item]:
+def items(chunks: Iterator[str], lists: Collection[str]) -> Iterator[JsonItem]:
     """Yield the elements of a top-level array, or each object in a sequence of top-level objects.
 
     If an object has an array under one of the keys in ``lists``, the elements of that array are yielded instead. Raises
@@ -41,12 +41,12 @@ def items(chunks: Iterator[str], lists: Collection[str]) -> Iterator[Item]:
             yield from _object_items(text, lists)
 
 
-def _array_items(text: _JsonCursor, within: str) -> Iterator[Item]:
+def _array_items(text: _JsonCursor, within: str) -> Iterator[JsonItem]:
     for _ in text.members("[", "]"):
-        yield Item(text.line, text.value(), within)
+        yield JsonItem(text.line, text.value(), within)
 
 
-def _object_items(text: _JsonCursor, lists: Collection[str]) -> Iterator[Item]:
+def _object_items(text: _JsonCursor, lists: Collection[str]) -> Iterator[JsonItem]:
     line, found, has_list = text.line, {}, False
     for _ in text.members("{", "}"):
         if text.peek() != '"':
@@ -59,7 +59,7 @@ def _object_items(text: _JsonCursor, lists: Collection[str]) -> Iterator[Item]:
         else:
             found[key] = text.value()
     if not has_list:
-        yield Item(line, found)
+        yield JsonItem(line, found)
 
 
 class _JsonCursor:
@@ -107,9 +107,11 @@ class _JsonCursor:
             try:
                 found, end = _DECODER.raw_decode(self._buffer, self._position)
             except json.JSONDecodeError as error:
-                if len(self._buffer) - self._position > LARGEST or not self._read_chunk():
+                if len(self._buffer) - self._position > MAX_ITEM_CHARS or not self._read_chunk():
                     self._advance_to(error.pos)
-                    raise self.syntax_error(f"JSON in items of at most {LARGEST} characters ({error.msg})") from error
+                    raise self.syntax_error(
+                        f"JSON in items of at most {MAX_ITEM_CHARS} characters ({error.msg})"
+                    ) from error
             except (ValueError, RecursionError) as error:
                 raise self.syntax_error("JSON with less nesting and shorter numbers") from error
             else:

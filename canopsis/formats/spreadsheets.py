@@ -11,7 +11,7 @@ from itertools import chain, islice
 from canopsis.errors import InputError
 
 SEPARATORS = (",", ";", "\t", "|")
-MOST_ABOVE = 20
+MAX_HEADER_LINES = 20
 """Number of lines at the top of a file that are searched for the header."""
 
 _SEPARATOR_HINT = re.compile(r'"?sep=(.)"?', re.IGNORECASE)
@@ -147,7 +147,7 @@ def _continues_table(text: str, above: Sequence[str], separators: Sequence[str])
 def _top_rows(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
     """Yield the last line number and text of each row that could be the header. A quoted cell can span lines."""
     text = ""
-    for number, line in enumerate(islice(lines, MOST_ABOVE), 1):
+    for number, line in enumerate(islice(lines, MAX_HEADER_LINES), 1):
         text += line
         is_inside_quotes = text.count('"') % 2 == 1 and _OPEN_QUOTE.search(text)
         if not is_inside_quotes:
@@ -165,7 +165,7 @@ def _split(text: str, separator: str) -> list[str]:
     return names
 
 
-def is_sum(cell: str) -> bool:
+def is_totals_label(cell: str) -> bool:
     return cell.strip(" :").lower() in {"total", "totals", "sum", "gesamt", "summe", "somme", "totaux", "grand total"}
 
 
@@ -178,7 +178,7 @@ def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
         if row.problem or not key or key in found:
             why = row.problem or (f"the key {key} a second time" if key else "no key")
             raise InputError(f"CSV line {row.line}", why, "one row for each key")
-        if is_sum(key):
+        if is_totals_label(key):
             remedy = "no sum of columns: delete that row, or write the table in YAML if this is a key"
             raise InputError(f"CSV line {row.line}", key, remedy)
         found[key] = {name: value for name, value in zip([*row.cells][1:], values, strict=True) if value}

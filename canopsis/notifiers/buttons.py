@@ -7,7 +7,7 @@ from typing import NamedTuple
 from urllib.parse import quote
 
 from canopsis.core.notifications.message import Message
-from canopsis.notifiers.http_call import Answer
+from canopsis.notifiers.http_call import HttpResponse
 from canopsis.notifiers.texts import OPEN
 
 ACKNOWLEDGE = "Acknowledge"
@@ -37,7 +37,9 @@ def fit_links(links: list[str], limit: int) -> list[str]:
     return kept
 
 
-def post_with_fallback(post: Callable[[object], Answer], with_buttons: object, without_buttons: object) -> Answer:
+def post_with_fallback(
+    post: Callable[[object], HttpResponse], with_buttons: object, without_buttons: object
+) -> HttpResponse:
     """Post a message, and post it again without its buttons if the service rejects it.
 
     Services have their own rules for the URL of a button, and reject the entire message for one that breaks them.

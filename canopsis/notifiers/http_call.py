@@ -44,7 +44,7 @@ class HttpSettings(Settings, frozen=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class HttpResponse:
     """An HTTP response of any status, with header names in lower case.
 
     Secrets are masked in ``receipt``, the summary for users, but not in ``content``.
@@ -102,7 +102,7 @@ class Answer:
 
 def request(
     settings: HttpSettings, method: str, url: str, body: object = None, headers: Mapping[str, str] | None = None
-) -> Answer:
+) -> HttpResponse:
     """Send an HTTP request, and return the response whatever its status. Raises DeliveryError if there is none.
 
     A ``body`` of bytes is sent as it is, any other as JSON. The content type is JSON unless ``headers`` give another.
@@ -120,7 +120,7 @@ def request(
     logins = [*_logins(sent), *proxy.secrets()]
     reason, text = (without_secrets(each, settings, logins) for each in (response.reason, text))
     receipt = f"{response.status} {reason}{': ' if text else ''}{bounded(text, MOST_SHOWN)}"
-    return Answer(response.status, receipt, response.content, response.retry_after or 0.0, response.headers)
+    return HttpResponse(response.status, receipt, response.content, response.retry_after or 0.0, response.headers)
 
 
 def _logins(headers: Mapping[str, str]) -> Iterable[str]:
@@ -162,3 +162,7 @@ def check_token(token: str, field: str = "token") -> None:
     """Raise InputError unless the secret ``token`` can be sent in a header."""
     if not _TOKEN.fullmatch(token):
         raise InputError(field, "", "the token exactly as issued: ASCII, without spaces or line breaks")
+
+
+Answer = HttpResponse
+"""The former name, which extensions may import."""

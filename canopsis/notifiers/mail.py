@@ -12,10 +12,10 @@ from typing import Annotated, Self
 
 from msgspec import Meta, structs
 
+from canopsis.core.notifications.message import Message
 from canopsis.core.rules import mail_server
 from canopsis.core.rules.mail_server import ADDRESS, DEFAULT, MailServer
-from canopsis.core.rules.notification import Message
-from canopsis.deadline import ended_after
+from canopsis.deadline import socket_deadline
 from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.http_client import tls_context
 from canopsis.notifiers import smtp_login
@@ -94,7 +94,7 @@ class MailSettings(Settings, frozen=True):
 
 def deliver(message: Message, settings: MailSettings) -> Receipt:
     with _session(settings) as smtp:
-        return _send(smtp, settings, letter(message, settings), message.reached)
+        return _send(smtp, settings, build_email(message, settings), message.reached)
 
 
 def check_server(server: MailServer) -> None:
@@ -113,7 +113,7 @@ def _session(settings: MailSettings) -> Iterator[smtplib.SMTP]:
     with (
         _as_delivery_errors(where, settings.timeout),
         _server(settings) as smtp,
-        ended_after(settings.timeout, lambda: smtp.sock),
+        socket_deadline(settings.timeout, lambda: smtp.sock),
     ):
         if settings.security == "starttls":
             smtp.starttls(context=tls_context(settings.ca_file, settings.verify))
@@ -139,7 +139,7 @@ def _oauth_client(settings: MailSettings) -> smtp_login.OAuthClient | None:
     )
 
 
-def letter(message: Message, settings: MailSettings) -> EmailMessage:
+def build_email(message: Message, settings: MailSettings) -> EmailMessage:
     """Build the email for a notification."""
     mail = EmailMessage(MAIL_POLICY)
     mail["From"] = settings.sender

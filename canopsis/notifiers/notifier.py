@@ -14,8 +14,8 @@ import msgspec
 
 from canopsis import extensions, http_client
 from canopsis.core.ack_links import mask_tokens
-from canopsis.core.rules.notification import Filed, Message
-from canopsis.core.structs import prepare, refusal
+from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.structs import describe_validation_error, prepare
 from canopsis.errors import DeliveryError, InputError, shorten
 from canopsis.http_client import host_of
 
@@ -64,11 +64,11 @@ Receipt = str
 
 
 @dataclass(frozen=True, slots=True)
-class Ticketed:
+class TicketReceipt:
     """The result of a delivery to a ticket system. The ticket, if any, is attached to the alarm's later messages."""
 
     receipt: Receipt
-    ticket: Filed | None
+    ticket: FiledTicket | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +86,7 @@ class Notifier:
     kind: str
     summary: str
     settings: type[Settings]
-    deliver: Callable[[Message, Any], Receipt | Ticketed]
+    deliver: Callable[[Message, Any], Receipt | TicketReceipt]
     tracks: bool = False
     repeats: bool = False
 
@@ -103,7 +103,7 @@ class Notifier:
             found = msgspec.convert(given, self.settings)
             found.check()
         except msgspec.ValidationError as error:
-            name, value, allowed = refusal(error, given, self.settings)
+            name, value, allowed = describe_validation_error(error, given, self.settings)
             raise self._invalid_setting(name, shorten(value), allowed) from None
         except InputError as error:
             is_masked_secret = masked and error.field in self._secrets() and given.get(error.field) == MASK
@@ -205,10 +205,10 @@ def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
 
 
 @cache
-def notifiers() -> extensions.Found[Notifier]:
+def notifiers() -> extensions.LoadedExtensions[Notifier]:
     """Return the built-in notifiers and those of extensions, by kind."""
     own = {each.kind: each for each in extensions.in_package("canopsis.notifiers", "NOTIFIER", Notifier)}
-    return extensions.of_site(GROUP, Notifier, own, "kind")
+    return extensions.load_entry_points(GROUP, Notifier, own, "kind")
 
 
 def notifier_of(kind: str) -> Notifier:
@@ -219,3 +219,7 @@ def notifier_of(kind: str) -> Notifier:
     if kind not in found.things:
         raise InputError("notifier", kind, ", ".join(sorted(found.things)))
     return found.things[kind]
+
+
+Ticketed = TicketReceipt
+"""The former name, which extensions may import."""

@@ -7,9 +7,17 @@ from typing import Annotated
 
 import msgspec
 
-from canopsis.core.rules.notification import Folded, Message
+from canopsis.core.notifications.message import DigestItem, Message
 from canopsis.errors import DeliveryError
-from canopsis.notifiers.http_call import MOST_SHOWN, Answer, HttpSettings, check_headers, check_url, is_later, request
+from canopsis.notifiers.http_call import (
+    MOST_SHOWN,
+    HttpResponse,
+    HttpSettings,
+    check_headers,
+    check_url,
+    is_later,
+    request,
+)
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, secret_url
 
 _FAILURE = re.compile(r'"ok"\s*:\s*false(?:.*?"error"\s*:\s*"(\w+))?|returned HTTP error (\d+)', re.DOTALL)
@@ -42,7 +50,7 @@ def post(settings: WebhookSettings, message_id: str, body: bytes) -> Receipt:
     return taken(request(settings, "POST", settings.url, body, headers)).receipt
 
 
-def taken(answer: Answer) -> Answer:
+def taken(answer: HttpResponse) -> HttpResponse:
     """Return a 2xx response, unless its body has a Slack or Teams error. Otherwise raise DeliveryError."""
     if found := _FAILURE.search(answer.accepted().content[: 4 * MOST_SHOWN].decode("utf-8", "replace")):
         code = found[1] or found[2] or ""
@@ -70,7 +78,7 @@ def body_of(message: Message) -> bytes:
     return msgspec.json.encode({**own, "happened": message.happened, **message.alert, **given})
 
 
-def webhook_subject_of(message: Message | Folded) -> str:
+def webhook_subject_of(message: Message | DigestItem) -> str:
     """Return the subject for webhook payloads, whose format is stable because programs parse it."""
     return message.subject if message.webhook_subject is None else message.webhook_subject
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from canopsis.core.health import Problem
 from canopsis.ops.prefix import Prefix
 
-FULL = 200 << 20
+MIN_FREE_BYTES = 200 << 20
 """A disk with fewer free bytes counts as full: MongoDB cannot write its journal, and RabbitMQ blocks publishers."""
 
 _DATA_FOLDERS = ("var/lib/mongodb", "var/lib/rabbitmq", "var/log", "var/run")
@@ -40,7 +40,7 @@ def _database_paths(prefix: Prefix) -> list[Path]:
 
 def problems(prefix: Prefix) -> Iterator[Problem]:
     for path, free in disks(prefix):
-        if free < FULL:
+        if free < MIN_FREE_BYTES:
             what = f"is full, {free >> 20} MB are free: servers that write there stop"
             todo = f"free some space: old logs and backups are in {prefix.path}/var/log and {prefix.path}/var/backups"
             yield Problem("degraded", f"the disk of {path}", what, todo)

@@ -10,9 +10,9 @@ import msgspec
 
 from canopsis.core.health import Problem, Severity, worst
 from canopsis.core.limits.forecast import Forecast
-from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.host.programs import ENGINES, services
-from canopsis.ops.host.services import State
+from canopsis.ops.host.services import ProgramState
 
 Facts = Mapping[str, Any]
 
@@ -23,13 +23,13 @@ _UP = ("RUNNING", "STARTING")
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class HealthReport:
     """The health of a site. ``api`` is the response of ``GET /status``, or None if it is unavailable."""
 
-    programs: Sequence[State]
+    programs: Sequence[ProgramState]
     api: Facts | None = None
     problems: Sequence[Problem] = ()
-    backup: Record = field(default_factory=Record)
+    backup: BackupRecord = field(default_factory=BackupRecord)
     forecasts: Sequence[Forecast] = ()
 
     @property
@@ -64,7 +64,7 @@ class Report:
         }
 
 
-def of_programs(programs: Sequence[State], wanted: Sequence[str]) -> Iterator[Problem]:
+def program_problems(programs: Sequence[ProgramState], wanted: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for the ``wanted`` services that are not running on this host."""
     not_running = [each for each in programs if not each.ok and _service(each) in wanted]
     down = [each for each in not_running if each.state not in _UP]
@@ -85,14 +85,14 @@ def of_programs(programs: Sequence[State], wanted: Sequence[str]) -> Iterator[Pr
             yield Problem("degraded", name, "has no program file", "site.yml writes it")
 
 
-def of_site(status: Facts) -> list[Problem]:
+def site_problems(status: Facts) -> list[Problem]:
     return [
         Problem(_severity(each), str(each.get("where")), str(each.get("what")), str(each.get("todo", "")))
         for each in status.get("problems", ())
     ]
 
 
-def of_stuck(queues: Sequence[Facts]) -> Iterator[Problem]:
+def stuck_queue_problems(queues: Sequence[Facts]) -> Iterator[Problem]:
     """Yield a problem for each RabbitMQ queue with messages that are neither ready nor unacknowledged.
 
     This means that dead-lettering has stalled, so those messages and the queue's log are kept forever.
@@ -106,7 +106,7 @@ def of_stuck(queues: Sequence[Facts]) -> Iterator[Problem]:
             yield Problem("degraded", f"queue {queue.get('name')}", what, todo)
 
 
-def programs_in_doubt(programs: Sequence[State], status: Facts | None, host: str) -> list[str]:
+def failing_programs(programs: Sequence[ProgramState], status: Facts | None, host: str) -> list[str]:
     """Return the names of local programs that have exited, and of engine processes that run but are unhealthy."""
     names = [each.program for each in programs if each.state in ("BACKOFF", "FATAL", "EXITED")]
     if status is None:
@@ -129,7 +129,7 @@ def _program(process: str, number: int) -> str:
     return f"engine-{process}" if number == 1 else f"engine-{process}-{number}"
 
 
-def _service(program: State) -> str:
+def _service(program: ProgramState) -> str:
     return services([program.program])[0]
 
 

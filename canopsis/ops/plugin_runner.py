@@ -21,7 +21,7 @@ _GRACE = 0.5
 
 
 @dataclass(frozen=True, slots=True)
-class Ran:
+class PluginResult:
     """The result of a monitoring plugin: its Nagios state (0 to 3), its output, and a note if it misbehaved."""
 
     state: int
@@ -29,7 +29,7 @@ class Ran:
     note: str = ""
 
 
-def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> Ran:
+def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> PluginResult:
     """Run a monitoring plugin for at most ``timeout`` seconds. A failure is returned as a result, not raised.
 
     ``broken`` is the state to report if the plugin is killed by a signal or exits with a code above 3.
@@ -40,7 +40,7 @@ def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> Ran:
         )
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
-        return Ran(UNKNOWN, "", f"cannot run {command[0]}: {reason}")
+        return PluginResult(UNKNOWN, "", f"cannot run {command[0]}: {reason}")
     deadline = time.monotonic() + timeout
     with process:
         output, errors, note = _read(process, deadline, timeout)
@@ -48,7 +48,7 @@ def run(command: Sequence[str], timeout: float, broken: int = UNKNOWN) -> Ran:
         if note:
             _kill(process)
     text = output.decode(errors="replace").strip() or errors.decode(errors="replace").strip()
-    return Ran(UNKNOWN, text, note) if note else _by_exit_code(process.returncode, text, broken)
+    return PluginResult(UNKNOWN, text, note) if note else _by_exit_code(process.returncode, text, broken)
 
 
 def _read(process: subprocess.Popen[bytes], deadline: float, timeout: float) -> tuple[bytes, bytes, str]:
@@ -92,12 +92,12 @@ def _kill(process: subprocess.Popen[bytes]) -> None:
         return
 
 
-def _by_exit_code(code: int, output: str, broken: int) -> Ran:
+def _by_exit_code(code: int, output: str, broken: int) -> PluginResult:
     if code < 0:
-        return Ran(broken, output, f"it was killed by signal {_signal(-code)}")
+        return PluginResult(broken, output, f"it was killed by signal {_signal(-code)}")
     if code > UNKNOWN:
-        return Ran(broken, output, f"it exited with code {code}; a plugin must exit with 0 to 3")
-    return Ran(code, output, "" if output else "it printed nothing")
+        return PluginResult(broken, output, f"it exited with code {code}; a plugin must exit with 0 to 3")
+    return PluginResult(code, output, "" if output else "it printed nothing")
 
 
 def _signal(number: int) -> str:

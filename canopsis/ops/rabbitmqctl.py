@@ -19,13 +19,13 @@ _LONG_TIMEOUT = 120.0
 _COLUMNS = ("name", "messages", "messages_ready", "messages_unacknowledged")
 
 
-def is_here(prefix: Prefix) -> bool:
+def is_installed(prefix: Prefix) -> bool:
     """Return whether the bundled RabbitMQ is installed on this host."""
     return _command(prefix).exists()
 
 
 def virtual_host(prefix: Prefix) -> str:
-    return str(files.look(prefix, AMQP).sections.get("master", {}).get("virtual_host", "canopsis"))
+    return str(files.load_unchecked(prefix, AMQP).sections.get("master", {}).get("virtual_host", "canopsis"))
 
 
 def list_queues(prefix: Prefix, *, long_timeout: bool = False) -> list[dict[str, Any]]:
@@ -33,7 +33,7 @@ def list_queues(prefix: Prefix, *, long_timeout: bool = False) -> list[dict[str,
 
     Raises SiteError if ``rabbitmqctl`` fails or times out.
     """
-    if not is_here(prefix):
+    if not is_installed(prefix):
         return []
     arguments = ("list_queues", "-p", virtual_host(prefix), *_COLUMNS, "--formatter", "json")
     found = _query(prefix, "list the queues", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT)

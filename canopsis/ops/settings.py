@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from canopsis.api.login_settings import LOGIN_SETTINGS, REDIRECTING
+from canopsis.api.login_settings import LOGIN_SETTINGS, REDIRECT_PROVIDERS
 from canopsis.api.settings import WebSettings
 from canopsis.errors import ConfigError
 from canopsis.ops.configuration.files import load
-from canopsis.ops.configuration.ini import Problem, SectionValues, Values
+from canopsis.ops.configuration.ini import ConfigProblem, ParsedFile, SectionValues
 from canopsis.ops.configuration.model import (
     AMQP,
     AUTH,
@@ -59,7 +59,7 @@ def chain(prefix: Prefix) -> ChainSettings:
     return chain_of(values)
 
 
-def chain_of(values: Values) -> ChainSettings:
+def chain_of(values: ParsedFile) -> ChainSettings:
     """Build the pipeline settings from a parsed amqp2engines.conf, in file order. Skip invalid engine sections."""
     found = {
         name: keys
@@ -81,7 +81,7 @@ def process(prefix: Prefix, name: str, instance: int) -> ProcessSettings:
 def webserver(prefix: Prefix) -> WebSettings:
     """Return the web server's settings. Raises ConfigError."""
     found = load(prefix, WEBSERVER)
-    problems = list(of_logins(found, prefix.shown(prefix.etc(WEBSERVER.name))))
+    problems = list(login_problems(found, prefix.shown(prefix.etc(WEBSERVER.name))))
     if problems:
         raise ConfigError("\n".join(map(str, problems)))
     values = found.sections
@@ -96,18 +96,20 @@ def webserver(prefix: Prefix) -> WebSettings:
     )
 
 
-def of_logins(values: Values, shown: str) -> Iterator[Problem]:
+def login_problems(values: ParsedFile, shown: str) -> Iterator[ConfigProblem]:
     """Yield a problem for each missing setting of an enabled login method. ``shown`` is the file name to report."""
     auth, server = values.sections.get("auth", {}), values.sections.get("server", {})
     for name in auth.get("providers", ()):
         section = f"{AUTH}{name}"
         if name in LOGIN_SETTINGS and section not in values.sections:
             text = f"the provider {name} is enabled, but this section is missing; `canopsis config explain {section}`"
-            yield Problem(shown, section, "", text)
-        if name in REDIRECTING and not auth.get("url"):
-            yield Problem(shown, "auth", "url", f"missing: the provider {name} redirects browsers to this URL")
+            yield ConfigProblem(shown, section, "", text)
+        if name in REDIRECT_PROVIDERS and not auth.get("url"):
+            yield ConfigProblem(shown, "auth", "url", f"missing: the provider {name} redirects browsers to this URL")
         if name == "header" and not server.get("trusted_proxies"):
-            yield Problem(shown, "server", "trusted_proxies", "missing: the provider header accepts only these proxies")
+            yield ConfigProblem(
+                shown, "server", "trusted_proxies", "missing: the provider header accepts only these proxies"
+            )
 
 
 def _engine(name: str, values: SectionValues) -> EngineSettings:

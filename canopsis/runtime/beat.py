@@ -17,10 +17,10 @@ from functools import partial
 from canopsis.core.events.event import Event, routing_key
 from canopsis.errors import CanopsisError, InputError, StoreError, TransportError, bounded, reason_of
 from canopsis.runtime.context import StoreContext
-from canopsis.runtime.contract import Effects, Engine, Outgoing, encode
-from canopsis.runtime.messages.dead_letters import letters
+from canopsis.runtime.contract import Effects, Engine, Publication, encode
+from canopsis.runtime.messages.dead_letters import dead_letter_writes
 from canopsis.runtime.monitoring.counters import Counters, Tally
-from canopsis.runtime.monitoring.own_metrics import Reading, measured, perf_event, source_event
+from canopsis.runtime.monitoring.own_metrics import TallySnapshot, compute_metrics, perf_event, source_event
 from canopsis.runtime.partitions.assignment import Instance
 from canopsis.runtime.write_retry import apply_each
 from canopsis.store import rules
@@ -50,7 +50,7 @@ _NOTHING = Effects()
 
 
 @dataclass(slots=True)
-class Beating:
+class BeatTask:
     """The schedule and retry state of one engine's periodic task.
 
     Attributes:
@@ -65,15 +65,15 @@ class Beating:
     interval: float
     queues: Callable[[], Iterable[str]] = tuple
     due: float = 0.0
-    last: Reading = field(default_factory=lambda: Reading(time.monotonic(), Tally()))
+    last: TallySnapshot = field(default_factory=lambda: TallySnapshot(time.monotonic(), Tally()))
     beats: bool = True
     measured: bool = True
-    unsent: list[Outgoing] = field(default_factory=list)
+    unsent: list[Publication] = field(default_factory=list)
     retry: float = 0.0
     unwritten: Writes = field(default_factory=no_writes)
 
 
-class Publishing:
+class BeatPublisher:
     """The broker connection of the periodic tasks. It connects on first use, and reconnects after a failure."""
 
     def __init__(self, settings: AmqpSettings, name: str) -> None:
@@ -82,7 +82,7 @@ class Publishing:
         self._connection: Connection | None = None
         self._publisher: ConfirmingPublisher | None = None
 
-    def publish(self, messages: Sequence[Outgoing]) -> None:
+    def publish(self, messages: Sequence[Publication]) -> None:
         """Publish and wait for the confirms. Raises TransportError."""
         if not messages:
             return
@@ -125,11 +125,11 @@ class Publishing:
         return self._publisher
 
 
-class Beats:
+class BeatScheduler:
     """Runs the periodic tasks of a process's engines in a background thread."""
 
     def __init__(
-        self, db: Store, publishing: Publishing, instance: Instance, counters: Counters, tasks: Sequence[Beating]
+        self, db: Store, publishing: BeatPublisher, instance: Instance, counters: Counters, tasks: Sequence[BeatTask]
     ) -> None:
         self._db = db
         self._publishing = publishing
@@ -188,7 +188,7 @@ class Beats:
             if task.beats:
                 self._watch(task, partial(self._beat, task, now))
 
-    def _watch(self, task: Beating, work: Callable[[], object]) -> None:
+    def _watch(self, task: BeatTask, work: Callable[[], object]) -> None:
         """Run part of a periodic task, and log only when it starts failing or recovers."""
         name = task.engine.name
         why = self._guard(f"the beat of {name}", work)
@@ -215,7 +215,7 @@ class Beats:
             return reason_of(error)
         return ""
 
-    def _renew_lease(self, task: Beating) -> bool:
+    def _renew_lease(self, task: BeatTask) -> bool:
         """Acquire or renew a task's lease. If another instance has it, drop the pending output and return False."""
         name, holder = task.engine.name, self._instance.id
         if leases.take_beat(self._db, name, holder, max(2 * task.interval, 10.0)):
@@ -226,7 +226,7 @@ class Beats:
         task.unwritten = no_writes()
         return False
 
-    def _beat(self, task: Beating, now: float) -> None:
+    def _beat(self, task: BeatTask, now: float) -> None:
         more = self._send(task, now)
         while more and not self._stop.is_set():
             ctx = StoreContext(self._db)
@@ -235,19 +235,19 @@ class Beats:
                 return
             more = self._write(task, effects, ctx.now) and self._send(task, now) and effects.more
 
-    def _write(self, task: Beating, effects: Effects, now: float) -> bool:
+    def _write(self, task: BeatTask, effects: Effects, now: float) -> bool:
         """Apply a task's writes and queue its messages. Returns False if another instance has the lease."""
         if not self._renew_lease(task):
             return False
-        dead = letters([(task.engine.name, dead) for dead in effects.dead], now)
+        dead = dead_letter_writes([(task.engine.name, dead) for dead in effects.dead], now)
         # Dead letters come first, because the other writes may delete the original documents.
         bad = apply_each(self._db, dead | effects.write)
-        apply_each(self._db, letters(bad, now))
+        apply_each(self._db, dead_letter_writes(bad, now))
         task.unsent += effects.publish
         task.unwritten = effects.afterwards
         return True
 
-    def _send(self, task: Beating, now: float) -> bool:
+    def _send(self, task: BeatTask, now: float) -> bool:
         """Publish a task's pending messages, then apply its deferred writes. Returns False if the lease is lost."""
         if not self._renew_lease(task):
             return False
@@ -256,7 +256,7 @@ class Beats:
             self._publishing.publish(task.unsent)
             task.unsent.clear()
         if task.unwritten:
-            apply_each(self._db, letters(apply_each(self._db, task.unwritten), time.time()))
+            apply_each(self._db, dead_letter_writes(apply_each(self._db, task.unwritten), time.time()))
             task.unwritten = no_writes()
         return True
 
@@ -269,16 +269,16 @@ class Beats:
             self._counters.rules.add(counts)
             raise
 
-    def _publish_metrics(self, due: Sequence[Beating], now: float) -> None:
+    def _publish_metrics(self, due: Sequence[BeatTask], now: float) -> None:
         messages = []
         for task in due:
             name = task.engine.name
-            after = Reading(now, self._counters.read(name))
-            values = measured(task.last, after, self._publishing.depth(task.queues()))
+            after = TallySnapshot(now, self._counters.read(name))
+            values = compute_metrics(task.last, after, self._publishing.depth(task.queues()))
             event = perf_event(name, self._instance.host, self._instance.number, time.time(), values)
             messages.append(_outgoing(event))
             task.last = after
-        instance, untold = self._instance, self._counters.sources.untold()
+        instance, untold = self._instance, self._counters.sources.unpublished()
         messages += [
             _outgoing(source_event(name, instance.host, instance.number, time.time(), untold[name])) for name in untold
         ]
@@ -294,5 +294,5 @@ class Beats:
         self._release()
 
 
-def _outgoing(event: Event) -> Outgoing:
-    return Outgoing(EVENTS, routing_key(event), encode(event))
+def _outgoing(event: Event) -> Publication:
+    return Publication(EVENTS, routing_key(event), encode(event))

@@ -13,7 +13,7 @@ from typing import Concatenate, ParamSpec, Protocol, TypeVar
 
 import msgspec
 
-from canopsis.core.event_types import KEPT
+from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event, routing_key
 from canopsis.runtime.monitoring.source_counters import CounterName, Counts
@@ -27,7 +27,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 
-class Raw(Protocol):
+class RawMessage(Protocol):
     """An undecoded, unvalidated broker message. The transport's ``Delivery`` implements this protocol.
 
     Attributes:
@@ -79,12 +79,12 @@ class Batch:
     """
 
     events: Sequence[Event] = ()
-    raw: Sequence[Raw] = ()
+    raw: Sequence[RawMessage] = ()
     envelope: Envelope = field(default_factory=Envelope)
 
 
 @dataclass(frozen=True, slots=True)
-class Outgoing:
+class Publication:
     """A message to publish to an exchange. The body is encoded JSON."""
 
     exchange: str
@@ -102,7 +102,7 @@ class Drop:
 
 
 @dataclass(frozen=True, slots=True)
-class Dead:
+class RejectedMessage:
     """A dead letter: the original bytes of input that cannot be processed, and the reason.
 
     ``key`` identifies the message across redeliveries. It is empty if the message has no stable identity.
@@ -112,10 +112,12 @@ class Dead:
     reason: str
     field: str = ""
     key: str = ""
-    origin: Raw = InternalMessage(b"")
+    origin: RawMessage = InternalMessage(b"")
 
     @classmethod
-    def of(cls, raw: Raw, reason: str, at: str = "", *, body: bytes | None = None, index: int = 0) -> Dead:
+    def of(
+        cls, raw: RawMessage, reason: str, at: str = "", *, body: bytes | None = None, index: int = 0
+    ) -> RejectedMessage:
         """Create a dead letter for a message, or for its element at ``index`` if that element's ``body`` is given."""
         stable = raw.message_id or ("" if raw.stamp is None else str(raw.stamp))
         return cls(raw.body if body is None else body, reason, at, f"{stable}/{index}" if stable else "", raw)
@@ -136,11 +138,11 @@ class Effects:
     """
 
     forward: list[Event] = field(default_factory=list)
-    publish: list[Outgoing] = field(default_factory=list)
+    publish: list[Publication] = field(default_factory=list)
     write: Writes = field(default_factory=no_writes)
     move: list[Event] = field(default_factory=list)
     drop: list[Drop] = field(default_factory=list)
-    dead: list[Dead] = field(default_factory=list)
+    dead: list[RejectedMessage] = field(default_factory=list)
     rules: rules.Counts = field(default_factory=dict)
     incoming: int = 0
     more: bool = False
@@ -205,17 +207,17 @@ def encode(event: Event) -> bytes:
     return _ENCODER.encode(event)
 
 
-def to_the_chain(events: Sequence[Event]) -> list[Outgoing]:
+def to_the_chain(events: Sequence[Event]) -> list[Publication]:
     """Return the broker messages that feed internally generated events into the engine chain, in order.
 
     Logged event types get one message each, with the routing key that subscribers expect. Others are sent in bulk.
     """
-    messages: list[Outgoing] = []
-    for is_kept, run in groupby(events, lambda event: type(event) in KEPT):
+    messages: list[Publication] = []
+    for is_kept, run in groupby(events, lambda event: type(event) in LOGGED_EVENTS):
         if is_kept:
-            messages += (Outgoing(EVENTS, routing_key(event), encode(event)) for event in run)
+            messages += (Publication(EVENTS, routing_key(event), encode(event)) for event in run)
         else:
-            messages += (Outgoing(EVENTS, _SEVERAL, body) for body in pack(map(encode, run), _PART_BYTES))
+            messages += (Publication(EVENTS, _SEVERAL, body) for body in pack(map(encode, run), _PART_BYTES))
     return messages
 
 
@@ -224,3 +226,15 @@ _PART_BYTES = 1 << 17
 """Bulk messages are kept this small so that the cleaner, the worker and the database can work in parallel."""
 
 _ENCODER = msgspec.json.Encoder()
+
+
+Raw = RawMessage
+"""The former name, which extensions may import."""
+
+
+Outgoing = Publication
+"""The former name, which extensions may import."""
+
+
+Dead = RejectedMessage
+"""The former name, which extensions may import."""

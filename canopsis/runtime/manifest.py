@@ -51,7 +51,7 @@ def paths(doc: str) -> Meta:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class ChainPosition:
     """An engine's position in the default chain.
 
     Attributes:
@@ -87,7 +87,7 @@ class Manifest:
     input: Input = "events"
     binding: tuple[str, str] | None = None
     options: type[Options] = Options
-    place: Place | None = None
+    place: ChainPosition | None = None
     beats: bool = False
     moves: bool = False
     check: Callable[[Any], object] = field(default=lambda _options: None)
@@ -141,3 +141,7 @@ def _sorted(before: Mapping[str, set[str]]) -> list[str]:
         order.append(ready.pop(0))
         sorter.done(order[-1])
     return order
+
+
+Place = ChainPosition
+"""The former name, which extensions may import."""

@@ -14,13 +14,13 @@ from canopsis.errors import CanopsisError, StoreError, reason_of
 from canopsis.runtime.contract import (
     Batch,
     Context,
-    Dead,
     Drop,
     Effects,
     Engine,
     InternalMessage,
-    Outgoing,
-    Raw,
+    Publication,
+    RawMessage,
+    RejectedMessage,
     encode,
 )
 from canopsis.runtime.manifest import Input
@@ -35,7 +35,7 @@ from canopsis.transport.topology import queue_name
 
 _LOG = logging.getLogger(__name__)
 
-Unit = Event | Raw
+Unit = Event | RawMessage
 """The smallest piece of input that can become a dead letter: one event or one raw message."""
 
 
@@ -61,16 +61,16 @@ class Stage:
 
 
 @dataclass(slots=True)
-class Outcome:
+class BatchResult:
     """The combined effects of all engines for one batch, which the runner writes and publishes.
 
     ``hops`` maps an engine's name to the events to send to its queues.
     """
 
     write: Writes = field(default_factory=dict)
-    publish: list[Outgoing] = field(default_factory=list)
+    publish: list[Publication] = field(default_factory=list)
     hops: dict[str, list[Event]] = field(default_factory=dict)
-    dead: list[tuple[str, Dead]] = field(default_factory=list)
+    dead: list[tuple[str, RejectedMessage]] = field(default_factory=list)
     drop: list[tuple[str, Drop]] = field(default_factory=list)
     tallies: dict[str, Tally] = field(default_factory=dict)
     counts: source_counters.Counts = field(default_factory=dict)
@@ -85,14 +85,14 @@ class Pipeline:
         self.stages = tuple(stages)
         self._inputs = {stage.name: stage.input for stage in stages}
 
-    def run(self, batches: Mapping[str, Batch], ctx: Context) -> Outcome:
+    def run(self, batches: Mapping[str, Batch], ctx: Context) -> BatchResult:
         """Run each batch through the engine that it is keyed by, and through the engines that follow.
 
         An event that makes an engine raise becomes a dead letter, and the others continue. On StoreError, all engine
         caches are cleared, and the caller should retry.
         """
         waiting = {name: Batch(list(batch.events), list(batch.raw)) for name, batch in batches.items()}
-        outcome = Outcome()
+        outcome = BatchResult()
         for batch in batches.values():
             outcome.envelope.add(batch.envelope)
         try:
@@ -110,7 +110,7 @@ class Pipeline:
         for stage in self.stages:
             stage.engine.forget(partitions)
 
-    def _process(self, stage: Stage, batch: Batch, ctx: Context, outcome: Outcome) -> Effects:
+    def _process(self, stage: Stage, batch: Batch, ctx: Context, outcome: BatchResult) -> Effects:
         began = time.perf_counter()
         effects = _without_poison(stage, batch, ctx)
         if effects.move and not stage.moves:
@@ -126,7 +126,7 @@ class Pipeline:
         outcome.tallies.setdefault(stage.name, Tally()).add(tally)
         return effects
 
-    def _route_effects(self, stage: Stage, effects: Effects, waiting: dict[str, Batch], outcome: Outcome) -> None:
+    def _route_effects(self, stage: Stage, effects: Effects, waiting: dict[str, Batch], outcome: BatchResult) -> None:
         for collection, operations in effects.write.items():
             outcome.write.setdefault(collection, []).extend(operations)
         outcome.publish += effects.publish
@@ -173,7 +173,7 @@ def _without_poison(stage: Stage, batch: Batch, ctx: Context) -> Effects:
     if isinstance(result, Effects):
         return result
     units: list[Unit] = [*batch.events, *batch.raw]
-    dead: list[Dead] = []
+    dead: list[RejectedMessage] = []
     retry = partial(_retry, stage, batch.envelope, ctx)
     while not isinstance(result, Effects):
         index = _first_poison(retry, units)
@@ -229,8 +229,8 @@ def _check_balance(stage: Stage, batch: Batch, effects: Effects) -> None:
         raise CanopsisError(f"{stage.name} took {incoming} events but accounts for {out}: {rule}")
 
 
-def _dead_unit(stage: Stage, unit: Unit, error: Exception) -> Dead:
+def _dead_unit(stage: Stage, unit: Unit, error: Exception) -> RejectedMessage:
     reason = f"{stage.name} failed: {reason_of(error)}"
     if isinstance(unit, Event):
-        return Dead(encode(unit), reason, key=unit.event_id)
-    return Dead.of(unit, reason)
+        return RejectedMessage(encode(unit), reason, key=unit.event_id)
+    return RejectedMessage.of(unit, reason)

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 
 from canopsis import log_format, malloc_tuning
 from canopsis.errors import StoreError, bounded
-from canopsis.runtime.beat import TIMER_SECONDS, Beating, Beats, Publishing
+from canopsis.runtime.beat import TIMER_SECONDS, BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.contract import Engine
 from canopsis.runtime.manifest import Input, Registry
 from canopsis.runtime.monitoring.counters import Counters
@@ -48,14 +48,14 @@ def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str
     has the load errors of extension engines, by name.
     """
     settings.chain.check(registry, broken)
-    malloc_tuning.give_back()
+    malloc_tuning.tune_malloc()
     log_format.write_to(sys.stdout, logging.INFO)
     stop = threading.Event()
     # Block the signals in all threads, and wait for them in a dedicated one. A signal handler could interrupt code that
     # holds the lock inside ``stop``, and deadlock.
     signal.pthread_sigmask(signal.SIG_BLOCK, _STOPPING)
     threading.Thread(target=_await_signal, args=(stop,), name="signals", daemon=True).start()
-    _spare_the_collector()
+    _tune_garbage_collector()
     with client.opened(settings.store) as db:
         Process(settings, registry, db, stop).run()
     return 0
@@ -117,11 +117,11 @@ class Process:
             self._stop.wait(_START_PAUSE)
         return False
 
-    def _make_beats(self) -> list[Beats]:
+    def _make_beats(self) -> list[BeatScheduler]:
         chain, manifests = self._settings.chain, self._registry
         intake, runner = self._runner.intake, self._runner
         periodic = [
-            Beating(
+            BeatTask(
                 engine,
                 chain.engine(engine.name).beat_interval,
                 lambda engine=engine: intake.queues(engine.name, runner.partitions),  # type: ignore[misc]
@@ -131,10 +131,10 @@ class Process:
             for engine, _ in self._engines.values()
         ]
         timed = (engine for engine, _ in self._engines.values() if manifests[engine.name].timers)
-        timers = [Beating(engine, TIMER_SECONDS, measured=False) for engine in timed]
+        timers = [BeatTask(engine, TIMER_SECONDS, measured=False) for engine in timed]
         threads = {f"{self._settings.process} beat": periodic, f"{self._settings.process} timers": timers}
         return [
-            Beats(self._db, Publishing(self._settings.amqp, name), self._instance, self.counters, each)
+            BeatScheduler(self._db, BeatPublisher(self._settings.amqp, name), self._instance, self.counters, each)
             for name, each in threads.items()
             if each
         ]
@@ -169,7 +169,7 @@ def _failure(error: BaseException | None) -> str:
     return bounded(f"{type(error).__name__}: {error}", _FAILURE_LENGTH) if error is not None else ""
 
 
-def _spare_the_collector() -> None:
+def _tune_garbage_collector() -> None:
     """Run the garbage collector less often: batches allocate many objects, but hardly any reference cycles."""
     gc.freeze()
     gc.set_threshold(_GC_THRESHOLD, 20, 20)

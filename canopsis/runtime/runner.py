@@ -9,30 +9,30 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 
-from canopsis.core.health import BEHIND
+from canopsis.core.health import THROTTLE_LAG
 from canopsis.errors import Fenced, StoreError, TransportError, reason_of
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.messages.batcher import Batcher
-from canopsis.runtime.messages.dead_letters import letters, minimal
-from canopsis.runtime.messages.intake import Intake, Taken
+from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal
+from canopsis.runtime.messages.intake import Intake, ReceivedBatch
 from canopsis.runtime.messages.outbox import Outbox
-from canopsis.runtime.messages.pacing import Pacing
-from canopsis.runtime.messages.poison_messages import MOST_DEATHS, clear_markers, groups, is_suspect, key_of
+from canopsis.runtime.messages.pacing import BatchPacer
+from canopsis.runtime.messages.poison_messages import MAX_CRASHES, clear_markers, groups, is_suspect, key_of
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.partitions.assignment import Lease
 from canopsis.runtime.partitions.fence import Fence
-from canopsis.runtime.pipeline import Outcome, Pipeline
+from canopsis.runtime.pipeline import BatchResult, Pipeline
 from canopsis.runtime.settings import ProcessSettings
-from canopsis.runtime.write_retry import SafeStore
+from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import dead_letters
 from canopsis.store.coordination import marks, poison_messages
 from canopsis.store.mongo.client import Store
-from canopsis.transport.connection import Connection, connect_for_ever
+from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import ConfirmingPublisher
-from canopsis.transport.timestamps import stamps
+from canopsis.transport.timestamps import broker_adds_timestamps
 from canopsis.transport.topology import bind, declare
 
 _LOG = logging.getLogger(__name__)
@@ -69,7 +69,7 @@ class Runner:
         self._counters = counters
         self._health = health
         self._stop = stop
-        self._store = SafeStore(db, stop, health)
+        self._store = RetryingStore(db, stop, health)
         self._fence = Fence(db, settings.process)
         self._fences = 0
         self._losses = 0
@@ -82,7 +82,7 @@ class Runner:
         """Process messages until ``stop`` is set, and reconnect whenever the broker connection is lost."""
         while not self._stop.is_set():
             self._pause()
-            connection = connect_for_ever(
+            connection = connect_with_retry(
                 self._settings.amqp, self._stop, self._settings.process, self._report_waiting_for_broker
             )
             if connection is None:
@@ -112,7 +112,7 @@ class Runner:
     def _report_waiting_for_broker(self, error: TransportError, _pause: float) -> None:
         self._health.say(f"waiting for the broker: {error}")
 
-    def handle(self, taken: Taken, outbox: Outbox, alive: Callable[[], object]) -> Outcome | None:
+    def handle(self, taken: ReceivedBatch, outbox: Outbox, alive: Callable[[], object]) -> BatchResult | None:
         """Run a batch through the engines, then write and publish the results. The caller acknowledges it.
 
         Returns None if the process is stopping. Raises Fenced, TransportError.
@@ -127,25 +127,25 @@ class Runner:
             except StoreError as error:
                 if not self._store.wait(error, alive):
                     return None
-        taken.count_in(outcome)
-        writes = outcome.write | letters(outcome.dead, ctx.now)
+        taken.add_rejected(outcome)
+        writes = outcome.write | dead_letter_writes(outcome.dead, ctx.now)
         bad = self._store.write(writes, alive, claim)
         if bad is None:
             return None
         bad += outbox.publish(outcome)
         if bad:
             self._pipeline.forget(None)
-            if self._store.write(letters(bad, ctx.now), alive) is None:
+            if self._store.write(dead_letter_writes(bad, ctx.now), alive) is None:
                 return None
         return outcome
 
-    def take(self, deliveries: Sequence[Delivery]) -> Taken:
+    def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Decode broker messages into a batch, and record the age of the oldest for ``waited``."""
         taken = self.intake.take(deliveries)
         self._oldest = min(taken.oldest.values(), default=math.inf)
         return taken
 
-    def rested(self) -> None:
+    def reset_lag(self) -> None:
         """Reset the measured lag, because the queues are empty."""
         self._oldest = math.inf
 
@@ -153,7 +153,7 @@ class Runner:
         """Return the lag: the seconds since the oldest message of the current batch was queued."""
         return max(0.0, time.time() - self._oldest)
 
-    def put_aside(self, delivery: Delivery, reason: str, alive: Callable[[], object]) -> bool:
+    def store_dead_letter(self, delivery: Delivery, reason: str, alive: Callable[[], object]) -> bool:
         """Store an unprocessable message as a dead letter. Returns False if the process is stopping."""
         engine = self.intake.engine_of(delivery.queue)
         _LOG.error("a message of %s becomes a dead letter: %s", delivery.queue, reason)
@@ -190,7 +190,7 @@ class Runner:
         self._pipeline.forget(None)
         self._stop.wait(min(0.05 * 2**self._fences, _MAX_FENCE_PAUSE))
 
-    def done(self, messages: int, taken: Taken, outcome: Outcome) -> None:
+    def done(self, messages: int, taken: ReceivedBatch, outcome: BatchResult) -> None:
         """Update the counters and the batch size after a batch has been acknowledged."""
         self._fences = self._losses = 0
         self.intake.pace.learn(messages, taken.incoming(outcome))
@@ -235,7 +235,7 @@ class Runner:
         # Only the first process buffers events. Later ones receive the batches that it formed.
         holds = not self.intake.shared_partitions
         outbox = Outbox(ConfirmingPublisher(connection), self._registry, chain.partitions, holds=holds)
-        return outbox, Consumer(connection, stamped=stamps(connection.version, self._settings.amqp))
+        return outbox, Consumer(connection, stamped=broker_adds_timestamps(connection.version, self._settings.amqp))
 
     def restore(self, connection: Connection) -> None:
         """Redeclare the exchanges and bindings, in case they were deleted. Raises TransportError."""
@@ -257,15 +257,15 @@ class _Session:
         self._restored = time.monotonic()
         self._batcher = Batcher()
         self._unacknowledged: list[Delivery] = []
-        self._uncounted: list[tuple[int, Taken, Outcome]] = []
+        self._uncounted: list[tuple[int, ReceivedBatch, BatchResult]] = []
 
     def work(self) -> None:
         runner, intake = self._runner, self._runner.intake
         intake.subscribe(self._consumer, frozenset())
-        pacing, is_behind = Pacing(), False
+        pacing, is_behind = BatchPacer(), False
         while not runner.is_stopping():
             has_changed = runner.hold(self._consumer, self._lease.wanted)
-            was_behind, is_behind = is_behind, runner.waited() > BEHIND
+            was_behind, is_behind = is_behind, runner.waited() > THROTTLE_LAG
             if runner.running() or has_changed or is_behind != was_behind:
                 self._lease.hurry()
             limit = max(1, intake.pace.messages() - len(self._unacknowledged))
@@ -276,7 +276,7 @@ class _Session:
             self._batch(deliveries)
             self._send_due(is_full=len(deliveries) == limit)
             if not deliveries:
-                runner.rested()
+                runner.reset_lag()
             else:
                 pause = pacing.seconds()
                 if len(deliveries) < limit:
@@ -321,7 +321,7 @@ class _Session:
         if crashes is None:
             return False
         try:
-            if crashes < MOST_DEATHS:
+            if crashes < MAX_CRASHES:
                 return self._handle([delivery])
             reason = f"poison message: {crashes} processes died while handling only this message"
             return self._dead_letter(delivery, reason)
@@ -365,7 +365,7 @@ class _Session:
     def _dead_letter(self, delivery: Delivery, reason: str) -> bool:
         # Acknowledgements are cumulative, so finish the earlier messages first.
         self._flush_and_ack()
-        done = self._runner.put_aside(delivery, reason, self._alive)
+        done = self._runner.store_dead_letter(delivery, reason, self._alive)
         if done:
             self._consumer.ack([delivery])
         return done

@@ -12,7 +12,7 @@ from functools import partial
 import msgspec
 
 from canopsis.errors import Fenced, InputError, StoreError
-from canopsis.runtime.contract import Dead
+from canopsis.runtime.contract import RejectedMessage
 from canopsis.runtime.messages.dead_letters import reduced
 from canopsis.runtime.monitoring.health import Health
 from canopsis.store import dead_letters
@@ -27,7 +27,7 @@ _PARALLEL = 4
 _FIRST_PAUSE, _MAX_PAUSE = 0.1, 1.0
 
 
-class SafeStore:
+class RetryingStore:
     """Writes to the database, and retries while it is unavailable. ``alive`` runs between tries and may raise."""
 
     def __init__(self, db: Store, stop: threading.Event, health: Health) -> None:
@@ -39,7 +39,7 @@ class SafeStore:
 
     def write(
         self, writes: Writes, alive: Callable[[], object], claim: Claim = UNFENCED
-    ) -> list[tuple[str, Dead]] | None:
+    ) -> list[tuple[str, RejectedMessage]] | None:
         """Apply a batch's writes. Return rejected documents as dead letters, or None if the process is stopping.
 
         Guarded (fenced) writes go first, because their failure cancels the rest. Others are retried until they succeed.
@@ -58,11 +58,11 @@ class SafeStore:
         rest = self._until_done(left, alive)
         return None if rest is None else bad + rest
 
-    def _guarded(self, writes: Writes, claim: Claim) -> list[tuple[str, Dead]]:
+    def _guarded(self, writes: Writes, claim: Claim) -> list[tuple[str, RejectedMessage]]:
         problem = _rejection_reason(partial(write.apply_guarded, self._db, writes, claim))
         return one_by_one(self._db, writes, problem, claim) if problem else []
 
-    def _until_done(self, writes: Writes, alive: Callable[[], object]) -> list[tuple[str, Dead]] | None:
+    def _until_done(self, writes: Writes, alive: Callable[[], object]) -> list[tuple[str, RejectedMessage]] | None:
         bad, left = [], [writes]
         while left:
             part = left.pop()
@@ -107,13 +107,13 @@ class SafeStore:
             other.result()
 
 
-def apply_each(db: Store, writes: Writes) -> list[tuple[str, Dead]]:
+def apply_each(db: Store, writes: Writes) -> list[tuple[str, RejectedMessage]]:
     """Apply unguarded writes, and return the documents that MongoDB rejects as dead letters. Raises StoreError."""
     problem = _rejection_reason(partial(write.apply, db, writes))
     return one_by_one(db, writes, problem) if problem else []
 
 
-def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> list[tuple[str, Dead]]:
+def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> list[tuple[str, RejectedMessage]]:
     """Apply the writes one at a time, and return the rejected ones as dead letters. Raises Fenced, StoreError."""
     _LOG.warning("one of the documents cannot be written: %s", why)
     bad = []
@@ -153,17 +153,17 @@ def _rejection_reason(work: Callable[[], object]) -> str:
     except StoreError:
         raise
     except Exception as error:  # noqa: BLE001 - pymongo and BSON raise many different types
-        return client.refusal_of(error)
+        return client.rejection_reason(error)
     return ""
 
 
-def _dead_document(operation: Operation, problem: str) -> Dead:
+def _dead_document(operation: Operation, problem: str) -> RejectedMessage:
     document = _content(operation)
     try:
         body = msgspec.json.encode(document, enc_hook=repr)
     except (msgspec.MsgspecError, ValueError, TypeError, RecursionError):
         body = repr(document).encode("utf-8", "backslashreplace")
-    return Dead(body, f"the database cannot hold this document: {problem}")
+    return RejectedMessage(body, f"the database cannot hold this document: {problem}")
 
 
 def _content(operation: Operation) -> Document:

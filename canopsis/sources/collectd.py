@@ -55,7 +55,7 @@ class ValueList:
 
 
 @dataclass(frozen=True, slots=True)
-class Mapped:
+class ConversionResult:
     """The result of converting one collectd value list or input line.
 
     Attributes:
@@ -71,13 +71,16 @@ class Mapped:
     error: InvalidEvent | None = None
 
 
-def map_message(body: bytes, now: float, types: Types, counters: Counters) -> list[Mapped]:
+def map_message(body: bytes, now: float, types: Types, counters: Counters) -> list[ConversionResult]:
     """Convert a collectd message, returning one result per value list. Invalid input gives a result with an error.
 
     ``counters`` is updated for computing rates. ``now`` is the time of receipt, used for values whose time is ``N``.
     """
     read = _read_json(body, now) if body.lstrip()[:1] in {b"[", b"{"} else _read_text(body, now)
-    return [item if isinstance(item, Mapped) else _mapped(source, item, now, types, counters) for source, item in read]
+    return [
+        item if isinstance(item, ConversionResult) else _mapped(source, item, now, types, counters)
+        for source, item in read
+    ]
 
 
 def parse_putval(line: str, now: float) -> list[ValueList]:
@@ -99,10 +102,10 @@ def parse_putval(line: str, now: float) -> list[ValueList]:
     return lists
 
 
-def _read_text(body: bytes, now: float) -> Iterator[tuple[str, ValueList | Mapped]]:
+def _read_text(body: bytes, now: float) -> Iterator[tuple[str, ValueList | ConversionResult]]:
     lines = [line for line in body.splitlines() if line.strip(b" \t\0")]
     if not lines:
-        yield "", Mapped("", error=InvalidEvent("body", body, _SYNTAX))
+        yield "", ConversionResult("", error=InvalidEvent("body", body, _SYNTAX))
     for line in lines:
         text = line.decode(errors="replace").strip()
         try:
@@ -110,7 +113,7 @@ def _read_text(body: bytes, now: float) -> Iterator[tuple[str, ValueList | Mappe
             for item in parse_putval(_utf8(line).strip(), now):
                 yield text, item
         except InvalidEvent as error:
-            yield text, Mapped(text, error=error)
+            yield text, ConversionResult(text, error=error)
 
 
 def _utf8(line: bytes) -> str:
@@ -172,17 +175,17 @@ def _value(text: str) -> Value:
     raise InvalidEvent("PUTVAL values", text, _VALUES)
 
 
-def _read_json(body: bytes, now: float) -> Iterator[tuple[str, ValueList | Mapped]]:
+def _read_json(body: bytes, now: float) -> Iterator[tuple[str, ValueList | ConversionResult]]:
     try:
         found = msgspec.json.decode(body)
     except (msgspec.DecodeError, ValueError, RecursionError) as error:
-        yield "", Mapped("", error=InvalidEvent("body", body, f"collectd's JSON ({error})"))
+        yield "", ConversionResult("", error=InvalidEvent("body", body, f"collectd's JSON ({error})"))
         return
     for index, element in enumerate(found if isinstance(found, list) else [found]):
         try:
             item = _json_list(element, now)
         except InvalidEvent as error:
-            yield f"[{index}]", Mapped(f"[{index}]", error=error)
+            yield f"[{index}]", ConversionResult(f"[{index}]", error=error)
         else:
             yield item.identifier, item
 
@@ -235,7 +238,7 @@ def _json_sources(raw: dict[str, Any]) -> tuple[DataSource, ...] | None:
     return tuple([DataSource(name, KINDS[kind.upper()]) for name, kind in zip(names, kinds, strict=True)])
 
 
-def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Counters) -> Mapped:
+def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Counters) -> ConversionResult:
     try:
         sources = _sources_of(item, types)
         # Validate first without the values, so that a rejected list does not update the counters.
@@ -247,8 +250,8 @@ def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Co
             field, _, why = event.warnings[0].partition(": ")
             raise InvalidEvent(field, item.values, why)
     except InvalidEvent as error:
-        return Mapped(source, error=error)
-    return Mapped(source, event, tuple(warnings))
+        return ConversionResult(source, error=error)
+    return ConversionResult(source, event, tuple(warnings))
 
 
 def _check_time(time: float, now: float) -> None:

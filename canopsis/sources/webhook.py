@@ -9,7 +9,7 @@ from typing import Any
 
 from canopsis import extensions
 from canopsis.core.events.json_body import loads
-from canopsis.core.rules.rule_set import Kind, RuleSet
+from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.errors import InputError, InvalidEvent
 
 GROUP = "canopsis.sources"
@@ -20,7 +20,7 @@ Raw = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
-class Arrival:
+class WebhookRequest:
     """The context of a webhook request.
 
     Attributes:
@@ -39,14 +39,14 @@ class Arrival:
 
 
 @dataclass(frozen=True, slots=True)
-class ByRule:
+class RuleOutput:
     """An event or an error, with the id of the rule that produced it (or empty), for the rule's statistics."""
 
     rule: str
     found: Raw | InvalidEvent
 
 
-Map = Callable[[Any, Arrival], Iterator[Raw | InvalidEvent | ByRule]]
+Map = Callable[[Any, WebhookRequest], Iterator[Raw | InvalidEvent | RuleOutput]]
 """A pure function that converts a decoded webhook payload to events. It raises InputError for a wrong format.
 
 Yield incomplete events too: validation rejects them and explains why. Yield an error to reject one event directly.
@@ -68,15 +68,15 @@ class Source:
     summary: str
     map: Map
     suffixes: tuple[str, ...] = ()
-    rules: Kind[Any, Any] | None = None
+    rules: RuleKind[Any, Any] | None = None
     decode: Callable[[bytes], object] = loads
 
 
 @cache
-def sources() -> extensions.Found[Source]:
+def sources() -> extensions.LoadedExtensions[Source]:
     """Return the built-in and third-party webhook sources, by name."""
     own = {each.kind: each for each in extensions.in_package("canopsis.sources.webhooks", "SOURCE", Source)}
-    return extensions.of_site(GROUP, Source, own, "kind")
+    return extensions.load_entry_points(GROUP, Source, own, "kind")
 
 
 def object_of(found: object, name: str) -> Mapping[str, Any]:
@@ -91,3 +91,11 @@ def list_of(found: object, name: str) -> list[Any]:
     if isinstance(found, list):
         return found
     raise InputError(name, found, "a list")
+
+
+ByRule = RuleOutput
+"""The former name, which extensions may import."""
+
+
+Arrival = WebhookRequest
+"""The former name, which extensions may import."""

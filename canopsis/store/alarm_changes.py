@@ -21,10 +21,10 @@ from canopsis.store import alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
-TOGETHER = 0.25
+BATCH_SECONDS = 0.25
 """Changes are collected for at most this many seconds, then reported as one batch."""
 
-MOST = 500
+MAX_BATCH_SIZE = 500
 
 _WAIT_MS = 100
 """How long MongoDB waits for a change before it returns an empty result."""
@@ -39,7 +39,7 @@ _POSITION = re.compile(r"82[0-9A-F]{8,2000}")
 
 
 @dataclass(frozen=True, slots=True)
-class News:
+class ChangedAlarms:
     """The alarms that changed up to a position in the change stream, by id. A deleted alarm maps to None."""
 
     position: str
@@ -51,14 +51,14 @@ def is_position(text: str) -> bool:
     return _POSITION.fullmatch(text) is not None
 
 
-def before(db: Store, seconds: float) -> str:
+def position_before(db: Store, seconds: float) -> str:
     """Return the change stream position ``seconds`` before the database's last write. Raises StoreError."""
     with store_errors("asking the database for its time"):
         now: Timestamp = db.command("ping")["operationTime"]
     return _TIME_PREFIX.format(now.time - int(seconds))
 
 
-def follow(db: Store, position: str, on_batch: Callable[[News], object]) -> None:
+def follow(db: Store, position: str, on_batch: Callable[[ChangedAlarms], object]) -> None:
     """Call ``on_batch`` several times a second with the alarms changed after ``position``, even if there are none.
 
     Returns when the oplog no longer has the position, or the collection was replaced. Raises StoreError.
@@ -68,7 +68,7 @@ def follow(db: Store, position: str, on_batch: Callable[[News], object]) -> None
             with _open_stream(db, position, session) as stream:
                 while stream.alive:
                     position, changed = _read_batch(stream, position)
-                    on_batch(News(position, _current_alarms(db, changed, session)))
+                    on_batch(ChangedAlarms(position, _current_alarms(db, changed, session)))
         except OperationFailure as error:
             if error.code not in _HISTORY_LOST_CODES:
                 raise
@@ -87,9 +87,9 @@ def _read_batch(stream: ChangeStream[Document], position: str) -> tuple[str, Seq
 
     The batch ends after ``BATCH_SECONDS``, or earlier if it has a change and no other follows immediately.
     """
-    end = time.monotonic() + TOGETHER
+    end = time.monotonic() + BATCH_SECONDS
     changed: dict[str, None] = {}
-    while stream.alive and len(changed) < MOST and time.monotonic() < end:
+    while stream.alive and len(changed) < MAX_BATCH_SIZE and time.monotonic() < end:
         change = stream.try_next()
         if change is None and changed:
             break

@@ -53,7 +53,7 @@ def get(db: Store, segment: str) -> Document | None:
     return {**own[0], "_id": segment} if own else None
 
 
-def before(db: Store, alarm_id: str, newest: str, most: int) -> tuple[list[Document], str] | None:
+def read_older_steps(db: Store, alarm_id: str, newest: str, most: int) -> tuple[list[Document], str] | None:
     """Return an alarm's older steps in chronological order, and the id of the next older segment ("" if none).
 
     Reads backwards from the segment ``newest`` until it has at least ``most`` steps. Returns None if the alarm has no
@@ -70,7 +70,7 @@ def before(db: Store, alarm_id: str, newest: str, most: int) -> tuple[list[Docum
     return found, following
 
 
-def made_by(db: Store, newest: str, event_ids: Collection[str]) -> list[Step]:
+def steps_of_events(db: Store, newest: str, event_ids: Collection[str]) -> list[Step]:
     """Return the alarm steps that the given events created. Raises StoreError.
 
     The search goes backwards from the segment ``newest``, and stops at the first segment without such a step.

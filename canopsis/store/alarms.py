@@ -13,9 +13,9 @@ from pymongo import ASCENDING, DESCENDING, IndexModel
 from pymongo.client_session import ClientSession
 
 from canopsis.core.alarms import status
-from canopsis.core.alarms.alarm import Alarm, Step, Swings
+from canopsis.core.alarms.alarm import Alarm, FlapHistory, Step
 from canopsis.core.alarms.change import DISPLAY_NAME
-from canopsis.core.alarms.steps import unfolded
+from canopsis.core.alarms.steps import restore_steps
 from canopsis.core.entities import subject
 from canopsis.core.entities.scope import Scope
 from canopsis.core.health import UnnotifiedAlarms
@@ -31,7 +31,7 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.narrowing import narrowed
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, condition_of, fetch, given, reached, window
+from canopsis.store.mongo.query import Listing, Page, condition_of, fetch, given, restrict_to_scope, window
 
 COLLECTION = "alarms"
 
@@ -94,10 +94,10 @@ _LIST = Listing(
 _WITHOUT_LARGE_FIELDS = dict.fromkeys((*_LIST.without, "output", "long_output", "initial_output", "infos"), False)
 """A projection that omits an alarm's steps, output texts and infos, which can be 100 times larger than the rest."""
 
-MOST_STEPS = 100
+MAX_STEPS_PER_PAGE = 100
 """The page size of an alarm's history. A page is longer only if a single write stored more steps."""
 
-MOST_SHOWN = 1000
+MAX_STEPS_SHOWN = 1000
 """The number of history steps returned with a single alarm. Older steps are available from the list of steps."""
 
 SEARCHED = (*subject.ALL, "output")
@@ -168,7 +168,7 @@ class AlarmQuery(SubjectQuery, frozen=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class OpenAlarmCount:
     """The number of open alarms with the same state and flags, and the creation time of the oldest."""
 
     state: int
@@ -201,13 +201,15 @@ def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]
     """Return the ids of the root-cause alarms whose followers this query hides. Raises InputError, StoreError."""
     if not query.fold:
         return frozenset()
-    wanted = reached(_LIST, {"$and": [LEADING, condition(query)]}, within)
+    wanted = restrict_to_scope(_LIST, {"$and": [LEADING, condition(query)]}, within)
     with store_errors("reading alarms"):
         return frozenset(each["_id"] for each in db[COLLECTION].find(wanted, ["_id"], batch_size=_BATCH_SIZE))
 
 
 def _count_followers(db: Store, query: AlarmQuery, found: Collection[str]) -> int:
-    wanted = reached(_LIST, {"$and": [folding.behind(found), condition(query)]}, query.paging.within)
+    wanted = restrict_to_scope(
+        _LIST, {"$and": [folding.grouped_under_pattern(found), condition(query)]}, query.paging.within
+    )
     with store_errors("counting alarms"):
         return db[COLLECTION].count_documents(wanted) if found else 0
 
@@ -215,12 +217,12 @@ def _count_followers(db: Store, query: AlarmQuery, found: Collection[str]) -> in
 def selected(db: Store, query: AlarmQuery) -> Condition:
     """Return the MongoDB filter for ``query``, limited to the user's access scope. Raises InputError, StoreError."""
     within = query.paging.within
-    return reached(_LIST, condition(query, causes(db, query, within)), within)
+    return restrict_to_scope(_LIST, condition(query, causes(db, query, within)), within)
 
 
 def followers(db: Store, cause_ids: Collection[str], within: Scope | None, most: int) -> list[Alarm]:
     """Return up to ``most`` open alarms grouped under these causes, without their large fields. Raises StoreError."""
-    wanted = reached(_LIST, folding.behind(cause_ids), within)
+    wanted = restrict_to_scope(_LIST, folding.grouped_under_pattern(cause_ids), within)
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find(wanted, _WITHOUT_LARGE_FIELDS, limit=most))
     return [msgspec.convert(document, Alarm) for document in found]
@@ -250,16 +252,16 @@ def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = 
         return {document["_id"]: document for document in found}
 
 
-def whole(db: Store, alarm_id: str) -> Document | None:
+def get_with_steps(db: Store, alarm_id: str) -> Document | None:
     """Return an alarm with its recent history, including steps stored in separate segments. Raises StoreError."""
     alarm = get(db, alarm_id)
     if alarm is None or not alarm.get("older"):
         return alarm
     steps = msgspec.convert(alarm["steps"], list[Step])
-    found = alarm_steps.before(db, alarm_id, alarm["older"], MOST_SHOWN - len(steps))
+    found = alarm_steps.read_older_steps(db, alarm_id, alarm["older"], MAX_STEPS_SHOWN - len(steps))
     if found is None:
         return alarm
-    shown = unfolded(steps, msgspec.convert(found[0], list[Step]))
+    shown = restore_steps(steps, msgspec.convert(found[0], list[Step]))
     return alarm | {"steps": msgspec.to_builtins(shown), "older": found[1]}
 
 
@@ -277,7 +279,7 @@ def by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
     return [msgspec.convert(document, Alarm) for document in found]
 
 
-def standing(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
+def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
     """Return the alarms with these ids, without their steps, output texts and infos. Raises StoreError."""
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, _WITHOUT_LARGE_FIELDS))
@@ -309,7 +311,7 @@ def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, flo
 _BY_WAKE_AT = [("wake_at", ASCENDING)]
 
 
-def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, Swings]:
+def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, FlapHistory]:
     """Return the flapping history of each entity's newest alarm, if it has one. Raises StoreError."""
     stages: list[Document] = [
         {"$match": {"entity_id": {"$in": list(entity_ids)}}},
@@ -318,7 +320,7 @@ def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, Swings]:
     ]
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].aggregate(stages))
-    return {each["_id"]: msgspec.convert(each["swings"], Swings) for each in found if each.get("swings")}
+    return {each["_id"]: msgspec.convert(each["swings"], FlapHistory) for each in found if each.get("swings")}
 
 
 def coverable(
@@ -366,7 +368,7 @@ def stored_field(name: str) -> str | None:
     return name if is_info or name in (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents") else None
 
 
-def perhaps_mistimed(db: Store, limit: int = 1000) -> list[Alarm]:
+def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
     """Return the open alarms whose timers may need recomputing, because the configured delays may have changed.
 
     This includes alarms without a timer that an engine of the previous release changed after the migration. It scans
@@ -389,7 +391,7 @@ def set_wake_at(db: Store) -> None:
         db[COLLECTION].update_many(old, [{"$set": {"wake_at": "$updated"}}])
 
 
-def end_renamed(db: Store) -> None:
+def expire_renamed(db: Store) -> None:
     """Migration: make open alarms from Alertmanager, Grafana and Azure expire in a day. It is safe to run again.
 
     Alerts from these tools may now map to other entity names, so the old alarm would never receive its recovery. If the
@@ -431,7 +433,7 @@ def _decode_or_skip(document: Document) -> Alarm | None:
 _COUNTED = ("ack", "snooze", "maintenance", "pending_until")
 
 
-def standing_by_state(db: Store) -> list[Standing]:
+def count_open_by_state(db: Store) -> list[OpenAlarmCount]:
     """Count the open alarms by state and flags. This scans all of them, so call it rarely. Raises StoreError."""
     marks: Document = {name: {"$gt": [f"${name}", None]} for name in _COUNTED}
     kinds: Document = {"state": "$state", **marks}
@@ -442,8 +444,8 @@ def standing_by_state(db: Store) -> list[Standing]:
     return [_to_count(row["_id"], int(row["n"]), float(row["oldest"])) for row in rows]
 
 
-def _to_count(kind: Document, count: int, oldest: float) -> Standing:
-    return Standing(
+def _to_count(kind: Document, count: int, oldest: float) -> OpenAlarmCount:
+    return OpenAlarmCount(
         int(kind["state"]), kind["ack"], kind["snooze"], count, oldest, kind["maintenance"], kind["pending_until"]
     )
 
@@ -469,7 +471,7 @@ def condition(query: AlarmQuery, folded: Collection[str] | None = None) -> Condi
 
 
 def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condition:
-    return folding.lines(_pattern(query), folded) if query.fold and folded is not None else _pattern(query)
+    return folding.without_followers(_pattern(query), folded) if query.fold and folded is not None else _pattern(query)
 
 
 def _pattern(query: AlarmQuery) -> Condition:
@@ -502,12 +504,12 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
     return found | ({"$and": every} if every else {})
 
 
-def meets(query: AlarmQuery, folded: Collection[str] | None = None) -> Matcher:
+def compile_matcher(query: AlarmQuery, folded: Collection[str] | None = None) -> Matcher:
     """Return a predicate that tests an alarm document against ``query`` in memory, as MongoDB would."""
     return pattern.compile(_visible_pattern(query, folded))
 
 
-def may_meet(query: AlarmQuery) -> Matcher:
+def compile_immutable_matcher(query: AlarmQuery) -> Matcher:
     """Return a predicate for whether an alarm could ever have matched ``query``, using only its immutable fields."""
     return pattern.compile({name: wanted for name, wanted in _pattern(query).items() if name in _IMMUTABLE_FIELDS})
 

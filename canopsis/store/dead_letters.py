@@ -11,7 +11,19 @@ from pymongo import ASCENDING, IndexModel
 from canopsis.core.parameters import flag, moment, text, words
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, Weigh, date_of, fetch, free, given, one, search, window
+from canopsis.store.mongo.query import (
+    Listing,
+    Page,
+    Query,
+    SizeCheck,
+    allow_any_size,
+    date_of,
+    fetch,
+    given,
+    one,
+    search,
+    window,
+)
 
 COLLECTION = "dead_letters"
 
@@ -96,7 +108,7 @@ def recent(db: Store, seconds: float) -> tuple[int, str]:
     return count, str(newest["reason"]) if newest else ""
 
 
-def get(db: Store, letter_id: object, weigh: Weigh = free) -> Document | None:
+def get(db: Store, letter_id: object, weigh: SizeCheck = allow_any_size) -> Document | None:
     """Return a dead letter with its body. ``weigh`` gets its size first and may reject it. Raises StoreError."""
     return one(db, COLLECTION, letter_id, weigh)
 

@@ -19,9 +19,9 @@ from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.entities.edits import KINDS
 from canopsis.core.entities.entity import id_of, names_in
-from canopsis.core.entities.facts import INFOS, UNKNOWN, KnownEntity, host_of, hosts_above, inherited
+from canopsis.core.entities.facts import INFOS, UNKNOWN, KnownEntity, host_of, inherited, parent_host_names
 from canopsis.core.entities.scope import Scope
-from canopsis.core.entities.silence import Watch
+from canopsis.core.entities.silence import SilenceTimeout
 from canopsis.core.entities.subject import EntityType
 from canopsis.core.health import SilentSource
 from canopsis.core.matching.search import named
@@ -32,14 +32,14 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import unescape
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, Paging, condition_of, fetch, given, reached, search
+from canopsis.store.mongo.query import Listing, Page, Paging, condition_of, fetch, given, restrict_to_scope, search
 
 COLLECTION = members.ENTITIES
 
-AT_ONCE = 1.0
+DUE_NOW = 1.0
 """A ``wake_at`` value that is due immediately, even if the hosts' clocks differ."""
 
-CHANGED: Document = {"changed": True, "wake_at": AT_ONCE}
+CHANGED: Document = {"changed": True, "wake_at": DUE_NOW}
 
 _SILENT: Document = {"type": "connector", "silent_since": {"$gt": 0}}
 _MAX_SILENT = 1000
@@ -105,7 +105,7 @@ class Entity(ShownFacts, kw_only=True):
     pinned: list[str] = msgspec.field(default_factory=list)
     origins: list[str] = msgspec.field(default_factory=list)
     heard: float | None = None
-    watch: Watch | None = None
+    watch: SilenceTimeout | None = None
     silent_since: float | None = None
 
 
@@ -150,7 +150,7 @@ def matching(db: Store, query: EntityQuery, scope: Scope | None) -> Condition:
     if query.enabled is not None:
         condition["$nor" if query.enabled else "$or"] = _disabled(db)
     facts = msgspec.structs.replace(query, parent=() if is_by_id else query.parent, paging=Paging(within=scope))
-    return reached(_LIST, condition, members.narrowed(db, facts).within)
+    return restrict_to_scope(_LIST, condition, members.narrowed(db, facts).within)
 
 
 def _disabled(db: Store) -> list[Condition]:
@@ -174,7 +174,7 @@ def pages(db: Store, condition: Condition, fields: Sequence[str], size: int) -> 
 
 def show(db: Store, entity_id: str) -> Document | None:
     """Return an entity in the format of ``Entity``, or None if it is unknown or deleted. Raises StoreError."""
-    documents = known(db, and_hosts([entity_id]))
+    documents = known(db, with_host_ids([entity_id]))
     found = documents.get(entity_id)
     return None if found is None or found.get("deleted") else _to_api(found, documents)
 
@@ -232,7 +232,7 @@ def own_facts(document: Document | None) -> KnownEntity:
         _unescape_cached(key): intern(value) if type(value) is str else value
         for key, value in given.get("infos", {}).items()
     }
-    parents = hosts_above(document["_id"], given.get("parents", ()))
+    parents = parent_host_names(document["_id"], given.get("parents", ()))
     given |= {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))}
     found = KnownEntity(**given | {"needs": parents if host_of(document["_id"]) else ()})
     return UNKNOWN if found == UNKNOWN else found
@@ -246,7 +246,7 @@ def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:
     return inherited(own_facts(documents.get(entity_id)), own_facts(documents.get(host_of(entity_id) or "")))
 
 
-def and_hosts(entity_ids: Iterable[str]) -> list[str]:
+def with_host_ids(entity_ids: Iterable[str]) -> list[str]:
     """Return the given entity ids, plus the host id of each service among them."""
     return sorted({each for own in entity_ids for each in (own, host_of(own)) if each is not None})
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 import msgspec
 from pymongo import ASCENDING, ReturnDocument
 
-from canopsis.store.entities import AT_ONCE, CHANGED, COLLECTION
+from canopsis.store.entities import CHANGED, COLLECTION, DUE_NOW
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Document, Operation, Update, Upsert, Writes
 
@@ -29,7 +29,7 @@ OUTAGE = 30.0
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class SilenceJobProgress:
     """The progress of the periodic job that detects silent entities.
 
     Attributes:
@@ -45,7 +45,7 @@ class Progress:
     heartbeats: int = 0
 
 
-def progress(db: Store, now: float, *, renew: bool) -> Progress:
+def progress(db: Store, now: float, *, renew: bool) -> SilenceJobProgress:
     """Return the progress of the silence detection job. With ``renew``, record that it is alive. Raises StoreError."""
     is_unbroken = {"$gt": ["$beat", {"$subtract": ["$$NOW", OUTAGE * 1000]}]}
     change = [{"$set": {"since": {"$cond": [is_unbroken, {"$min": ["$since", now]}, now]}, "beat": "$$NOW"}}]
@@ -57,10 +57,10 @@ def progress(db: Store, now: float, *, renew: bool) -> Progress:
         if found is None:
             first = {"$setOnInsert": {"since": now}, "$currentDate": {"beat": True}}
             db[PROGRESS].update_one({"_id": _JOB_ID}, first, upsert=True)
-    return msgspec.convert(found or {"since": now}, Progress)
+    return msgspec.convert(found or {"since": now}, SilenceJobProgress)
 
 
-def advanced(fields: Document) -> Writes:
+def progress_update(fields: Document) -> Writes:
     """Return the write that updates ``fields`` of the job's progress document, or no write if there are none."""
     return {PROGRESS: [Upsert(_JOB_ID, {"$set": fields})]} if fields else {}
 
@@ -78,7 +78,7 @@ def page(db: Store, after: str, limit: int) -> list[Document]:
         return list(db[COLLECTION].find({"_id": {"$gt": after}}, sort=[("_id", ASCENDING)], limit=limit))
 
 
-def heirs(db: Store, hosts: Sequence[str]) -> list[Document]:
+def inheriting_entities(db: Store, hosts: Sequence[str]) -> list[Document]:
     """Return the id and connectors of the services and sources that inherit from these hosts. Raises StoreError."""
     names = {"$in": list(hosts)}
     wanted = {"$or": [{"component": names, "type": "resource"}, {"type": "connector", "name": names}]}
@@ -86,27 +86,27 @@ def heirs(db: Store, hosts: Sequence[str]) -> list[Document]:
         return list(db[COLLECTION].find(wanted | {"deleted": {"$ne": True}}, ["connectors"]))
 
 
-def heard(entity_ids: Collection[str], now: float, *, polled: bool = False) -> Update:
+def record_event(entity_ids: Collection[str], now: float, *, polled: bool = False) -> Update:
     """Return the write that records an event for these entities and clears their silent status.
 
     With ``polled``, it also wakes the periodic job, which learns how often they send.
     """
     is_silent = {"$gt": ["$silent_since", None]}
     fields: Document = {"heard": {"$max": ["$heard", now]}, "announce": {"$cond": [is_silent, True, "$announce"]}}
-    fields |= {"wake_at": {"$cond": [is_silent, AT_ONCE, "$wake_at"]}}
-    fields |= {"wake_at": AT_ONCE, "polled": True} if polled else {}
+    fields |= {"wake_at": {"$cond": [is_silent, DUE_NOW, "$wake_at"]}}
+    fields |= {"wake_at": DUE_NOW, "polled": True} if polled else {}
     return Update({"_id": {"$in": sorted(entity_ids)}}, [{"$set": fields}, {"$unset": "silent_since"}])
 
 
-def woken(connector: str) -> Update:
+def wake_connector_entities(connector: str) -> Update:
     """Return the write that makes the periodic job re-examine all entities of a connector."""
-    return Update({"connectors": connector}, {"$set": {"wake_at": AT_ONCE}, "$inc": {"rev": 1}})
+    return Update({"connectors": connector}, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
 
 def wake_watched_services(hosts: Sequence[str]) -> Update:
     """Return the write that makes the periodic job re-examine these hosts' services that are watched for silence."""
     services = {"component": {"$in": list(hosts)}, "type": "resource", "watch": {"$exists": True}}
-    return Update(services, {"$set": {"wake_at": AT_ONCE}, "$inc": {"rev": 1}})
+    return Update(services, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
 
 def removed(document: Document) -> Delete:
@@ -114,7 +114,7 @@ def removed(document: Document) -> Delete:
     return Delete(document["_id"], {"deleted": True})
 
 
-def looked_at(changes: Iterable[tuple[Document, Document]]) -> list[Operation]:
+def updates_if_unchanged(changes: Iterable[tuple[Document, Document]]) -> list[Operation]:
     """Return the updates for (entity document, new fields) pairs. A field set to None is removed.
 
     An entity that has changed since it was read is not updated, so the periodic job examines it again.

@@ -10,8 +10,8 @@ from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar
 
 from canopsis.core import budget
 from canopsis.core.rules import table
-from canopsis.core.rules.rule import DeclaredKind, Rule, parse
-from canopsis.core.rules.rule_set import Kind, RuleSet, make
+from canopsis.core.rules.rule import ConfigKind, Rule, parse
+from canopsis.core.rules.rule_set import RuleKind, RuleSet, build_rule_set
 from canopsis.errors import InvalidRule
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
@@ -21,7 +21,7 @@ T = TypeVar("T")
 R = TypeVar("R", bound=Rule)
 A = TypeVar("A")
 
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 """How often the database is polled for changed rules. A change takes effect within two seconds."""
 
 _EXPIRY_GRACE = 3600.0
@@ -30,7 +30,7 @@ _EXPIRY_GRACE = 3600.0
 _LOG = logging.getLogger(__name__)
 
 
-class Asking(Protocol):
+class StoreAccess(Protocol):
     """Provides database access and the current time. Implemented by the engine context and by an API call."""
 
     @property
@@ -46,14 +46,14 @@ class Asking(Protocol):
 class LiveRules(Generic[R, A]):
     """A thread-safe cache of the rules of one kind. While one thread reloads, the others use the previous rules."""
 
-    def __init__(self, kind: Kind[R, A]) -> None:
+    def __init__(self, kind: RuleKind[R, A]) -> None:
         self._kind = kind
         self._rules: RuleSet[R, A] = RuleSet()
         self._versions: dict[str, int] = {}
         self._looked: float | None = None
         self._lock = threading.Lock()
 
-    def current(self, asking: Asking, *, fresh: bool = False) -> RuleSet[R, A]:
+    def current(self, asking: StoreAccess, *, fresh: bool = False) -> RuleSet[R, A]:
         """Return the cached rules. With ``fresh``, check the database for changes first. Raises StoreError."""
         if (fresh or self._is_due(asking.now)) and self._lock.acquire(blocking=fresh or self._looked is None):
             try:
@@ -66,16 +66,18 @@ class LiveRules(Generic[R, A]):
         return self._rules
 
     def _is_due(self, now: float) -> bool:
-        return self._looked is None or not 0 <= now - self._looked < LOOK_SECONDS
+        return self._looked is None or not 0 <= now - self._looked < POLL_SECONDS
 
-    def _look(self, asking: Asking) -> None:
+    def _look(self, asking: StoreAccess) -> None:
         name, tables = self._kind.name, table.KIND.name
         kinds = (name, tables) if self._kind.uses_tables else (name,)
         since = [asking.now - _EXPIRY_GRACE] if self._kind.expires else []
         found = asking.ask(rules.changed, kinds, self._versions, *since)
         if found is not None:
             before = self._rules if found.versions.get(tables) == self._versions.get(tables) else None
-            self._rules = make(self._kind, found.of_kind[name], table.tables_of(found.of_kind.get(tables, ())), before)
+            self._rules = build_rule_set(
+                self._kind, found.of_kind[name], table.tables_of(found.of_kind.get(tables, ())), before
+            )
             self._versions = dict(found.versions)
             _LOG.info("%s: %s rules are in force", name, len(self._rules.rules))
             for error in self._rules.refused:
@@ -89,7 +91,7 @@ class LiveKinds:
     def __init__(self) -> None:
         self._kinds: dict[str, LiveRules[Any, Any]] = {}
 
-    def current(self, kind: Kind[R, A], asking: Asking, *, fresh: bool = False) -> RuleSet[R, A]:
+    def current(self, kind: RuleKind[R, A], asking: StoreAccess, *, fresh: bool = False) -> RuleSet[R, A]:
         """Return the cached rules of ``kind``. With ``fresh``, check for changes first. Raises StoreError."""
         live: LiveRules[R, A] = self._kinds.setdefault(kind.name, LiveRules(kind))
         return live.current(asking, fresh=fresh)
@@ -98,15 +100,15 @@ class LiveKinds:
 class LiveDeclared:
     """A cache of stored configuration objects that have no match pattern, such as receivers. Not thread-safe."""
 
-    def __init__(self, kinds: Sequence[DeclaredKind[Any]]) -> None:
+    def __init__(self, kinds: Sequence[ConfigKind[Any]]) -> None:
         self._kinds = {kind.name: kind for kind in kinds}
         self._found: dict[str, dict[str, Any]] = {name: {} for name in self._kinds}
         self._versions: dict[str, int] = {}
         self._looked = -inf
 
-    def current(self, asking: Asking, *, fresh: bool = False) -> dict[str, dict[str, Any]]:
+    def current(self, asking: StoreAccess, *, fresh: bool = False) -> dict[str, dict[str, Any]]:
         """Return the cached objects by kind and id. With ``fresh``, check for changes first. Raises StoreError."""
-        if fresh or not 0 <= asking.now - self._looked < LOOK_SECONDS:
+        if fresh or not 0 <= asking.now - self._looked < POLL_SECONDS:
             found = asking.ask(rules.changed, tuple(self._kinds), self._versions)
             if found is not None:
                 self._found = {name: dict(_parsed(kind, found.of_kind[name])) for name, kind in self._kinds.items()}
@@ -115,7 +117,7 @@ class LiveDeclared:
         return self._found
 
 
-def _parsed(kind: DeclaredKind[Any], documents: Sequence[object]) -> Iterator[tuple[str, Any]]:
+def _parsed(kind: ConfigKind[Any], documents: Sequence[object]) -> Iterator[tuple[str, Any]]:
     for document in documents:
         try:
             found = parse(kind.struct, document)

@@ -30,7 +30,7 @@ from canopsis.store.history.segments import Value
 from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Insert, Operation, Upsert
-from canopsis.store.mongo.query import Listing, Page, Weigh, fetch, free, search
+from canopsis.store.mongo.query import Listing, Page, SizeCheck, allow_any_size, fetch, search
 
 HOURLY, NAMES = "metrics_hourly", "metric_names"
 
@@ -103,7 +103,7 @@ def window(
     *,
     interval: float | None = None,
     aggregate: str = "avg",
-    weigh: Weigh = free,
+    weigh: SizeCheck = allow_any_size,
 ) -> Series | None:
     """Return a metric's points between the Unix times ``since`` and ``until`` (exclusive), or None if it is unknown.
 
@@ -173,7 +173,7 @@ class _StoredPoint(NamedTuple):
     value: float
 
 
-def _points(db: Store, span: _Span, weigh: Weigh) -> Iterator[Point]:
+def _points(db: Store, span: _Span, weigh: SizeCheck) -> Iterator[Point]:
     """Yield a metric's points in time order, merged from the event log and the hourly documents."""
     # Read the progress first: a point that is copied in the meantime appears in both sources, and is deduplicated.
     recent = _recent_points(db, span, event_log.progress(db, event_log.HOURLY).segment, weigh)
@@ -184,10 +184,10 @@ def _points(db: Store, span: _Span, weigh: Weigh) -> Iterator[Point]:
         newest = moment
 
 
-def _recent_points(db: Store, span: _Span, done: int, weigh: Weigh) -> list[_StoredPoint]:
+def _recent_points(db: Store, span: _Span, done: int, weigh: SizeCheck) -> list[_StoredPoint]:
     """Return the points in the event log that have not been copied to hourly documents yet."""
     found: dict[int, float] = {}
-    for segment in event_log.behind(db, span.entity_id, span.since / 1000, span.until / 1000, done):
+    for segment in event_log.entity_values_after(db, span.entity_id, span.since / 1000, span.until / 1000, done):
         for moment, value in segments.values(segment, span.entity_id, span.metric):
             if span.since <= moment < span.until:
                 found[moment] = value
@@ -195,7 +195,7 @@ def _recent_points(db: Store, span: _Span, done: int, weigh: Weigh) -> list[_Sto
     return [_StoredPoint(moment, False, found[moment]) for moment in sorted(found)]
 
 
-def _hourly_points(db: Store, span: _Span, weigh: Weigh) -> Iterator[_StoredPoint]:
+def _hourly_points(db: Store, span: _Span, weigh: SizeCheck) -> Iterator[_StoredPoint]:
     series = {"e": span.entity_id, "m": span.metric}
     keys = {"$gte": series | {"h": span.since - span.since % HOUR_MS}, "$lt": series | {"h": span.until}}
     weighed = 0

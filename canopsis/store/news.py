@@ -34,10 +34,10 @@ INDEXES = (
     IndexModel([("created", ASCENDING)], name="expiry", expireAfterSeconds=KEPT),
 )
 
-MOST_BATCHES = 1000
+MAX_BATCHES = 1000
 
 
-def posted(topic: str, items: Sequence[object], new_id: str, now: float) -> Insert:
+def insert_entry(topic: str, items: Sequence[object], new_id: str, now: float) -> Insert:
     """Return the insert that adds one batch's items to the change feed."""
     document = {"_id": new_id, "topic": topic, "at": now, "created": datetime.fromtimestamp(now, UTC)}
     return Insert(document | {"items": msgspec.json.encode(items)}, guarded=True)
@@ -58,7 +58,7 @@ def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], 
     done: list[Operation] = []
     with (
         store_errors("reading the change feed"),
-        db[COLLECTION].find({"topic": topic}, ["items"], sort=[("at", ASCENDING)], limit=MOST_BATCHES) as found,
+        db[COLLECTION].find({"topic": topic}, ["items"], sort=[("at", ASCENDING)], limit=MAX_BATCHES) as found,
     ):
         for each in found:
             items += msgspec.json.decode(each["items"], type=list[kind])  # type: ignore[valid-type]
@@ -68,7 +68,7 @@ def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], 
     return items, done
 
 
-def unsettled(since: float | None) -> Operation:
+def pending_since_update(since: float | None) -> Operation:
     """Return the write that records since when a regrouping of alarms has been pending. None clears it."""
     return Delete(_UNSETTLED) if since is None else Upsert(_UNSETTLED, {"$set": {"topic": _UNSETTLED, "at": since}})
 

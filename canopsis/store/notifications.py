@@ -17,9 +17,9 @@ from typing import Annotated, Any, Literal, NamedTuple, get_args
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
+from canopsis.core.notifications.message import DigestItem
 from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.parameters import choice, moment, text
-from canopsis.core.rules.notification import Folded
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
@@ -31,7 +31,7 @@ COLLECTION = "notifications"
 KEPT = 30 * 86_400
 """Seconds that a notification is kept in the database."""
 
-APART = 1e-6
+ORDER_STEP = 1e-6
 """Seconds added between notifications that are written together, so that they are delivered in order."""
 
 _DUE = {"wake_at": {"$gt": 0}}
@@ -151,7 +151,7 @@ class Lane(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Claimed:
+class ClaimedNotification:
     """A notification that a sender has claimed for one delivery attempt.
 
     Attributes:
@@ -167,7 +167,7 @@ class Claimed:
     queued: float
     reached: frozenset[str] = frozenset()
     subject: str = ""
-    folded: tuple[Folded, ...] = ()
+    folded: tuple[DigestItem, ...] = ()
 
 
 def key_of(rule: str, alarm_id: str, event_id: str) -> str:
@@ -208,7 +208,7 @@ def add(db: Store, notification: Insert) -> None:
         db[COLLECTION].insert_one(notification.document)
 
 
-def told(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
+def notified_pairs(db: Store, alarm_ids: Collection[str]) -> set[tuple[str, str]]:
     """Return the (alarm id, rule) pairs for which these alarms already have a notification. Raises StoreError."""
     pair = {"alarm_id": "$alarm_id", "rule": "$rule"}
     stages: list[Document] = [{"$match": {"alarm_id": {"$in": sorted(alarm_ids)}}}, {"$group": {"_id": pair}}]
@@ -240,7 +240,7 @@ def due_lanes(db: Store, now: float) -> list[Lane]:
     return list(dict.fromkeys(lanes))
 
 
-def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> Claimed | None:
+def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> ClaimedNotification | None:
     """Claim the next due notification in ``lane`` for ``seconds``, or return None. Digests are skipped.
 
     The notifications of an alarm are sent in order. If an alarm's first one cannot be claimed, the alarm is added to
@@ -258,7 +258,7 @@ def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) 
             blocked.add(due_one["alarm_id"])
 
 
-def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float) -> Claimed | None:
+def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float) -> ClaimedNotification | None:
     """Claim an alarm's oldest pending notification in ``lane``, if it is due. Raises StoreError."""
     of_alarm = lane.waiting | {"alarm_id": alarm_id}
     with store_errors("taking a notification"):
@@ -273,42 +273,46 @@ def lone_alarm(db: Store, lane: Lane) -> str:
     return str(found[0]["alarm_id"]) if len(found) == 1 else ""
 
 
-def claim_one(db: Store, notification_id: str, until: float) -> Claimed | None:
+def claim_one(db: Store, notification_id: str, until: float) -> ClaimedNotification | None:
     """Claim a notification by id, even if it is not due. Return None if it is not pending. Raises StoreError."""
     with store_errors("taking a notification"):
         found = db[COLLECTION].find_one({"_id": notification_id, "state": "waiting"})
         return None if found is None else _claim(db, found, until)
 
 
-def _claim(db: Store, row: Document, until: float) -> Claimed | None:
+def _claim(db: Store, row: Document, until: float) -> ClaimedNotification | None:
     seen = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
     if not db[COLLECTION].update_one(seen, {"$set": {"wake_at": until}, "$inc": {"attempts": 1}}).matched_count:
         return None
     alert, reached = msgspec.json.decode(row["alert"]), frozenset(row.get("reached", ()))
-    folded = msgspec.convert(row.get("lines", ()), tuple[Folded, ...])
+    folded = msgspec.convert(row.get("lines", ()), tuple[DigestItem, ...])
     subject = row.get("subject", "")
-    return Claimed(row["_id"], row["rule"], alert, row["attempts"] + 1, row["queued"], reached, subject, folded)
+    return ClaimedNotification(
+        row["_id"], row["rule"], alert, row["attempts"] + 1, row["queued"], reached, subject, folded
+    )
 
 
-def sent(db: Store, claimed: Claimed, receipt: str) -> bool:
+def sent(db: Store, claimed: ClaimedNotification, receipt: str) -> bool:
     """Record a successful delivery. Return False if another sender has claimed it since. Raises StoreError."""
     change: Document = {"$set": {"state": "sent", "receipt": receipt}, "$currentDate": {"sent": True}}
     return _record_result(db, claimed, change | {"$unset": {"wake_at": True, "reason": True}})
 
 
-def again(db: Store, claimed: Claimed, reason: str, at: float, reached: Collection[str] = ()) -> bool:
+def schedule_retry(
+    db: Store, claimed: ClaimedNotification, reason: str, at: float, reached: Collection[str] = ()
+) -> bool:
     """Schedule another delivery attempt, without the recipients in ``reached``. Return False if the claim was lost."""
     have = {"$addToSet": {"reached": {"$each": sorted(reached)}}} if reached else {}
     return _record_result(db, claimed, {"$set": {"reason": reason, "wake_at": at}} | have)
 
 
-def failed(db: Store, claimed: Claimed, reason: str) -> bool:
+def failed(db: Store, claimed: ClaimedNotification, reason: str) -> bool:
     """Mark a notification as permanently failed. Return False if another sender has claimed it since."""
     change: Document = {"$set": {"state": "failed", "reason": reason}, "$currentDate": {"failed": True}}
     return _record_result(db, claimed, change | {"$unset": {"wake_at": True}})
 
 
-def _record_result(db: Store, claimed: Claimed, change: Document) -> bool:
+def _record_result(db: Store, claimed: ClaimedNotification, change: Document) -> bool:
     mine = {"_id": claimed.id, "state": "waiting", "attempts": claimed.attempts}
     change["$set"]["subject"] = claimed.subject
     with store_errors("writing notifications"):

@@ -25,7 +25,7 @@ from canopsis.core.health import UnusableRule
 from canopsis.core.parameters import flag, text, words
 from canopsis.core.rules.ambiguities import first_ambiguity
 from canopsis.core.rules.kinds import kinds as known_kinds
-from canopsis.core.rules.rule import ADDED, MOST_PRIORITY, Declared, Rule, document_of, parse
+from canopsis.core.rules.rule import MAX_PRIORITY, SERVER_FIELDS, ConfigObject, Rule, document_of, parse
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Guarded, Insert, Operation, Upsert
@@ -91,7 +91,7 @@ Counts = dict[tuple[str, str], RuleCount]
 """Rule counters, keyed by the kind and id of the rule."""
 
 
-Replaced = tuple[Document | None, Document]
+OldAndNewRule = tuple[Document | None, Document]
 """A rule before and after a change, without its counters. The first is None for a new rule."""
 
 
@@ -185,12 +185,12 @@ def _to_api(stored: Document, counts: Document | None) -> Document:
     own = {name: (counts or {}).get(name, 0) for name in ("matched", "dropped", "failed")}
     counters = {name: counts[name] for name in ("last", "failure") if name in counts} if counts else {}
     rule: Document = stored["rule"]
-    return rule | {name: stored[name] for name in ADDED if name in stored} | {"counts": own | counters}
+    return rule | {name: stored[name] for name in SERVER_FIELDS if name in stored} | {"counts": own | counters}
 
 
-def written(shown: Document) -> Document:
+def without_metadata(shown: Document) -> Document:
     """Return a rule without the metadata that the store adds, such as its revision and counters."""
-    return {name: value for name, value in shown.items() if name not in ADDED}
+    return {name: value for name, value in shown.items() if name not in SERVER_FIELDS}
 
 
 def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | None:
@@ -212,9 +212,9 @@ def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | Non
     return None if stored is None else get(db, change.kind, change.document["id"]) or _to_api(stored, None)
 
 
-def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[Replaced]:
+def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[OldAndNewRule]:
     """Store rules of one kind in one transaction, and return each rule's old and new version. Raises StoreError."""
-    done: list[Replaced] = []
+    done: list[OldAndNewRule] = []
 
     def replace(session: ClientSession) -> Document | None:
         done.clear()
@@ -286,7 +286,7 @@ def _write_versioned(db: Store, kind: str, change: Callable[[ClientSession], Doc
         return session.with_transaction(both)
 
 
-def update_of(kind: str, rule: Declared, author: str) -> RuleUpdate:
+def update_of(kind: str, rule: ConfigObject, author: str) -> RuleUpdate:
     """Convert a parsed rule into the ``RuleUpdate`` that stores it."""
     document, ends = document_of(rule), None
     if isinstance(rule, Rule):
@@ -304,7 +304,7 @@ def guarded(change: RuleUpdate, old: Document | None) -> Operation:
     """
     if old is None:
         return Insert(_stored_document(change, None), guarded=True)
-    before, after = written(old), change.document
+    before, after = without_metadata(old), change.document
     changed = {f"rule.{name}": value for name, value in after.items() if before.get(name) != value}
     changed |= {"author": change.author, "updated": change.at} | given(ends=change.ends)
     gone = dict.fromkeys(("unusable", *(f"rule.{name}" for name in before.keys() - after.keys())), "")
@@ -316,10 +316,10 @@ def next_version(kind: str) -> Upsert:
     return Upsert(kind, {"$inc": {"version": 1}})
 
 
-D = TypeVar("D", bound=Declared)
+D = TypeVar("D", bound=ConfigObject)
 
 
-class Stored(Generic[D]):
+class RuleStore(Generic[D]):
     """Lists, reads, writes and deletes the stored rules of one kind."""
 
     def __init__(self, kind: str) -> None:
@@ -334,7 +334,7 @@ class Stored(Generic[D]):
     def put(self, db: Store, rule: D, author: str, rev: int | None) -> Document | None:
         return put(db, self._change(db, rule, author), rev)
 
-    def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
+    def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[OldAndNewRule]:
         return put_all(db, self.kind, [self._change(db, each, author) for each in rules])
 
     def whole(self, db: Store, rule: D) -> D:  # noqa: ARG002 - subclasses use it
@@ -416,7 +416,7 @@ def unusable(db: Store) -> list[UnusableRule]:
         return sorted(UnusableRule(each["kind"], each["id"]) for each in db[COLLECTION].find(marked, ["kind", "id"]))
 
 
-def adopt_first_form(db: Store) -> None:
+def migrate_filter_rules(db: Store) -> None:
     """Migration: convert the legacy ``filter_rules`` collection into event filter rules. Raises StoreError.
 
     The old collection is kept, because engines of the previous release use it until they are restarted.
@@ -431,7 +431,7 @@ def adopt_first_form(db: Store) -> None:
         put(db, RuleUpdate("event-filter", rule, "migration"))
 
 
-def fill_in_order(db: Store) -> None:
+def add_default_order(db: Store) -> None:
     """Migration: add the default priority and ``enabled`` to rules stored without them. Raises StoreError."""
     with store_errors("giving rules their order"):
         for name, default in (("priority", 100), ("enabled", True)):
@@ -451,7 +451,7 @@ def _id_of(old: Document, taken: Collection[str]) -> str:
 def _in_order(by_id: Mapping[str, Document]) -> list[tuple[int, str]]:
     """Return (priority, id) for each legacy rule. Priorities are renumbered only if needed to keep the order."""
     lowest = min([0, *map(_priority, by_id.values())])
-    kept = [(min(_priority(old) - lowest, MOST_PRIORITY), rule_id) for rule_id, old in by_id.items()]
+    kept = [(min(_priority(old) - lowest, MAX_PRIORITY), rule_id) for rule_id, old in by_id.items()]
     return kept if kept == sorted(kept) else list(enumerate(by_id))
 
 

@@ -10,16 +10,16 @@ from collections.abc import Mapping
 
 import msgspec
 
-from canopsis.core.alarms.alarm import Unnotified
+from canopsis.core.alarms.alarm import UnnotifiedMark
 from canopsis.store.mongo.operations import Operation, Update
 
 
-def marking(via: str, marks: Mapping[str, Unnotified]) -> list[Operation]:
+def marking(via: str, marks: Mapping[str, UnnotifiedMark]) -> list[Operation]:
     """Return the writes that set "nobody notified" on the alarms in ``marks``, attributed to the alarm ``via``.
 
     Any other mark attributed to ``via`` is cleared. Writes for different ``via`` alarms may run in any order.
     """
-    alarm_ids_by_mark: dict[Unnotified, list[str]] = {}
+    alarm_ids_by_mark: dict[UnnotifiedMark, list[str]] = {}
     for alarm_id, mark in marks.items():
         alarm_ids_by_mark.setdefault(mark, []).append(alarm_id)
 

@@ -28,7 +28,7 @@ INDEXES = (
     IndexModel([("shared", ASCENDING), ("title", ASCENDING)], name="by_sharing"),
 )
 
-MOST_VIEWS = 200
+MAX_VIEWS = 200
 """The maximum number of views per user."""
 
 _LIST = Listing(COLLECTION, {"title": "title"}, "title", personal=True)
@@ -76,11 +76,11 @@ def shared(db: Store) -> dict[str, Document]:
         return {each["_id"]: _to_api(each) for each in db[COLLECTION].find({"shared": True})}
 
 
-def obstacles(db: Store, view_ids: Sequence[str], author: str) -> dict[str, InputError]:
+def creation_errors(db: Store, view_ids: Sequence[str], author: str) -> dict[str, InputError]:
     """Return the errors that saving these new shared views in order would raise, by view id. Raises StoreError."""
     with store_errors("reading views"):
         owners = {each["_id"]: each["owner"] for each in db[COLLECTION].find({"_id": {"$in": view_ids}}, ["owner"])}
-        room = max(0, MOST_VIEWS - db[COLLECTION].count_documents({"owner": author}))
+        room = max(0, MAX_VIEWS - db[COLLECTION].count_documents({"owner": author}))
     taken = {key: _id_taken_error(key) for key, owner in owners.items() if owner != author}
     return taken | {key: _quota_error() for key in [key for key in view_ids if key not in owners][room:]}
 
@@ -126,12 +126,12 @@ def delete_of(db: Store, user: str) -> None:
 
 
 def _check_quota(db: Store, owner: str, session: ClientSession) -> None:
-    if db[COLLECTION].count_documents({"owner": owner}, limit=MOST_VIEWS, session=session) >= MOST_VIEWS:
+    if db[COLLECTION].count_documents({"owner": owner}, limit=MAX_VIEWS, session=session) >= MAX_VIEWS:
         raise _quota_error()
 
 
 def _quota_error() -> InputError:
-    return InputError("id", "one more", f"at most {MOST_VIEWS} views per user: delete one first")
+    return InputError("id", "one more", f"at most {MAX_VIEWS} views per user: delete one first")
 
 
 def _id_taken_error(view_id: str) -> InputError:

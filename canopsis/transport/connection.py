@@ -73,8 +73,8 @@ class Connection:
         self._wire.on_blocked = self._on_blocked
         self._wire.on_unblocked = self._on_unblocked
         self._closed = threading.Event()
-        self._heart = threading.Thread(target=self._send_heartbeats, name="amqp-heartbeat", daemon=True)
-        self._heart.start()
+        self._heartbeat_thread = threading.Thread(target=self._send_heartbeats, name="amqp-heartbeat", daemon=True)
+        self._heartbeat_thread.start()
 
     @property
     def is_open(self) -> bool:
@@ -197,7 +197,7 @@ def connect(settings: AmqpSettings, name: str = "canopsis") -> Connection:
     raise TransportError("no broker answers: " + "; ".join(failures))
 
 
-def connect_for_ever(
+def connect_with_retry(
     settings: AmqpSettings,
     stop: threading.Event,
     name: str = "canopsis",

@@ -6,7 +6,7 @@ import queue
 import socket
 import threading
 
-Found = list[str] | OSError
+LookupResult = list[str] | OSError
 
 
 def addresses(host: str, timeout: float | None) -> list[str]:
@@ -14,7 +14,7 @@ def addresses(host: str, timeout: float | None) -> list[str]:
 
     IPv4 is tried first, so that a lost IPv6 response causes no delay.
     """
-    found: queue.SimpleQueue[Found] = queue.SimpleQueue()
+    found: queue.SimpleQueue[LookupResult] = queue.SimpleQueue()
     threading.Thread(target=lambda: found.put(_look_up(host)), name="amqp-name", daemon=True).start()
     try:
         result = found.get(timeout=timeout)
@@ -25,7 +25,7 @@ def addresses(host: str, timeout: float | None) -> list[str]:
     return result
 
 
-def _look_up(host: str) -> Found:
+def _look_up(host: str) -> LookupResult:
     for family in (socket.AF_INET, socket.AF_UNSPEC):
         try:
             return [str(entry[4][0]) for entry in socket.getaddrinfo(host, None, family, socket.SOCK_STREAM)]

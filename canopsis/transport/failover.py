@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 Address = tuple[str, int]
 
-SUSPECT = 60.0
+FAILURE_TTL = 60.0
 """Seconds for which a failed broker is tried last, because each attempt on a powered-off host costs a full timeout."""
 
 _suspect_until: dict[Address, float] = {}
@@ -16,7 +16,7 @@ _suspect_until: dict[Address, float] = {}
 
 def failed(broker: Address) -> None:
     """Record that connecting to ``broker`` failed, or that a connection to it broke."""
-    _suspect_until[broker] = time.monotonic() + SUSPECT
+    _suspect_until[broker] = time.monotonic() + FAILURE_TTL
 
 
 def in_order(brokers: Sequence[Address]) -> list[Address]:

@@ -22,7 +22,7 @@ _MAX_WAIT = 5.0
 _LOG = logging.getLogger(__name__)
 
 
-def stamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
+def broker_adds_timestamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
     """Return whether the broker adds its own timestamp to each message, or False if the test fails. Never raises.
 
     The feature depends on the broker's configuration, so this sends a test message. It uses a separate connection,
@@ -33,7 +33,7 @@ def stamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
     try:
         connection = connect(replace(settings, write_timeout=min(settings.write_timeout, _MAX_WAIT)), "stamps")
         try:
-            return writes_over(echo(connection))
+            return timestamp_was_replaced(echo(connection))
         finally:
             connection.close()
     except TransportError as error:
@@ -54,6 +54,6 @@ def echo(connection: Connection) -> Mapping[str, object]:
     return {} if found is None else dict(found.headers)
 
 
-def writes_over(headers: Mapping[str, object]) -> bool:
+def timestamp_was_replaced(headers: Mapping[str, object]) -> bool:
     """Return whether the broker replaced the fake timestamp in the test message's headers."""
     return headers.get(STAMP, _FORGED) != _FORGED

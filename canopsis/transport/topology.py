@@ -20,7 +20,7 @@ ALERTS = "canopsis.alerts"
 DEAD = "canopsis.dead"
 COLLECTD = "amq.topic"
 
-DOORS = (EVENTS, COLLECTD)
+INPUT_EXCHANGES = (EVENTS, COLLECTD)
 """The exchanges that receive external messages. The web server's broker user may write only to these."""
 
 DELIVERY_LIMIT = 200
@@ -30,7 +30,7 @@ RabbitMQ 4's default of 20 is too low, because each lost connection counts. The 
 limit for queues that declare none. A message that crashes its engine is removed much earlier (see poison_messages.py).
 """
 
-DEATHS_CHECKED = (4, 0)
+X_DEATH_VALIDATED_SINCE = (4, 0)
 """The first RabbitMQ version that validates a sender's ``x-death`` header when the message is published.
 
 Earlier versions read it when the message expires. A forged header then crashes the queue leader, or permanently stops
@@ -118,7 +118,7 @@ def queue_arguments(queue: Queue, version: tuple[int, ...], queue_type: str = "q
     if queue.binding and queue.binding[0] == DEAD:
         # The dead-letter queue must never drop a message.
         return arguments | ({"x-delivery-limit": -1} if quorum and version >= (4, 0) else {})
-    if quorum and queue.binding and version < DEATHS_CHECKED:
+    if quorum and queue.binding and version < X_DEATH_VALIDATED_SINCE:
         return arguments
     arguments["x-dead-letter-exchange"] = DEAD
     if quorum:

@@ -31,7 +31,7 @@ Frame = tuple[int, int, bytes]
 
 
 @dataclass(frozen=True, slots=True)
-class Verbatim:
+class RawMessage:
     """An AMQP message with its properties as raw bytes, because senders can write headers that py-amqp cannot parse."""
 
     routing_key: str
@@ -40,7 +40,7 @@ class Verbatim:
 
 
 class _RawPropertiesMessage(_Message):  # type: ignore[misc]
-    def __init__(self, message: Verbatim) -> None:
+    def __init__(self, message: RawMessage) -> None:
         super().__init__(message.body)
         self._raw_properties = message.properties
 
@@ -71,7 +71,7 @@ def _opened(settings: AmqpSettings, what: str, properties: list[bytes]) -> Itera
         yield link.channel()
 
 
-def take(settings: AmqpSettings, queue: str, keep: Callable[[Sequence[Verbatim]], None]) -> int:
+def take(settings: AmqpSettings, queue: str, keep: Callable[[Sequence[RawMessage]], None]) -> int:
     """Empty a queue, passing each batch of messages to ``keep`` before acknowledging it.
 
     Returns the number of messages. Raises TransportError.
@@ -86,7 +86,9 @@ def take(settings: AmqpSettings, queue: str, keep: Callable[[Sequence[Verbatim]]
             _fill(channel, received, properties) or channel.queue_declare(queue, passive=True).message_count or received
         ):
             if batch := received[:]:
-                keep([Verbatim(m.delivery_info["routing_key"], properties.pop(0), bytes(m.body or b"")) for m in batch])
+                keep(
+                    [RawMessage(m.delivery_info["routing_key"], properties.pop(0), bytes(m.body or b"")) for m in batch]
+                )
                 channel.basic_ack(batch[-1].delivery_tag, multiple=True)
                 count += len(batch)
                 received.clear()
@@ -101,7 +103,7 @@ def _fill(channel: Channel, received: list[Any], properties: list[bytes]) -> boo
     return bool(properties)
 
 
-def put(settings: AmqpSettings, queue: str, messages: Sequence[Verbatim]) -> None:
+def put(settings: AmqpSettings, queue: str, messages: Sequence[RawMessage]) -> None:
     """Publish raw messages to a queue, and wait until the broker has confirmed them. Raises TransportError."""
     open_tags = set(range(1, len(messages) + 1))
 

@@ -36,10 +36,10 @@ Wire = Any
 STAMP = "timestamp_in_ms"
 """The header in which RabbitMQ, if configured to, records when it received a message."""
 
-OLDEST = 30 * 86400.0
+MAX_MESSAGE_AGE = 30 * 86400.0
 """Maximum plausible age of a message, in seconds. An older timestamp is ignored as a clock error."""
 
-AHEAD = 60.0
+MAX_CLOCK_SKEW = 60.0
 """Seconds that the broker's clock may be ahead of ours."""
 
 _CHUNK = 1 << 16
@@ -120,7 +120,7 @@ class Delivery:
         if stamp is None:
             return None
         moment = stamp / 1000
-        return moment if -OLDEST <= moment - time.time() <= AHEAD else None
+        return moment if -MAX_MESSAGE_AGE <= moment - time.time() <= MAX_CLOCK_SKEW else None
 
     @property
     def sent(self) -> float | None:
@@ -129,7 +129,7 @@ class Delivery:
             return None
         # In our messages, the timestamp and the app id are the last two properties.
         moment = _SENT.unpack_from(self._header, len(self._header) - len(_APP_ID) - _SENT.size)[0]
-        return float(moment) if -OLDEST <= moment - time.time() <= AHEAD else None
+        return float(moment) if -MAX_MESSAGE_AGE <= moment - time.time() <= MAX_CLOCK_SKEW else None
 
     @property
     def deliveries(self) -> int | None:

@@ -31,7 +31,7 @@ from ansible.module_utils import (  # noqa: E402
     canopsis_reach,
 )
 from ansible.module_utils.canopsis_capacity import Finding, as_rows, cache_gb, table  # noqa: E402
-from ansible.module_utils.canopsis_certificates import blocks  # noqa: E402
+from ansible.module_utils.canopsis_certificates import extract_pem_blocks  # noqa: E402
 from ansible.module_utils.canopsis_endpoint import parse  # noqa: E402
 from ansible.module_utils.canopsis_secrets import names_for, needed  # noqa: E402
 
@@ -52,7 +52,7 @@ def chain_of(
     chain: Iterable[Mapping[str, Any]], instances: Mapping[str, int], settings: Mapping[str, Mapping[str, Any]]
 ) -> list[dict[str, Any]]:
     """Return the engine chain with the inventory's per-engine settings and instance counts applied."""
-    engines: list[dict[str, Any]] = canopsis_chain.changed(chain, instances, settings)
+    engines: list[dict[str, Any]] = canopsis_chain.apply_overrides(chain, instances, settings)
     return engines
 
 
@@ -103,7 +103,7 @@ def primary_last(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[str]
 def broker_to_force(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> str:
     """Return the host whose RabbitMQ node must be force-booted after a full outage, or '' if none must."""
     seen = {host: hostvars[host]["rabbitmq_seen"] for host in hosts}
-    chosen: str = canopsis_rabbitmq_cluster.force_choice(seen)
+    chosen: str = canopsis_rabbitmq_cluster.choose_force_boot_node(seen)
     return chosen
 
 
@@ -216,7 +216,9 @@ def _variables(known: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, str]
     broken: dict[str, str] = {}
     for name in known:
         is_connection_variable = name in canopsis_inventory.CONNECTION_VARIABLES
-        if is_connection_variable or (name not in RUNTIME and canopsis_inventory.is_ours(name, _options())):
+        if is_connection_variable or (
+            name not in RUNTIME and canopsis_inventory.is_canopsis_variable(name, _options())
+        ):
             try:
                 value = _value(known, name)
             except AnsibleError as error:
@@ -229,8 +231,8 @@ def _variables(known: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, str]
 def host_findings(hosts: Iterable[str], hostvars: Mapping[str, Any], limits: Mapping[str, Any]) -> list[dict[str, str]]:
     """Compare the facts that preflight collected from ``hosts``, and return the inconsistencies as findings."""
     collected = {host: hostvars[host].get("preflight_seen") for host in hosts}
-    seen = {host: canopsis_hosts.Seen(**each) for host, each in collected.items() if each}
-    expected = canopsis_hosts.Limits(
+    seen = {host: canopsis_hosts.HostFacts(**each) for host, each in collected.items() if each}
+    expected = canopsis_hosts.SiteRequirements(
         clock_seconds=float(limits["clock_seconds"]),
         systems=tuple(limits["systems"]),
         mirrored=limits["ha_mode"] == "classic",
@@ -251,7 +253,9 @@ def _listens(known: Mapping[str, Any]) -> tuple[str, ...]:
 
 def reach_findings(result: Mapping[str, Any], host: str, known: Mapping[str, Any]) -> list[dict[str, str]]:
     """Return the findings from inspecting a host, or a finding that explains why the inspection failed."""
-    rows: list[dict[str, str]] = as_rows(canopsis_reach.unseen(host, result, str(_value(known, "ansible_user") or "")))
+    rows: list[dict[str, str]] = as_rows(
+        canopsis_reach.explain_failed_inspection(host, result, str(_value(known, "ansible_user") or ""))
+    )
     return rows + list(result.get("findings", ()))
 
 
@@ -299,7 +303,7 @@ def certificate_files(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> dict
 def pem_part(path: str, part: str) -> str:
     """Return the ``key`` or ``certificates`` part of a PEM file, or '' if the file is missing, as in check mode."""
     file = Path(path)
-    return blocks(file.read_text(encoding="utf-8"), key=part == "key") if file.is_file() else ""
+    return extract_pem_blocks(file.read_text(encoding="utf-8"), key=part == "key") if file.is_file() else ""
 
 
 def findings_of(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -312,22 +316,22 @@ def health_findings(
 ) -> list[dict[str, str]]:
     """Return the site's problems, from the results that playbooks/health.yml registered on each host."""
     reports = {host: _report(hostvars[host]) for host in hosts}
-    expected = canopsis_health.Wanted(tuple(wanted["members"]), tuple(wanted["nodes"]))
+    expected = canopsis_health.ExpectedMembers(tuple(wanted["members"]), tuple(wanted["nodes"]))
     rows: list[dict[str, str]] = as_rows(canopsis_health.check(reports, expected))
     return rows
 
 
-def _report(known: Mapping[str, Any]) -> canopsis_health.Report:
+def _report(known: Mapping[str, Any]) -> canopsis_health.HostReport:
     status = known.get("health_status", {})
     if status.get("unreachable"):
-        return canopsis_health.Report(silent=str(status.get("msg", "it cannot be reached")))
+        return canopsis_health.HostReport(silent=str(status.get("msg", "it cannot be reached")))
     if status.get("rc") not in STATUS_EXIT_CODES:
-        return canopsis_health.Report(
+        return canopsis_health.HostReport(
             silent=str(status.get("stderr") or status.get("msg") or "its services are not known")
         )
     cluster, queues = [*(_json(each) for each in known.get("health_broker", {}).get("results", ())), None, None][:2]
     members = known.get("health_members", {}).get("states")
-    return canopsis_health.Report(_json(status), members, cluster, queues)
+    return canopsis_health.HostReport(_json(status), members, cluster, queues)
 
 
 def _json(result: Mapping[str, Any]) -> Any:  # noqa: ANN401 - any JSON value
@@ -341,7 +345,7 @@ def doctor_findings(hosts: Iterable[str], hostvars: Mapping[str, Any]) -> list[d
     """Merge the findings that playbooks/doctor.yml registered on each host into one list."""
     addresses = {host: canopsis_inventory.address_of(host, hostvars[host]) for host in hosts}
     results = {host: hostvars[host].get("doctor_answer", {}) for host in addresses}
-    found: list[dict[str, Any]] = canopsis_doctor.merged(results, addresses)
+    found: list[dict[str, Any]] = canopsis_doctor.merge_findings(results, addresses)
     return found
 
 

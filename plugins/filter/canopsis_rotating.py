@@ -102,7 +102,7 @@ def plan_of(variables: Context, state: Variables, which: str | list[str]) -> dic
     groups = [group for group, hosts in variables["groups"].items() if hosts]
     absent = rotation.absent_parts(groups, variables["rotate_tls"], bool(variables.get("tls_ca_file")))
     try:
-        requested = rotation.chosen(which.split(",") if isinstance(which, str) else which, absent)
+        requested = rotation.parse_parts(which.split(",") if isinstance(which, str) else which, absent)
         found = rotation.plan(rotation.State.of(state), requested)
     except ValueError as error:
         return {"refusal": str(error)}

@@ -86,7 +86,7 @@ def upgrade_plan(
     hosts = [_host(name, hostvars[name]) for name in names]
     packages = back.replace(",", " ").split()
     plan = (
-        canopsis_upgrade.plan_back(hosts, packages)
+        canopsis_upgrade.plan_rollback(hosts, packages)
         if packages
         else canopsis_upgrade.plan(hosts, mirrored=mirrored, backup=backup)
     )

@@ -9,7 +9,7 @@ from typing import Any
 GB = 1024**3
 MB = 1024**2
 
-ASKS = {"mongodb": 384, "rabbitmq": 300, "engines": 250, "webserver": 200, "collectd": 30}
+ROLE_MEMORY_MB = {"mongodb": 384, "rabbitmq": 300, "engines": 250, "webserver": 200, "collectd": 30}
 """Memory in MB that each role needs, not counting MongoDB's cache."""
 
 SYSTEM_MEMORY_MB = 200
@@ -29,7 +29,7 @@ class Listener:
 
 
 @dataclass(frozen=True)
-class Found:
+class HostResources:
     """The measured resources of a host. Sizes are in bytes."""
 
     name: str
@@ -48,7 +48,7 @@ class Found:
 
 
 @dataclass(frozen=True)
-class Needed:
+class HostRequirements:
     """The resources that a host needs for its roles."""
 
     roles: tuple[str, ...]
@@ -73,9 +73,9 @@ class Finding:
     level: str = "error"  # "error" or "warning".
 
 
-def memory_ask(roles: Iterable[str]) -> int:
+def required_memory_mb(roles: Iterable[str]) -> int:
     """Return the memory in MB that ``roles`` and the operating system need together."""
-    return SYSTEM_MEMORY_MB + sum(ASKS.get(role, 0) for role in roles)
+    return SYSTEM_MEMORY_MB + sum(ROLE_MEMORY_MB.get(role, 0) for role in roles)
 
 
 def working_set(held: int, indexes: int, read_share: float) -> int:
@@ -88,18 +88,18 @@ def cache_gb(memory: int, roles: Iterable[str], max_gb: float = 0.0) -> float:
 
     The size is a multiple of 0.25 and at least 0.25. ``max_gb`` caps it, unless that is 0.
     """
-    left = memory / GB - memory_ask(role for role in roles if role != "mongodb") / 1024
+    left = memory / GB - required_memory_mb(role for role in roles if role != "mongodb") / 1024
     size = max(int(left / 2 / MIN_CACHE_GB) * MIN_CACHE_GB, MIN_CACHE_GB)
     return min(size, max_gb) if max_gb else size
 
 
-def check(found: Found, needed: Needed) -> list[Finding]:
+def check(found: HostResources, needed: HostRequirements) -> list[Finding]:
     """Compare a host's resources with its requirements, and return all errors and warnings."""
     groups = (_disk, _memory, _working_set, _ports, _system)
     return [finding for group in groups for finding in group(found, needed)]
 
 
-def _disk(found: Found, needed: Needed) -> list[Finding]:
+def _disk(found: HostResources, needed: HostRequirements) -> list[Finding]:
     if "mongodb" not in needed.roles:
         return []
     what = f"disk of {needed.data_path}"
@@ -112,20 +112,20 @@ def _disk(found: Found, needed: Needed) -> list[Finding]:
     return []
 
 
-def _memory(found: Found, needed: Needed) -> list[Finding]:
-    required = needed.memory_mb or memory_ask(needed.roles)
+def _memory(found: HostResources, needed: HostRequirements) -> list[Finding]:
+    required = needed.memory_mb or required_memory_mb(needed.roles)
     if found.memory >= required * MB:
         return []
     what = f"memory of {', '.join(needed.roles)}"
     return [Finding(found.name, what, f"{found.memory // MB} MB", f"{required} MB", "preflight_memory_mb")]
 
 
-def _working_set(found: Found, needed: Needed) -> list[Finding]:
+def _working_set(found: HostResources, needed: HostRequirements) -> list[Finding]:
     """Warn if MongoDB's working set does not fit in the memory that the other roles leave."""
     if "mongodb" not in needed.roles:
         return []
     wanted = working_set(found.held, found.indexes, needed.read_share)
-    left = found.memory - memory_ask(role for role in needed.roles if role != "mongodb") * MB
+    left = found.memory - required_memory_mb(role for role in needed.roles if role != "mongodb") * MB
     if wanted <= max(left, 0):
         return []
     required = f"{wanted / GB:.1f} GB: indexes and {needed.read_share:.0%} of the data"
@@ -133,7 +133,7 @@ def _working_set(found: Found, needed: Needed) -> list[Finding]:
     return [Finding(found.name, "working set of mongodb", have, required, "preflight_read_share", "warning")]
 
 
-def _ports(found: Found, needed: Needed) -> list[Finding]:
+def _ports(found: HostResources, needed: HostRequirements) -> list[Finding]:
     taken = [(needed.ports[each.port], each) for each in found.listeners if each.port in needed.ports and not each.ours]
     return [
         Finding(found.name, f"port {each.port}", f"taken by {each.process}", "a free port", variable)
@@ -141,7 +141,7 @@ def _ports(found: Found, needed: Needed) -> list[Finding]:
     ]
 
 
-def _system(found: Found, needed: Needed) -> list[Finding]:
+def _system(found: HostResources, needed: HostRequirements) -> list[Finding]:
     findings = []
     if found.python < MIN_PYTHON:
         have, required = (".".join(map(str, version)) for version in (found.python, MIN_PYTHON))

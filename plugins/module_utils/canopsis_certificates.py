@@ -15,7 +15,7 @@ _DAY = "%Y-%m-%d"
 
 
 @dataclass(frozen=True)
-class Leaf:
+class HostCertificate:
     """The existing TLS certificate of a host."""
 
     names: frozenset[str]
@@ -26,7 +26,7 @@ class Leaf:
 
 
 @dataclass(frozen=True)
-class Asked:
+class RenewalPolicy:
     """The conditions under which a host's TLS certificate is reissued."""
 
     now: datetime
@@ -45,7 +45,10 @@ class Step:
 
 
 def plan(
-    wanted: Mapping[str, Collection[str]], found: Mapping[str, Leaf | None], signer: str, policy: Asked
+    wanted: Mapping[str, Collection[str]],
+    found: Mapping[str, HostCertificate | None],
+    signer: str,
+    policy: RenewalPolicy,
 ) -> list[Step]:
     """Return the certificates to issue. ``wanted`` has each host's names, and ``signer`` is the CA's fingerprint."""
     reasons = {
@@ -56,7 +59,7 @@ def plan(
     return [Step(host, why) for host, why in reasons.items() if why]
 
 
-def _renewal_reason(leaf: Leaf | None, names: Collection[str], signer: str, policy: Asked) -> str:
+def _renewal_reason(leaf: HostCertificate | None, names: Collection[str], signer: str, policy: RenewalPolicy) -> str:
     if leaf is None:
         return "there is none"
     if not leaf.matches:
@@ -71,17 +74,17 @@ def _renewal_reason(leaf: Leaf | None, names: Collection[str], signer: str, poli
     return "renewal was requested" if is_requested else ""
 
 
-def missing_names(leaf: Leaf, names: Collection[str]) -> list[str]:
+def missing_names(leaf: HostCertificate, names: Collection[str]) -> list[str]:
     """Return the ``names`` that a certificate does not cover. A wildcard matches one label."""
     return [name for name in names if not leaf.names & {name.lower(), "*." + name.lower().partition(".")[2]}]
 
 
-def problems(wanted: Mapping[str, Collection[str]], given: Mapping[str, Leaf], now: datetime) -> list[str]:
+def problems(wanted: Mapping[str, Collection[str]], given: Mapping[str, HostCertificate], now: datetime) -> list[str]:
     """Validate the certificates that an operator supplied, and return all problems."""
     return [f"{host}: {what}" for host, leaf in given.items() for what in _check_supplied(leaf, wanted[host], now)]
 
 
-def _check_supplied(leaf: Leaf, names: Collection[str], now: datetime) -> Iterator[str]:
+def _check_supplied(leaf: HostCertificate, names: Collection[str], now: datetime) -> Iterator[str]:
     if not leaf.matches:
         yield "tls_key is not the key of tls_certificate"
     if leaf.begins > now:
@@ -117,7 +120,7 @@ def rotation(step: str, current: bool, following: bool, old: bool) -> str:
     return "retire" if step == "retire" and old else ""
 
 
-def authority_note(ends: datetime, policy: Asked, longest: timedelta) -> str:
+def ca_expiry_warning(ends: datetime, policy: RenewalPolicy, longest: timedelta) -> str:
     """Return a warning if the CA expires before a new certificate would. Raises ValueError if it has expired."""
     if ends <= policy.now:
         raise ValueError(
@@ -128,7 +131,7 @@ def authority_note(ends: datetime, policy: Asked, longest: timedelta) -> str:
     return ""
 
 
-def blocks(text: str, key: bool) -> str:
+def extract_pem_blocks(text: str, key: bool) -> str:
     """Extract the private key from PEM text if ``key`` is true, and the certificates otherwise."""
     found = [match[0] for match in _BLOCK.finditer(text) if (match[1].endswith("PRIVATE KEY")) is key]
     found = [block for block in found if key or block.startswith("-----BEGIN CERTIFICATE-----")]

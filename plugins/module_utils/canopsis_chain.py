@@ -13,7 +13,7 @@ Problem = tuple[str, str]
 """A validation error, as (what was found, what is needed)."""
 
 
-def changed(
+def apply_overrides(
     chain: Iterable[Mapping[str, Any]], instances: Mapping[str, int], settings: Mapping[str, Mapping[str, Any]]
 ) -> list[dict[str, Any]]:
     """Return the engine chain with per-engine settings and per-process instance counts applied.
@@ -30,7 +30,7 @@ def changed(
     return engines
 
 
-def wrong_chain(chain: list[dict[str, Any]], known: Collection[str]) -> list[Problem]:
+def validate_chain(chain: list[dict[str, Any]], known: Collection[str]) -> list[Problem]:
     """Validate an engine chain against the ``known`` engine names, and return the errors."""
     return [
         *_check_value_types(chain),
@@ -38,7 +38,7 @@ def wrong_chain(chain: list[dict[str, Any]], known: Collection[str]) -> list[Pro
     ]
 
 
-def wrong_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
+def validate_engine_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
     """Validate ``engines_settings``, which must map engines of the chain to dictionaries of known keys."""
     names = [str(entry.get("name", "")) for entry in chain]
     found = []
@@ -55,7 +55,7 @@ def wrong_settings(settings: Mapping[str, Any], chain: list[dict[str, Any]]) -> 
     return found
 
 
-def wrong_instances(instances: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
+def validate_instances(instances: Mapping[str, Any], chain: list[dict[str, Any]]) -> list[Problem]:
     """Validate ``engines_instances``, which must map process names to positive counts."""
     processes = {str(entry.get("name", "")): str(entry.get("process", WORKER)) for entry in chain}
     known = sorted(set(processes.values()))

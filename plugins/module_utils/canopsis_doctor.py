@@ -17,7 +17,7 @@ _SERVER = re.compile(r"(?:(?P<name>\S+) on |web server \w+://)\[?(?P<address>[^\
 Finding = dict[str, Any]
 
 
-def merged(results: Mapping[str, Mapping[str, Any]], addresses: Mapping[str, str]) -> list[Finding]:
+def merge_findings(results: Mapping[str, Mapping[str, Any]], addresses: Mapping[str, str]) -> list[Finding]:
     """Merge each host's ``canopsis doctor`` output into one list, where each finding lists its ``hosts``.
 
     Hosts that did not respond come first, because they explain the findings of the others. Each host's findings keep

@@ -10,7 +10,7 @@ from typing import Any
 
 
 @dataclass(frozen=True)
-class Wanted:
+class DesiredFile:
     """The desired content and mode of a configuration file."""
 
     path: str  # Relative to the installation prefix.
@@ -20,7 +20,7 @@ class Wanted:
 
 
 @dataclass(frozen=True)
-class Found:
+class ExistingFile:
     """The current content and mode of a file. The content is None if the file does not exist."""
 
     content: str | None
@@ -31,8 +31,8 @@ class Found:
 class Plan:
     """The files to write, to chmod and to remove."""
 
-    write: tuple[Wanted, ...] = ()
-    chmod: tuple[Wanted, ...] = ()
+    write: tuple[DesiredFile, ...] = ()
+    chmod: tuple[DesiredFile, ...] = ()
     remove: tuple[str, ...] = ()
 
     @property
@@ -41,7 +41,7 @@ class Plan:
         return sorted([wanted.path for wanted in (*self.write, *self.chmod)] + list(self.remove))
 
 
-def wanted_of(files: Iterable[Mapping[str, Any]]) -> list[Wanted]:
+def parse_files(files: Iterable[Mapping[str, Any]]) -> list[DesiredFile]:
     """Parse the ``files`` option of the canopsis_files module. Raises ValueError for an invalid entry."""
     wanted = []
     for file in files:
@@ -49,17 +49,17 @@ def wanted_of(files: Iterable[Mapping[str, Any]]) -> list[Wanted]:
         if (plain is None) == (secret is None):
             raise ValueError(f"files: {file['path']}: give either content or secret_content")
         wanted.append(
-            Wanted(
-                inside(file["path"]),
+            DesiredFile(
+                safe_relative_path(file["path"]),
                 _with_final_newline(secret if plain is None else plain),
-                octal(file["mode"]),
+                parse_file_mode(file["mode"]),
                 plain is None,
             )
         )
     return wanted
 
 
-def inside(path: str) -> str:
+def safe_relative_path(path: str) -> str:
     """Return a normalized relative path. Raises ValueError if it could escape the installation prefix."""
     parts = PurePosixPath(path).parts
     if not parts or path.startswith("/") or ".." in parts:
@@ -67,7 +67,7 @@ def inside(path: str) -> str:
     return str(PurePosixPath(path))
 
 
-def octal(mode: str) -> int:
+def parse_file_mode(mode: str) -> int:
     """Parse a file mode such as ``0640``. Raises ValueError if it is not three or four octal digits."""
     if not (3 <= len(mode) <= 4 and set(mode) <= set("01234567")):
         raise ValueError(f"mode {mode!r} is refused; allowed: three or four octal digits in quotes, such as '0640'")
@@ -78,7 +78,9 @@ def _with_final_newline(text: str | None) -> str:
     return (text or "").rstrip("\n") + "\n"
 
 
-def plan(wanted: Iterable[Wanted], found: Mapping[str, Found], prune: Iterable[str], present: Iterable[str]) -> Plan:
+def plan(
+    wanted: Iterable[DesiredFile], found: Mapping[str, ExistingFile], prune: Iterable[str], present: Iterable[str]
+) -> Plan:
     """Return the changes that turn the existing files into the desired ones.
 
     A path in ``present`` is removed if it matches a ``prune`` pattern and is not among the desired files.
@@ -92,7 +94,7 @@ def plan(wanted: Iterable[Wanted], found: Mapping[str, Found], prune: Iterable[s
     return Plan(write, chmod, tuple(sorted(unwanted)))
 
 
-def differences(steps: Plan, found: Mapping[str, Found]) -> list[dict[str, str]]:
+def differences(steps: Plan, found: Mapping[str, ExistingFile]) -> list[dict[str, str]]:
     """Return the planned file changes in Ansible's diff format, with the content of secret files hidden."""
     shown = []
     for file in steps.write:

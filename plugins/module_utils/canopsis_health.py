@@ -12,7 +12,7 @@ HEALTHY_STATES = ("primary", "secondary")
 
 
 @dataclass(frozen=True)
-class Report:
+class HostReport:
     """The health data collected from one host. A field is None if it was not queried."""
 
     status: Mapping[str, Any] | None = None  # Output of `canopsis status --json`.
@@ -23,14 +23,14 @@ class Report:
 
 
 @dataclass(frozen=True)
-class Wanted:
+class ExpectedMembers:
     """The MongoDB members (as host:port) and the RabbitMQ node names that the inventory expects."""
 
     members: tuple[str, ...] = ()
     nodes: tuple[str, ...] = field(default=())
 
 
-def check(reports: Mapping[str, Report], wanted: Wanted) -> list[Finding]:
+def check(reports: Mapping[str, HostReport], wanted: ExpectedMembers) -> list[Finding]:
     """Return the problems in the hosts' health reports. A problem that several hosts report appears once."""
     found: dict[tuple[str, str], Finding] = {}
     for host, report in reports.items():
@@ -39,7 +39,7 @@ def check(reports: Mapping[str, Report], wanted: Wanted) -> list[Finding]:
     return list(found.values())
 
 
-def _check_host(host: str, report: Report, wanted: Wanted) -> Iterator[Finding]:
+def _check_host(host: str, report: HostReport, wanted: ExpectedMembers) -> Iterator[Finding]:
     if report.silent:
         yield Finding(host, "host", report.silent[:120], "an answer", "the host, its network")
         return
@@ -54,7 +54,7 @@ def _programs(host: str, status: Mapping[str, Any]) -> Iterator[Finding]:
         yield Finding(host, "services", str(problem), "no problem", "bin/canopsis status there")
 
 
-def _members(members: Mapping[str, str] | None, wanted: Wanted) -> Iterator[Finding]:
+def _members(members: Mapping[str, str] | None, wanted: ExpectedMembers) -> Iterator[Finding]:
     if members is None:
         return
     for member in wanted.members:
@@ -69,7 +69,7 @@ def _members(members: Mapping[str, str] | None, wanted: Wanted) -> Iterator[Find
         yield Finding("mongodb", "replica set", found, "one", "playbooks/recover.yml when most members are lost")
 
 
-def _nodes(cluster: Mapping[str, Any] | None, wanted: Wanted) -> Iterator[Finding]:
+def _nodes(cluster: Mapping[str, Any] | None, wanted: ExpectedMembers) -> Iterator[Finding]:
     if cluster is None:
         return
     running, members = set(cluster["running_nodes"]), set(cluster["disk_nodes"])
@@ -89,7 +89,7 @@ def _nodes(cluster: Mapping[str, Any] | None, wanted: Wanted) -> Iterator[Findin
         yield Finding("rabbitmq", "cluster", found, "no alarm", "memory and disk there")
 
 
-def _queues(queues: Sequence[Mapping[str, Any]] | None, wanted: Wanted) -> Iterator[Finding]:
+def _queues(queues: Sequence[Mapping[str, Any]] | None, wanted: ExpectedMembers) -> Iterator[Finding]:
     """Report quorum queues with fewer online replicas than there are brokers, counting at most five brokers."""
     needed = min(len(wanted.nodes), 5)
     for queue in queues or ():

@@ -17,7 +17,7 @@ LAST_MIRRORED = (3, 13)
 
 
 @dataclass(frozen=True)
-class Seen:
+class HostFacts:
     """The facts collected from one host for comparison with the other hosts."""
 
     names: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # The addresses that each name resolves to here.
@@ -31,7 +31,7 @@ class Seen:
 
 
 @dataclass(frozen=True)
-class Limits:
+class SiteRequirements:
     """The requirements that the hosts of a site are checked against."""
 
     clock_seconds: float = 5.0
@@ -57,7 +57,7 @@ def broker_version(installed: str, policy: str, system: str) -> str:
     return BROKER_OF_DEBIAN.get(system.partition(" ")[2], "")
 
 
-def check(seen: Mapping[str, Seen], limits: Limits) -> list[Finding]:
+def check(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> list[Finding]:
     """Compare the facts of all hosts, and return every inconsistency."""
     rules = (
         _check_names(seen),
@@ -72,7 +72,7 @@ def check(seen: Mapping[str, Seen], limits: Limits) -> list[Finding]:
     return [finding for found in rules for finding in found]
 
 
-def _check_names(seen: Mapping[str, Seen]) -> Iterator[Finding]:
+def _check_names(seen: Mapping[str, HostFacts]) -> Iterator[Finding]:
     for host, each in seen.items():
         for name, addresses in each.names.items():
             if not addresses:
@@ -102,7 +102,7 @@ def _check_name_agreement(name: str, found: Mapping[str, tuple[str, ...]]) -> It
         )
 
 
-def _check_loopback_names(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_loopback_names(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     """Report hosts whose own name resolves to a loopback address that their servers do not listen on."""
     for host, each in seen.items():
         name, listens = limits.addresses.get(host, ""), limits.listens.get(host, ())
@@ -114,7 +114,7 @@ def _check_loopback_names(seen: Mapping[str, Seen], limits: Limits) -> Iterator[
             yield Finding(host, f"name {name}", found, needed, "canopsis_listen or /etc/hosts")
 
 
-def _check_hostnames(seen: Mapping[str, Seen]) -> Iterator[Finding]:
+def _check_hostnames(seen: Mapping[str, HostFacts]) -> Iterator[Finding]:
     """Report duplicate hostnames. Engines claim partitions by hostname, and metrics are attributed by it."""
     for host, each in seen.items():
         others = [other for other in seen if other != host and seen[other].hostname == each.hostname]
@@ -123,7 +123,7 @@ def _check_hostnames(seen: Mapping[str, Seen]) -> Iterator[Finding]:
             yield Finding(host, "hostname", found, "a unique name (hostnamectl set-hostname)", "name of the host")
 
 
-def _check_node_names(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_node_names(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     """Report brokers whose node name has changed, because they would start without their messages."""
     for host, node in limits.nodes.items():
         held = seen[host].nodes if host in seen else ()
@@ -132,7 +132,7 @@ def _check_node_names(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Find
             yield Finding(host, "node name", found, "its old name", "rabbitmq_nodename, or the name of the host")
 
 
-def _check_name_case(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_name_case(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     """Report host names whose case differs from the running site's. DNS ignores case, but the clusters do not."""
     known = {name for each in seen.values() for name in each.known}
     for address in sorted(set(limits.addresses.values()) - known):
@@ -141,20 +141,20 @@ def _check_name_case(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Findi
             yield Finding("inventory", "name", found, "the same upper and lower case", "name of the host")
 
 
-def _check_clocks(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_clocks(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     for host, each in seen.items():
         if each.offset > limits.clock_seconds:
             have, need = f"{each.offset:.0f} s from the controller's", f"at most {limits.clock_seconds:g} s (use NTP)"
             yield Finding(host, "clock", have, need, "preflight_clock_seconds")
 
 
-def _check_systems(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_systems(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     for host, each in seen.items():
         if limits.systems and each.system not in limits.systems:
             yield Finding(host, "system", each.system or "unknown", " or ".join(limits.systems), "preflight_systems")
 
 
-def _check_brokers(seen: Mapping[str, Seen], limits: Limits) -> Iterator[Finding]:
+def _check_brokers(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
     versions = {host: each.broker for host, each in sorted(seen.items()) if each.broker}
     moving = [] if limits.upgrading else [host for host, each in sorted(seen.items()) if each.moving]
     for host in moving:

@@ -10,10 +10,15 @@ from difflib import get_close_matches
 from typing import Any
 
 from ansible.module_utils.canopsis_capacity import Finding
-from ansible.module_utils.canopsis_chain import changed, wrong_chain, wrong_instances, wrong_settings
+from ansible.module_utils.canopsis_chain import (
+    apply_overrides,
+    validate_chain,
+    validate_engine_settings,
+    validate_instances,
+)
 from ansible.module_utils.canopsis_endpoint import parse
-from ansible.module_utils.canopsis_types_db import wrong_types
-from ansible.module_utils.canopsis_values import Option, is_address, refusal
+from ansible.module_utils.canopsis_types_db import validate_types_db
+from ansible.module_utils.canopsis_values import Option, is_address, validate_value
 
 TIERS = ("mongodb", "rabbitmq", "engines", "webserver", "collectd")
 ALIASES = {"mongo": "mongodb", "rabbit": "rabbitmq", "amqp": "rabbitmq", "web": "webserver", "api": "webserver"}
@@ -145,7 +150,7 @@ def prefixes(options: Iterable[str]) -> tuple[str, ...]:
     return tuple(sorted({f"{name.split('_')[0]}_" for name in options}))
 
 
-def is_ours(name: str, options: Mapping[str, Option]) -> bool:
+def is_canopsis_variable(name: str, options: Mapping[str, Option]) -> bool:
     """Return whether a variable has a Canopsis prefix, or looks like a misspelled Canopsis variable."""
     return name.startswith(prefixes(options)) or bool(get_close_matches(name, options, 1, 0.85))
 
@@ -205,7 +210,7 @@ def _check_values(inventory: Inventory) -> Iterator[Finding]:
     for host in inventory.hosts:
         for name, value in inventory.of(host).items():
             option = inventory.options.get(name)
-            wanted = refusal(name, value, option) if option else ""
+            wanted = validate_value(name, value, option) if option else ""
             if option and wanted:
                 found = "another value" if option.secret else f"{value!r}"
                 yield Finding(host, "variable", found, wanted, name)
@@ -395,11 +400,13 @@ def _check_chain(inventory: Inventory) -> Iterator[Finding]:
             for name in ("engines_settings", "engines_instances")
         )
         names = {str(entry.get("name")) for entry in inventory.chain} | set(map(str, variables.get("engines_own", ())))
-        yield from _chain_findings("engines_settings", wrong_settings(settings, chain))
-        yield from _chain_findings("engines_instances", wrong_instances(instances, chain))
+        yield from _chain_findings("engines_settings", validate_engine_settings(settings, chain))
+        yield from _chain_findings("engines_instances", validate_instances(instances, chain))
         # Check the resulting chain only if the overrides are valid, so that each error names the right variable.
-        if not wrong_settings(settings, chain) and not wrong_instances(instances, chain):
-            yield from _chain_findings("engines_chain", wrong_chain(changed(chain, instances, settings), names))
+        if not validate_engine_settings(settings, chain) and not validate_instances(instances, chain):
+            yield from _chain_findings(
+                "engines_chain", validate_chain(apply_overrides(chain, instances, settings), names)
+            )
 
 
 def _chain_findings(variable: str, wrong: Iterable[tuple[str, str]]) -> Iterator[Finding]:
@@ -410,7 +417,7 @@ def _chain_findings(variable: str, wrong: Iterable[tuple[str, str]]) -> Iterator
 def _check_types_db(inventory: Inventory) -> Iterator[Finding]:
     for host in dict.fromkeys((*inventory.members("engines"), *inventory.members("collectd"))):
         given = inventory.of(host).get("collectd_types_db", [])
-        for found, needed in wrong_types(given if isinstance(given, list) else []):
+        for found, needed in validate_types_db(given if isinstance(given, list) else []):
             yield Finding("inventory", "types.db", found, needed, "collectd_types_db")
 
 

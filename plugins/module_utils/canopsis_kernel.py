@@ -11,7 +11,7 @@ SYSCTL_FILE = "/etc/sysctl.d/60-canopsis-mongodb.conf"
 TMPFILES_FILE = "/etc/tmpfiles.d/canopsis-mongodb.conf"
 
 
-def wanted(version: str) -> dict[str, str]:
+def recommended_settings(version: str) -> dict[str, str]:
     """Return the kernel settings for a MongoDB version, by path.
 
     From 8.0 on, MongoDB's allocator benefits from transparent huge pages. Before that, they waste memory.
@@ -31,18 +31,18 @@ def wanted(version: str) -> dict[str, str]:
     }
 
 
-def chosen(text: str) -> str:
+def active_value(text: str) -> str:
     """Return the active value of a kernel setting. In a list like ``always [never]``, it is the one in brackets."""
     marked = [word[1:-1] for word in text.split() if word.startswith("[")]
     return marked[0] if marked else text.strip()
 
 
-def lacking(version: str, present: Mapping[str, str]) -> dict[str, str]:
+def settings_to_change(version: str, present: Mapping[str, str]) -> dict[str, str]:
     """Return the kernel settings that must change, by path. ``present`` holds the current content of each file."""
-    found = {path: chosen(text) for path, text in present.items()}
+    found = {path: active_value(text) for path, text in present.items()}
     return {
         path: value
-        for path, value in wanted(version).items()
+        for path, value in recommended_settings(version).items()
         if path in found
         and found[path] != value
         and not (path in MINIMUM_SETTINGS and found[path].isdecimal() and int(found[path]) >= int(value))
@@ -51,7 +51,7 @@ def lacking(version: str, present: Mapping[str, str]) -> dict[str, str]:
 
 def boot_files(version: str) -> dict[str, str]:
     """Return the sysctl.d and tmpfiles.d files that restore the kernel settings after a reboot."""
-    settings = wanted(version)
+    settings = recommended_settings(version)
     sysctl = [
         f"{path.removeprefix('/proc/sys/').replace('/', '.')} = {value}"
         for path, value in settings.items()

@@ -40,7 +40,7 @@ def is_transient(error: Exception) -> bool:
     return isinstance(error, AutoReconnect) or getattr(error, "code", None) in TRANSIENT_CODES
 
 
-def words(error: Exception) -> str:
+def error_message(error: Exception) -> str:
     """Return the message of a pymongo error without the server's full response document."""
     return str(error).partition(", full error:")[0]
 
@@ -252,12 +252,12 @@ class ReplicaSet:
             )
 
     def _add(self, address: str) -> None:
-        self._reconfigure(lambda members: with_newcomer(members, address))
+        self._reconfigure(lambda members: with_new_member(members, address))
         self._await_data(address)
 
     def _vote(self, address: str) -> None:
         self._await_data(address)
-        self._reconfigure(lambda members: [voting(member, address) for member in members])
+        self._reconfigure(lambda members: [with_vote(member, address) for member in members])
 
     def _await_data(self, address: str) -> None:
         if not await_true(lambda: self._has_data(address), self.params["sync_timeout"]):
@@ -278,7 +278,7 @@ class ReplicaSet:
         try:
             self._retry(lambda: self._request_step_down(address), f"{address} does not step down")
         except OperationFailure as error:
-            raise RefusedError(f"{address} does not step down: {words(error)}") from error
+            raise RefusedError(f"{address} does not step down: {error_message(error)}") from error
         if not await_true(lambda: self._find_primary() not in ("", address), self.params["timeout"]):
             raise RefusedError(f"{address} stepped down and no other member took over: see their logs")
 
@@ -325,7 +325,7 @@ class ReplicaSet:
                 if not is_transient(error):
                     raise
                 self._leader = ""
-                errors.append(words(error))
+                errors.append(error_message(error))
             return bool(results)
 
         if not await_true(attempt, self.params["timeout"]):
@@ -340,7 +340,7 @@ class ReplicaSet:
             config = admin.command("replSetGetConfig")["config"]
             members = [member for member in config["members"] if member["host"] in kept]
             if not any(member["votes"] for member in members):
-                members = [voting(member, member["host"]) for member in members]
+                members = [with_vote(member, member["host"]) for member in members]
             config.update(members=members, version=config["version"] + 1)
             admin.command("replSetReconfig", config, force=True)
 
@@ -435,7 +435,7 @@ def _set_user(admin: Any, verb: str, user: dict[str, Any]) -> None:  # noqa: ANN
         admin.command("updateUser", user["name"], roles=roles)
 
 
-def with_newcomer(members: list[Any], address: str) -> list[Any]:
+def with_new_member(members: list[Any], address: str) -> list[Any]:
     """Return the member list of a replica set configuration with ``address`` added as a non-voting member."""
     if any(member["host"] == address for member in members):
         return members
@@ -443,7 +443,7 @@ def with_newcomer(members: list[Any], address: str) -> list[Any]:
     return [*members, {"_id": number, "host": address, "priority": 0, "votes": 0}]
 
 
-def voting(member: dict[str, Any], address: str) -> dict[str, Any]:
+def with_vote(member: dict[str, Any], address: str) -> dict[str, Any]:
     """Give a vote to a member of a replica set configuration if its host is ``address``, and return it."""
     return {**member, "priority": 1, "votes": 1} if member["host"] == address else member
 

@@ -46,7 +46,7 @@ class Node:
 
 
 @dataclass(frozen=True)
-class Queues:
+class QueueReplicas:
     """The RabbitMQ nodes that hold a replica of each queue."""
 
     quorum: Mapping[Queue, tuple[str, ...]] = field(default_factory=dict)
@@ -88,13 +88,13 @@ class Plan:
 
 
 def plan(
-    cluster_name: str, observed: Sequence[Node], reset: Collection[str] = (), queues: Queues | None = None
+    cluster_name: str, observed: Sequence[Node], reset: Collection[str] = (), queues: QueueReplicas | None = None
 ) -> Plan:
     """Return the plan that joins all nodes into one RabbitMQ cluster and replicates the queues across it.
 
     Joining erases a node, so a node with its own queues or users joins only if it is listed in ``reset``.
     """
-    seed = seed_of(observed, reset)
+    seed = choose_seed(observed, reset)
     if seed is None:
         return Plan(refusal="no broker runs: see var/log/rabbitmq/ of each, and playbooks/recover.yml")
     running = sorted((node for node in observed if node.running), key=lambda node: node.name)
@@ -102,14 +102,14 @@ def plan(
     if refusal:
         return Plan(refusal=refusal)
     outside = _outside(running, seed)
-    steps = _revive_steps(queues or Queues(), seed)
+    steps = _revive_steps(queues or QueueReplicas(), seed)
     steps += [step for node in outside for step in _join_steps(node, seed)]
     joined = [node.name for node in outside]
-    steps += _grow_steps(queues or Queues(), [*(set(seed.up) - set(joined)), *joined], seed.name, joined)
+    steps += _grow_steps(queues or QueueReplicas(), [*(set(seed.up) - set(joined)), *joined], seed.name, joined)
     return Plan(tuple(steps), notes=_notes(observed, seed))
 
 
-def seed_of(observed: Sequence[Node], reset: Collection[str] = ()) -> Node | None:
+def choose_seed(observed: Sequence[Node], reset: Collection[str] = ()) -> Node | None:
     """Return the node that the others join. Prefer a clustered node, then a node with data."""
     running = [node for node in observed if node.running]
     key = lambda node: (node.name in reset, node.is_standalone, not node.data_at_risk, node.name)  # noqa: E731
@@ -175,7 +175,7 @@ def _notes(observed: Sequence[Node], seed: Node) -> tuple[str, ...]:
     return (*stray, *down)
 
 
-def revival(queues: Queues, running: Collection[str]) -> dict[str, tuple[Queue, ...]]:
+def find_stopped_replicas(queues: QueueReplicas, running: Collection[str]) -> dict[str, tuple[Queue, ...]]:
     """Return, by running node, the quorum queues whose replica there has stopped and must be restarted.
 
     Such a queue has fewer replicas than it appears to have, and may lose its majority when a node is removed.
@@ -187,11 +187,13 @@ def revival(queues: Queues, running: Collection[str]) -> dict[str, tuple[Queue, 
     return {node: tuple(found[node]) for node in sorted(found)}
 
 
-def _revive_steps(queues: Queues, seed: Node) -> list[Step]:
-    return [Step("revive", node, seed.name, dead) for node, dead in revival(queues, seed.up).items()]
+def _revive_steps(queues: QueueReplicas, seed: Node) -> list[Step]:
+    return [Step("revive", node, seed.name, dead) for node, dead in find_stopped_replicas(queues, seed.up).items()]
 
 
-def growth(queues: Queues, running: Collection[str], fresh: Collection[str] = ()) -> dict[str, tuple[Queue, ...]]:
+def plan_replica_growth(
+    queues: QueueReplicas, running: Collection[str], fresh: Collection[str] = ()
+) -> dict[str, tuple[Queue, ...]]:
     """Return, by running node, the quorum queues that need a new replica there.
 
     Nodes with the fewest replicas are filled first. ``fresh`` nodes have just joined, and count as empty.
@@ -209,24 +211,26 @@ def growth(queues: Queues, running: Collection[str], fresh: Collection[str] = ()
     return {node: tuple(taken[node]) for node in sorted(taken)}
 
 
-def _grow_steps(queues: Queues, running: Collection[str], through: str, fresh: Collection[str] = ()) -> list[Step]:
-    return [Step("grow", node, through, taken) for node, taken in growth(queues, running, fresh).items()]
+def _grow_steps(
+    queues: QueueReplicas, running: Collection[str], through: str, fresh: Collection[str] = ()
+) -> list[Step]:
+    return [Step("grow", node, through, taken) for node, taken in plan_replica_growth(queues, running, fresh).items()]
 
 
-def plan_removal(seed: Node, targets: Iterable[str], queues: Queues | None = None) -> Plan:
+def plan_removal(seed: Node, targets: Iterable[str], queues: QueueReplicas | None = None) -> Plan:
     """Return the plan that removes the nodes ``targets`` from the cluster of ``seed``, one at a time.
 
     The plan is rejected if it would remove the last member or ``seed``, leave no running majority, or remove a running
     node that holds the only copy of a queue.
     """
-    combined = Plan(tuple(_revive_steps(queues or Queues(), seed)))
+    combined = Plan(tuple(_revive_steps(queues or QueueReplicas(), seed)))
     for target in targets:
-        one = _remove(seed, target, queues or Queues())
+        one = _remove(seed, target, queues or QueueReplicas())
         if one.refusal:
             return one
         combined = Plan((*combined.steps, *one.steps), notes=(*combined.notes, *one.notes))
         seed = replace(seed, members=_without(seed.members, target), up=_without(seed.up, target))
-        queues = _queues_after_removal(queues or Queues(), target, seed.up)
+        queues = _queues_after_removal(queues or QueueReplicas(), target, seed.up)
     return combined
 
 
@@ -234,20 +238,20 @@ def _without(names: Iterable[str], target: str) -> tuple[str, ...]:
     return tuple(name for name in names if name != target)
 
 
-def _remove(seed: Node, target: str, queues: Queues) -> Plan:
+def _remove(seed: Node, target: str, queues: QueueReplicas) -> Plan:
     if target not in seed.members:
         return Plan(notes=(f"{target} is no member",))
     refusal = _check_removal(seed, target, queues)
     if refusal:
         return Plan(refusal=refusal)
-    left = Queues({queue: _without(nodes, target) for queue, nodes in queues.quorum.items()})
+    left = QueueReplicas({queue: _without(nodes, target) for queue, nodes in queues.quorum.items()})
     # Grow before shrinking, so that no queue drops below its final number of replicas.
     grow = _grow_steps(left, _without(seed.up, target), seed.name)
     shrink = [Step("shrink", target, seed.name)] if any(target in nodes for nodes in queues.quorum.values()) else []
     return Plan((*grow, *shrink, Step("expel", target, seed.name)))
 
 
-def _check_removal(seed: Node, target: str, queues: Queues) -> str:
+def _check_removal(seed: Node, target: str, queues: QueueReplicas) -> str:
     staying = _without(seed.members, target)
     if not staying:
         return f"{target} is the last broker: the site needs one for events. playbooks/uninstall.yml removes a site"
@@ -263,23 +267,23 @@ def _check_removal(seed: Node, target: str, queues: Queues) -> str:
     return ""
 
 
-def _queues_after_removal(queues: Queues, target: str, up: Collection[str]) -> Queues:
+def _queues_after_removal(queues: QueueReplicas, target: str, up: Collection[str]) -> QueueReplicas:
     """Return where the queue replicas will be after ``target`` is removed and its replicas are replaced."""
-    left = Queues({queue: _without(nodes, target) for queue, nodes in queues.quorum.items()}, queues.classic)
+    left = QueueReplicas({queue: _without(nodes, target) for queue, nodes in queues.quorum.items()}, queues.classic)
     held = {queue: list(nodes) for queue, nodes in left.quorum.items()}
-    for node, taken in growth(left, up).items():
+    for node, taken in plan_replica_growth(left, up).items():
         for queue in taken:
             held[queue].append(node)
-    return Queues({queue: tuple(nodes) for queue, nodes in held.items()}, left.classic)
+    return QueueReplicas({queue: tuple(nodes) for queue, nodes in held.items()}, left.classic)
 
 
-def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: Queues | None = None) -> Plan:
+def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: QueueReplicas | None = None) -> Plan:
     """Return the plan that lets a RabbitMQ cluster continue without nodes that are permanently lost.
 
     Quorum queues that lost their majority are deleted with their messages, and the engines declare them again. The plan
     is rejected if a lost node is still running, or if this RabbitMQ version can rescue those queues.
     """
-    seed = seed_of(observed)
+    seed = choose_seed(observed)
     if seed is None:
         return Plan(refusal="no broker runs: one that is not lost has to boot first")
     alive = sorted(set(lost) & set(seed.up))
@@ -287,7 +291,7 @@ def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: Queues | 
         return Plan(refusal=f"{', '.join(alive)} runs in the cluster of {seed.name}: take it out with expel")
     gone = sorted(set(lost) & set(seed.members))
     dead = tuple(
-        sorted(queue for queue, nodes in (queues or Queues()).quorum.items() if _has_lost_majority(nodes, gone))
+        sorted(queue for queue, nodes in (queues or QueueReplicas()).quorum.items() if _has_lost_majority(nodes, gone))
     )
     if dead and _release(seed) >= _FIRST_WITH_FORCED_SHRINK:
         return Plan(
@@ -306,7 +310,7 @@ def _release(node: Node) -> tuple[int, ...]:
     return tuple(int(part) for part in node.version.split(".")[:2] if part.isdigit())
 
 
-def force_choice(seen: Mapping[str, Mapping[str, object]]) -> str:
+def choose_force_boot_node(seen: Mapping[str, Mapping[str, object]]) -> str:
     """Return the node to force-boot when all brokers are down; '' if one is running or none has data.
 
     The node that stopped last has the newest data. ``seen`` holds these keys for each node:

@@ -8,7 +8,7 @@ from typing import Any
 
 from ansible.module_utils.canopsis_capacity import Finding
 
-LONGEST = 100
+MAX_MESSAGE_LENGTH = 100
 NOISE = re.compile(r"Task failed: |Failed to connect to the host via ssh: |Warning: Permanently added [^.]*[.] ")
 SSH = (
     (
@@ -42,7 +42,7 @@ FAILED = (
 """Known module failures, as (pattern of the error message, advice, inventory variable to change)."""
 
 
-def unseen(host: str, result: Mapping[str, Any], user: str) -> list[Finding]:
+def explain_failed_inspection(host: str, result: Mapping[str, Any], user: str) -> list[Finding]:
     """Return a finding that explains why inspecting ``host`` failed, if it did. ``user`` is the SSH user, or ''."""
     if "findings" in result:
         return []
@@ -58,4 +58,4 @@ def unseen(host: str, result: Mapping[str, Any], user: str) -> list[Finding]:
 
 def _tail(text: str) -> str:
     """Shorten an error message to its end, where programs usually print the cause."""
-    return text if len(text) <= LONGEST else f"… {text[-LONGEST:]}"
+    return text if len(text) <= MAX_MESSAGE_LENGTH else f"… {text[-MAX_MESSAGE_LENGTH:]}"

@@ -67,7 +67,7 @@ class Plan:
     notes: tuple[str, ...] = field(default=())  # Problems that the plan leaves alone.
 
 
-def actor(observed: Sequence[Member], actors: Sequence[str]) -> str:
+def choose_acting_host(observed: Sequence[Member], actors: Sequence[str]) -> str:
     """Return the address of the host that applies the plan: the primary if it is in ``actors``, else the first.
 
     The primary is preferred because only its host can create the first administrator.

@@ -80,7 +80,7 @@ class Plan:
 
 
 @dataclass(frozen=True)
-class Use:
+class SecretUsage:
     """The values and accounts of one secret during the current step of a rotation."""
 
     value: str  # The value that clients present.
@@ -127,7 +127,7 @@ def absent_parts(groups: Collection[str], tls: bool, own_certificates: bool) -> 
     return found if tls else found | dict.fromkeys(TLS_PARTS, "canopsis_tls is off")
 
 
-def chosen(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
+def parse_parts(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
     """Validate the parts selected with ``-e which=``, and return them in rotation order. Raises ValueError."""
     words = {word.strip() for word in which} - {""}
     for word in sorted(words - {"all"}):
@@ -188,16 +188,16 @@ def advance(state: State, parts: list[str], step: str, now: float) -> State:
     return State(replace(record, number=record.number + 1, step=step), {}, state.given)
 
 
-def use(name: str, new: str, old: str, state: State | None) -> Use:
+def use(name: str, new: str, old: str, state: State | None) -> SecretUsage:
     """Return which values of a secret apply now. ``state`` is None if the playbook did not read the record."""
     if state is None:
-        return Use(new, other=old)
+        return SecretUsage(new, other=old)
     if name in state.waiting:
-        return Use(old, other=new)
+        return SecretUsage(old, other=new)
     if name not in state.record.moving:
-        return Use(new)
+        return SecretUsage(new)
     if state.record.step == "trust":
-        return Use(new, too=old, other=old, suffix=SPARE, accounts=(SPARE,))
+        return SecretUsage(new, too=old, other=old, suffix=SPARE, accounts=(SPARE,))
     if state.record.step == "sign":
-        return Use(new, too=old, accounts=("", SPARE))
-    return Use(new)
+        return SecretUsage(new, too=old, accounts=("", SPARE))
+    return SecretUsage(new)

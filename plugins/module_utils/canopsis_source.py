@@ -27,7 +27,7 @@ SHARE = ("canopsis", "deploy", "share")
 MARK = ".archive"
 
 
-def place_of(part: str, source: Path) -> Path:
+def locate_part(part: str, source: Path) -> Path:
     """Return the path of a top-level source file or folder, in a checkout or an installed wheel."""
     if part == SHARE[0] and source.parts[-len(SHARE) :] == SHARE:
         return source.parents[len(SHARE) - 2]
@@ -38,7 +38,7 @@ def files_of(source: Path, parts: Iterable[str] = PARTS) -> dict[str, Path]:
     """Return the source files to archive, sorted by their name in the archive, without ``__pycache__``."""
     found: dict[str, Path] = {}
     for part in parts:
-        place = place_of(part, source)
+        place = locate_part(part, source)
         for path in [place] if place.is_file() else place.rglob("*"):
             name = Path(part, path.relative_to(place))
             if path.is_file() and "__pycache__" not in name.parts and name.parts[: len(SHARE)] != SHARE:

@@ -47,7 +47,7 @@ class Plan:
         steps = (("remove", self.remove), ("replace", self.replace), ("restart", self.restart), ("start", self.start))
         return [f"{verb} {name}" for verb, names in steps for name in names]
 
-    def holding(self, states: Mapping[str, str]) -> tuple[Plan, tuple[str, ...]]:
+    def without_restarts(self, states: Mapping[str, str]) -> tuple[Plan, tuple[str, ...]]:
         """Return a plan that leaves running programs alone, and the names of those whose restart it postpones."""
         held = (*(name for name in self.replace if states.get(name) in UP), *self.restart)
         replace = tuple(name for name in self.replace if name not in held)

@@ -15,7 +15,7 @@ Problem = tuple[str, str]
 """A validation error, as (what was found, what is needed)."""
 
 
-def wrong_types(given: Iterable[object]) -> list[Problem]:
+def validate_types_db(given: Iterable[object]) -> list[Problem]:
     """Validate ``collectd_types_db``, a list of entries with a name and a content, and return the errors."""
     entries = list(given)
     names = [str(entry.get("name")) for entry in entries if isinstance(entry, Mapping)]

@@ -150,7 +150,7 @@ def plan(hosts: Sequence[Host], *, mirrored: bool = False, backup: bool = True) 
     return draft
 
 
-def plan_back(hosts: Sequence[Host], packages: Sequence[str]) -> Plan:
+def plan_rollback(hosts: Sequence[Host], packages: Sequence[str]) -> Plan:
     """Return the plan that rolls back the last update of ``packages``.
 
     Server health is not checked, because a failed server is a common reason to roll back.

@@ -35,7 +35,7 @@ class Option:
     secret: bool = False  # The value is never shown.
 
 
-def refusal(name: str, value: object, option: Option) -> str:
+def validate_value(name: str, value: object, option: Option) -> str:
     """Validate an inventory variable. Return a description of the allowed values if it is invalid, else ''."""
     if not TYPES[option.type](value):
         return TYPE_DESCRIPTIONS[option.type]

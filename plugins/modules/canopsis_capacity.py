@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.canopsis_capacity import Found, Listener, Needed, as_rows, check
+from ansible.module_utils.canopsis_capacity import HostRequirements, HostResources, Listener, as_rows, check
 from ansible.module_utils.canopsis_hosts import broker_version
 
 DOCUMENTATION = r"""
@@ -193,13 +193,13 @@ def _user(uid: int) -> str:
         return f"user {uid}"
 
 
-def find(params: dict[str, Any]) -> Found:
+def find(params: dict[str, Any]) -> HostResources:
     """Measure this host's memory, disk, ports and other resources."""
     data = Path(params["data_path"])
     status = os.statvfs(nearest(data))
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     ports = {int(port) for port in params["ports"].values()}
-    return Found(
+    return HostResources(
         name=params["name"],
         memory=memory(),
         free=status.f_bavail * status.f_frsize,
@@ -316,7 +316,7 @@ def main() -> None:
     module = AnsibleModule(argument_spec=ARGUMENTS, supports_check_mode=True)
     params = module.params
     found = find(params)
-    needed = Needed(
+    needed = HostRequirements(
         roles=tuple(params["roles"]),
         disk_gb=params["disk_gb"],
         read_share=params["read_share"],

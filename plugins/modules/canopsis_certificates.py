@@ -16,10 +16,10 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.canopsis_certificates import (
     STEPS,
-    Asked,
-    Leaf,
-    authority_note,
-    blocks,
+    HostCertificate,
+    RenewalPolicy,
+    ca_expiry_warning,
+    extract_pem_blocks,
     plan,
     problems,
     rotation,
@@ -141,7 +141,7 @@ def save(path: Path, text: str, mode: int = 0o600) -> None:
 def key_of(text: str, path: Path) -> Any:  # noqa: ANN401 - cryptography may be absent
     """Parse the private key in PEM text. Raises RefusedError, with ``path`` in the message."""
     try:
-        return serialization.load_pem_private_key(blocks(text, key=True).encode(), None)
+        return serialization.load_pem_private_key(extract_pem_blocks(text, key=True).encode(), None)
     except TypeError as error:
         raise RefusedError(f"{path}: the key has a password; services start without a terminal to type it") from error
     except ValueError as error:
@@ -151,7 +151,7 @@ def key_of(text: str, path: Path) -> Any:  # noqa: ANN401 - cryptography may be 
 def certificates_of(text: str, path: Path) -> list[Any]:
     """Parse the certificates in PEM text. Raises RefusedError, with ``path`` in the message."""
     try:
-        return list(x509.load_pem_x509_certificates(blocks(text, key=False).encode()))
+        return list(x509.load_pem_x509_certificates(extract_pem_blocks(text, key=False).encode()))
     except ValueError as error:
         raise RefusedError(f"{path}: contains no PEM certificate") from error
 
@@ -186,11 +186,11 @@ def root_of(chain: Sequence[Any], trusted: Sequence[Any]) -> str:
         certificate = issuer
 
 
-def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_path: Path) -> Leaf:
+def leaf_of(text: str, key_text: str, trusted: Sequence[Any], path: Path, key_path: Path) -> HostCertificate:
     """Parse a host's certificate and key into its names, validity period and issuer. Raises RefusedError."""
     chain, key = certificates_of(text, path), key_of(key_text, key_path)
     own = chain[0]
-    return Leaf(
+    return HostCertificate(
         names=names_of(own),
         begins=own.not_valid_before_utc,
         ends=own.not_valid_after_utc,
@@ -341,7 +341,7 @@ class Folder:
             self.write("ca.pem", text, "write ca.pem", 0o644)
         return text
 
-    def leaves(self, signer: Signer, policy: Asked) -> dict[str, str]:
+    def leaves(self, signer: Signer, policy: RenewalPolicy) -> dict[str, str]:
         """Issue the missing and outdated host certificates, and return each host's certificate fingerprint."""
         hosts = self.params["hosts"]
         trusted = [each.certificate for each in (signer, self.old) if each]
@@ -351,7 +351,7 @@ class Folder:
             self.write(f"{step.host}.pem", text, f"make the certificate of {step.host}: {step.why}")
         return {host: self._fingerprint(host) for host in hosts}
 
-    def _leaf(self, host: str, trusted: Sequence[Any]) -> Leaf | None:
+    def _leaf(self, host: str, trusted: Sequence[Any]) -> HostCertificate | None:
         path = self.path / f"{host}.pem"
         if not path.exists():
             return None
@@ -366,10 +366,10 @@ class Folder:
 def ours(params: dict[str, Any], now: datetime, *, check_mode: bool) -> dict[str, Any]:
     """Create or renew the site's own CA and host certificates. Raises RefusedError or ValueError."""
     before = datetime.fromtimestamp(params["renew_before"], UTC) - SKEW
-    policy = Asked(now, timedelta(params["renewal_days"]), params["renew"], frozenset(params["blank"]), before)
+    policy = RenewalPolicy(now, timedelta(params["renewal_days"]), params["renew"], frozenset(params["blank"]), before)
     folder = Folder(params, now, check_mode=check_mode)
     signer = folder.rotate()
-    note = authority_note(signer.certificate.not_valid_after_utc, policy, timedelta(params["days"]))
+    note = ca_expiry_warning(signer.certificate.not_valid_after_utc, policy, timedelta(params["days"]))
     trusted, leaves = folder.trust(), folder.leaves(signer, policy)
     return _result(folder.steps, [note] if note else [], trusted, leaves)
 
@@ -404,7 +404,7 @@ def _complete(given: dict[str, dict[str, str]], host: str) -> bool:
     return all(given.get(host, {}).get(part) for part in ("certificate", "key"))
 
 
-def _given(files: dict[str, str], trusted: Sequence[Any]) -> tuple[Leaf, str]:
+def _given(files: dict[str, str], trusted: Sequence[Any]) -> tuple[HostCertificate, str]:
     path, key_path = Path(files["certificate"]), Path(files["key"])
     text = read(path)
     return leaf_of(text, read(key_path), trusted, path, key_path), fingerprint(certificates_of(text, path)[0])

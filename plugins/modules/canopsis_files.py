@@ -10,7 +10,16 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.canopsis_files import Found, Plan, Wanted, differences, inside, octal, plan, wanted_of
+from ansible.module_utils.canopsis_files import (
+    DesiredFile,
+    ExistingFile,
+    Plan,
+    differences,
+    parse_file_mode,
+    parse_files,
+    plan,
+    safe_relative_path,
+)
 
 DOCUMENTATION = r"""
 ---
@@ -83,18 +92,18 @@ ARGUMENTS: dict[str, Any] = {
 }
 
 
-def observe(root: Path, wanted: Wanted) -> Found:
+def observe(root: Path, wanted: DesiredFile) -> ExistingFile:
     """Read the current content and mode of a file."""
     path = root / wanted.path
     try:
-        return Found(path.read_bytes().decode("utf-8", "replace"), stat.S_IMODE(path.stat().st_mode))
+        return ExistingFile(path.read_bytes().decode("utf-8", "replace"), stat.S_IMODE(path.stat().st_mode))
     except FileNotFoundError:
-        return Found(None)
+        return ExistingFile(None)
 
 
 def missing_directories(root: Path, directories: list[dict[str, str]]) -> list[tuple[str, int]]:
     """Return the folders that are missing or have the wrong mode."""
-    wanted = [(inside(each["path"]), octal(each["mode"])) for each in directories]
+    wanted = [(safe_relative_path(each["path"]), parse_file_mode(each["mode"])) for each in directories]
     return [(path, mode) for path, mode in wanted if not _has_mode(root / path, mode)]
 
 
@@ -117,7 +126,7 @@ def apply(root: Path, steps: Plan) -> None:
         (root / path).unlink(missing_ok=True)
 
 
-def replace(path: Path, wanted: Wanted) -> None:
+def replace(path: Path, wanted: DesiredFile) -> None:
     """Write a file atomically. Its mode is set before it has any content."""
     path.parent.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
@@ -135,7 +144,7 @@ def replace(path: Path, wanted: Wanted) -> None:
 
 def run(module: AnsibleModule) -> dict[str, Any]:
     root = Path(module.params["root"])
-    wanted = wanted_of(module.params["files"])
+    wanted = parse_files(module.params["files"])
     found = {file.path: observe(root, file) for file in wanted}
     present = [str(path.relative_to(root)) for pattern in module.params["prune"] for path in root.glob(pattern)]
     folders = missing_directories(root, module.params["directories"])

@@ -8,7 +8,14 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.canopsis_kernel import SYSCTL_FILE, TMPFILES_FILE, boot_files, lacking, reason_to_skip, wanted
+from ansible.module_utils.canopsis_kernel import (
+    SYSCTL_FILE,
+    TMPFILES_FILE,
+    boot_files,
+    reason_to_skip,
+    recommended_settings,
+    settings_to_change,
+)
 
 DOCUMENTATION = r"""
 ---
@@ -65,7 +72,9 @@ def differences(params: dict[str, Any], root: Path) -> dict[str, str]:
         return dict.fromkeys(texts(root, [SYSCTL_FILE, TMPFILES_FILE]), "")
     files = boot_files(params["version"])
     present = texts(root, list(files))
-    values: dict[str, str] = lacking(params["version"], texts(root, list(wanted(params["version"]))))
+    values: dict[str, str] = settings_to_change(
+        params["version"], texts(root, list(recommended_settings(params["version"])))
+    )
     return values | {path: content for path, content in files.items() if present.get(path) != content}
 
 

@@ -16,14 +16,14 @@ from ansible.module_utils.canopsis_rabbitmq_cluster import (
     Node,
     Plan,
     Queue,
-    Queues,
+    QueueReplicas,
     Step,
-    growth,
+    choose_seed,
+    find_stopped_replicas,
     plan,
     plan_loss,
     plan_removal,
-    revival,
-    seed_of,
+    plan_replica_growth,
 )
 from ansible.module_utils.canopsis_wait import await_true
 
@@ -187,11 +187,11 @@ class Cluster:
         users, queues = self.evaluate(node.name, f"[{_USERS}, {_QUEUES}]")
         return replace(node, queues=len(queues), users=tuple(sorted({*users} - {*self.params["users"]})))
 
-    def queues(self, name: str) -> Queues:
+    def queues(self, name: str) -> QueueReplicas:
         """Ask the node ``name`` which nodes hold the replicas of each queue. Raises RefusedError."""
         found, silent = self.evaluate(name, f"[{_QUEUES}, {_STOPPED_REPLICAS}]")
         rows = [(vhost, queue, kind, tuple(nodes)) for vhost, queue, kind, nodes in found]
-        return Queues(
+        return QueueReplicas(
             {(vhost, queue): nodes for vhost, queue, kind, nodes in rows if kind == "rabbit_quorum_queue"},
             {(vhost, queue): nodes for vhost, queue, kind, nodes in rows if kind == "rabbit_classic_queue"},
             {
@@ -281,8 +281,12 @@ class Cluster:
 
         def complete() -> bool:
             running, queues = self._running(through), self.queues(through)
-            lacking[:] = [Step("revive", node, through, dead) for node, dead in revival(queues, running).items()]
-            lacking.extend(Step("grow", node, through, taken) for node, taken in growth(queues, running).items())
+            lacking[:] = [
+                Step("revive", node, through, dead) for node, dead in find_stopped_replicas(queues, running).items()
+            ]
+            lacking.extend(
+                Step("grow", node, through, taken) for node, taken in plan_replica_growth(queues, running).items()
+            )
             self._act(lacking)
             return not lacking
 
@@ -306,7 +310,7 @@ class Cluster:
             left[:] = [queue for queue, nodes in queues.quorum.items() if step.node in nodes]
             if left:
                 self.run("rabbitmqctl", step.through, "eval", f"{_RECOUNT % _pairs(left)}.")
-            for node, dead in revival(queues, self._running(step.through) if left else ()).items():
+            for node, dead in find_stopped_replicas(queues, self._running(step.through) if left else ()).items():
                 self._revive(Step("revive", node, step.through, dead))
             return not left
 
@@ -356,7 +360,7 @@ def _make_plan(cluster: Cluster) -> Plan:
     if params["expelled"]:
         return _removals(cluster)
     observed = cluster.observe_all()
-    seed = seed_of(observed, params["reset"])
+    seed = choose_seed(observed, params["reset"])
     queues = cluster.queues(seed.name) if seed else None
     if params["lost"]:
         return plan_loss(observed, params["lost"], queues)

@@ -6,12 +6,12 @@ from __future__ import annotations
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.canopsis_mongodb import ERRORS, PROBLEM, RefusedError, ReplicaSet, words
+from ansible.module_utils.canopsis_mongodb import ERRORS, PROBLEM, RefusedError, ReplicaSet, error_message
 from ansible.module_utils.canopsis_replica_set import (
     Member,
     Plan,
     Step,
-    actor,
+    choose_acting_host,
     leads_a_minority,
     plan,
     plan_expulsion,
@@ -161,7 +161,7 @@ def _keep(site: ReplicaSet, *, check_mode: bool) -> dict[str, Any]:
     wanted = plan(site.params["name"], observed, here)
     if wanted.refusal:
         raise RefusedError(wanted.refusal)
-    if actor(observed, actors) != here:
+    if choose_acting_host(observed, actors) != here:
         return _result([], ())
     if check_mode and any(step.action == "initiate" for step in wanted.steps):
         return _result([step.text() for step in wanted.steps] + _all_users(site.params), wanted.notes)
@@ -212,7 +212,7 @@ def main() -> None:
     try:
         module.exit_json(**run(module.params, check_mode=module.check_mode))
     except (RefusedError, *ERRORS) as error:
-        module.fail_json(msg=f"replica set {module.params['name']}: {words(error)}")
+        module.fail_json(msg=f"replica set {module.params['name']}: {error_message(error)}")
 
 
 if __name__ == "__main__":

@@ -114,7 +114,7 @@ class Site:
         reread = self.supervisor.reread()
         files = Files(reread.added, reread.changed, reread.removed).with_written(unwritten, states)
         steps = plan(params["programs"], params["family"], files, states, params["drifted"])
-        return steps.holding(states) if params["hold"] else (steps, ())
+        return steps.without_restarts(states) if params["hold"] else (steps, ())
 
     def apply(self, steps: Plan) -> None:
         """Stop the affected programs in parallel, then load their new configuration and start them."""

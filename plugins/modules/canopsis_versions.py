@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.canopsis_mongodb import ERRORS, RefusedError, ReplicaSet, words
+from ansible.module_utils.canopsis_mongodb import ERRORS, RefusedError, ReplicaSet, error_message
 from ansible.module_utils.canopsis_wait import await_true
 
 DOCUMENTATION = r"""
@@ -109,7 +109,7 @@ def member(site: ReplicaSet, address: str) -> Status:
         compatibility = admin.command("getParameter", 1, featureCompatibilityVersion=1)["featureCompatibilityVersion"]
         running, size = admin.command("buildInfo")["version"], admin.command("listDatabases")["totalSize"]
     except ERRORS as error:
-        return {"trouble": f"no answer: {words(error).partition(' (configured timeouts')[0]}"[:200]}
+        return {"trouble": f"no answer: {error_message(error).partition(' (configured timeouts')[0]}"[:200]}
     unhealthy = [
         f"{row['name']} is {row['stateStr']}" for row in rows if row["stateStr"] not in ("PRIMARY", "SECONDARY")
     ]
@@ -217,7 +217,7 @@ def main() -> None:
     try:
         module.exit_json(**run(module.params, check_mode=module.check_mode))
     except (RefusedError, CanopsisError, *ERRORS) as error:
-        module.fail_json(msg=words(error))
+        module.fail_json(msg=error_message(error))
 
 
 if __name__ == "__main__":

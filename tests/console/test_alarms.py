@@ -12,7 +12,7 @@ from console_site import ConsoleSite, check
 from playwright.sync_api import expect
 from servers import eventually
 
-from canopsis.api.http.arguments import named_in_text, parameters_of
+from canopsis.api.http.arguments import parameters_of, search_filters
 from canopsis.core.matching import search
 from canopsis.store.alarms import AlarmQuery
 
@@ -280,7 +280,7 @@ def test_the_console_reads_a_search_as_the_api_does(admin):
         }""",
         texts,
     )
-    assert found == [dict(search.read(text, named_in_text(AlarmQuery))) for text in texts]
+    assert found == [dict(search.read(text, search_filters(AlarmQuery))) for text in texts]
 
 
 def test_d1_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, site, group):

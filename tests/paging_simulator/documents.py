@@ -25,7 +25,7 @@ def timestamp(seconds: float) -> str:
 
 
 def compile_rules(kind, documents: list[dict]):
-    rules = rule_set.make(kind, documents, {})
+    rules = rule_set.build_rule_set(kind, documents, {})
     if rules.refused:
         raise rules.refused[0]
     return rules

@@ -18,16 +18,16 @@ import msgspec
 from canopsis.core.alarms import lifecycle, timers
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import WITH_CAUSE, LifecycleRules
-from canopsis.core.alarms.circumstances import Circumstances, TimingRules
+from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
 from canopsis.core.alarms.status import FLAPPING
 from canopsis.core.entities.facts import KnownEntity
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.causes.regroup import Regroup, Standing
+from canopsis.core.event_types.causes.regroup import GroupMembership, Regroup
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
-from canopsis.core.grouping.causes import ALONE, Causes
-from canopsis.core.grouping.links import GRACE
-from canopsis.core.grouping.node import READ, fields_read, node_of
+from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
+from canopsis.core.grouping.links import RECOVERY_GRACE
+from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.core.rules.timing import maintenance_window
 from paging_simulator import documents, scenario
@@ -42,7 +42,7 @@ FIRST_RETRY, LONGEST_RETRY = 5.0, 600.0
 
 NO_GROUPING_RULES = RuleSet()
 GROUPING_FIELDS = ["id", *fields_read(NO_GROUPING_RULES)]
-REGROUPING_FIELDS = READ | {"open", "cause", "followers"}
+REGROUPING_FIELDS = BASE_FIELDS | {"open", "cause", "followers"}
 
 
 @dataclass
@@ -204,7 +204,7 @@ class AlarmEngine:
         before = latest if latest is not None and latest.open else None
         host = self._site.hosts[host_of(entity)]
         known = KnownEntity(team=host.team, parents=(host.parent,) if host.parent else ())
-        around = Circumstances(self._timing, known, latest.swings if latest is not None and not latest.open else None)
+        around = AlarmContext(self._timing, known, latest.swings if latest is not None and not latest.open else None)
         change = lifecycle.apply(event, before, self._lifecycle, simulation.now, around=around)
         if change is None or change.kind == "seen":
             return
@@ -214,7 +214,7 @@ class AlarmEngine:
             simulation.schedule(alarm.wake_at, self._run_timers, alarm.id)
         if not REGROUPING_FIELDS.isdisjoint(change.fields):
             simulation.grouping.note_change(alarm)
-        if change.steps or not lifecycle.UNTOLD.issuperset(change.fields):
+        if change.steps or not lifecycle.UNPUBLISHED_FIELDS.issuperset(change.fields):
             simulation.pipeline.receive(change, event)
             simulation.sender.wake()
 
@@ -239,7 +239,7 @@ class AlarmEngine:
     def _run_timers(self, alarm_id: str) -> None:
         alarm, now = self.by_id[alarm_id], self._simulation.now
         if alarm.open and alarm.wake_at is not None and alarm.wake_at <= now:
-            for event in timers.woken(alarm, self._lifecycle, now):
+            for event in timers.wake_events(alarm, self._lifecycle, now):
                 self.apply(entity_of(alarm), event)
 
     def _event(self, struct: type, entity: str, **fields: object):
@@ -268,7 +268,7 @@ class Grouping:
 
     def __init__(self, simulation: Simulation) -> None:
         self._simulation = simulation
-        self._causes = Causes(NO_GROUPING_RULES)
+        self._causes = CauseGraph(NO_GROUPING_RULES)
         self._changed: dict[str, None] = {}
         self._is_scheduled = False
         self._ok_hosts: dict[str, float] = {}
@@ -282,7 +282,7 @@ class Grouping:
         if self.behind_since is None:
             self.behind_since = simulation.now
         if alarm.resource is None and not alarm.state:
-            simulation.schedule(alarm.updated + GRACE, self._request_beat)
+            simulation.schedule(alarm.updated + RECOVERY_GRACE, self._request_beat)
         self._request_beat()
 
     def note_host_check(self, host: str, state: int) -> None:
@@ -314,7 +314,7 @@ class Grouping:
             hosts = self._causes.hosts_behind_failed_parents().keys() & self._ok_hosts.keys()
             self._causes.set_ok_hosts({host: self._ok_hosts[host] for host in hosts})
         concerned = sorted(self._causes.settle(simulation.now) | changed.keys())
-        wanted = {alarm_id: self._causes.standing.get(alarm_id, ALONE) for alarm_id in concerned}
+        wanted = {alarm_id: self._causes.standing.get(alarm_id, UNGROUPED) for alarm_id in concerned}
         for alarm_id in sorted(concerned, key=lambda alarm_id: wanted[alarm_id].followers is not None):
             alarm = alarms.by_id[alarm_id]
             if alarm.open and wanted[alarm_id] != standing_of(alarm):
@@ -325,8 +325,8 @@ def grouping_document(alarm: Alarm) -> dict:
     return {"_id": alarm.id} | msgspec.to_builtins({name: getattr(alarm, name) for name in GROUPING_FIELDS})
 
 
-def standing_of(alarm: Alarm) -> Standing:
-    return Standing(alarm.cause and msgspec.structs.replace(alarm.cause, since=0.0), alarm.followers)
+def standing_of(alarm: Alarm) -> GroupMembership:
+    return GroupMembership(alarm.cause and msgspec.structs.replace(alarm.cause, since=0.0), alarm.followers)
 
 
 class Sender:

@@ -22,7 +22,7 @@ from urllib.parse import urlencode, urlsplit
 from canopsis.engines.chain import default_chain
 from canopsis.ops import settings, wait
 from canopsis.ops.client.apiclient import PREFIX as API
-from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.configuration import files
 from canopsis.ops.host.supervisor import RUNNING, Program, Supervisor
 from canopsis.ops.prefix import Prefix
@@ -139,7 +139,7 @@ class LocalSite:
         """The API with the key of the site."""
         return Api(files.client(self.prefix))
 
-    def ask(self, method: str, path: str, body: bytes | None = None, **query: object) -> Answer:
+    def ask(self, method: str, path: str, body: bytes | None = None, **query: object) -> ApiResponse:
         """Return the answer of the API, whatever it is."""
         return self.api.call(method, f"{API}/{path}", body, query=query)
 

@@ -20,7 +20,7 @@ from whole_alarm import steps_of
 from canopsis.errors import TransportError
 from canopsis.ops import settings
 from canopsis.store.mongo.client import Store
-from canopsis.transport.connection import Connection, connect_for_ever
+from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
 
@@ -81,7 +81,7 @@ class Load:
     def _connect(self) -> tuple[Connection, ConfirmingPublisher]:
         never = threading.Event()
         while True:
-            connection = connect_for_ever(settings.amqp(self.site.prefix, "engines"), never, "canopsis-load")
+            connection = connect_with_retry(settings.amqp(self.site.prefix, "engines"), never, "canopsis-load")
             assert connection is not None, "connecting ended without a connection"
             try:
                 return connection, ConfirmingPublisher(connection)

@@ -12,7 +12,7 @@ _SCRIPT = """
 import sys
 from canopsis import malloc_tuning
 if "told" in sys.argv:
-    assert malloc_tuning.give_back()
+    assert malloc_tuning.tune_malloc()
 first = b"x" * (31 << 20)
 del first
 blocks, pins = [], []

@@ -91,7 +91,7 @@ def authorize(call: Call, link: AckLink) -> Grant:
     alarm = msgspec.convert(document, Alarm)
     # A team can be paged about a root cause that belongs to another team. It then acts only on its own related alarms.
     group = [alarm] if scope is None or scope.holds(alarm.entity_id) else []
-    group += call.ask(alarms.followers, [alarm.id], scope, members.MOST - 1)
+    group += call.ask(alarms.followers, [alarm.id], scope, members.MAX_ALARMS_PER_ACTION - 1)
     if not group:
         raise LinkError(HTTPStatus.FORBIDDEN, "not_allowed", name=user.name if user else "")
     return Grant(link, user, group)

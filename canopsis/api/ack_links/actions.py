@@ -110,7 +110,7 @@ def _build_event(call: Call, grant: Grant, alarm: Alarm, choice: Choice) -> dict
     if choice.action == "snooze":
         fields["duration"] = choice.duration
     if grant.alarms[0].id == link.alarm_id:
-        fields |= members.along(alarm, [link.alarm_id])
+        fields |= members.indirect_action_fields(alarm, [link.alarm_id])
     # The id is stable, so a double tap or a retry after an unconfirmed publish counts once.
     event_id = blake2b(f"{link.id} {choice.action} {alarm.id}".encode(), digest_size=16).hexdigest()
     event = event_of(ACTIONS[choice.action], alarm, fields, call, event_id)

@@ -48,7 +48,7 @@ class Identity:
 
 
 @dataclass(frozen=True, slots=True)
-class Parts:
+class LoginContext:
     """The dependencies of a login method. ``now`` is in seconds since the epoch."""
 
     settings: WebSettings
@@ -134,7 +134,7 @@ def identify(providers: Sequence[Provider], request: Request) -> Identity:
     raise unauthorized(f"authentication is required: {', or '.join(each.login_hint for each in providers)}", challenges)
 
 
-def of_user(user: User, via: Via, session: str = "") -> Identity | None:
+def identity_of_user(user: User, via: Via, session: str = "") -> Identity | None:
     """Return the identity of ``user``, None when the account is disabled."""
     return Identity(user.name, tuple(user.roles), via, session=session) if user.enabled else None
 

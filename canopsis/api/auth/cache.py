@@ -7,23 +7,23 @@ import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-from canopsis.api.backend.errand import Errand
+from canopsis.api.backend.errand import BackgroundCall
 from canopsis.errors import StoreError
 
-FRESH, REUSED = 2.5, 0.5
+CACHE_TTL, FAST_PATH_TTL = 2.5, 0.5
 """Seconds for which a lookup is cached, and for which the fast path reuses a successful authentication.
 A disabled API key keeps working for at most the sum of the two.
 """
 
-STALE = 300.0
+STALE_TTL = 300.0
 """Seconds for which an expired value may still be used while the database is unavailable or slow."""
 
-_MOST = 10_000
+_MAX_ENTRIES = 10_000
 
 T = TypeVar("T")
 
 
-class Lookups(Generic[T]):
+class LookupCache(Generic[T]):
     """Caches the results of a lookup function, including None for a missing key."""
 
     def __init__(self, lookup: Callable[[str], T | None], clock: Callable[[], float] = time.monotonic) -> None:
@@ -31,9 +31,9 @@ class Lookups(Generic[T]):
         self._clock = clock
         self._lock = threading.Lock()
         self._known: dict[str, tuple[float, T | None]] = {}
-        self._refreshes: dict[str, tuple[float, Errand[T | None]]] = {}
+        self._refreshes: dict[str, tuple[float, BackgroundCall[T | None]]] = {}
 
-    def get(self, key: str, fresh: float = FRESH) -> T | None:
+    def get(self, key: str, fresh: float = CACHE_TTL) -> T | None:
         """Return the value for ``key``, looking it up again if the cached value is older than ``fresh`` seconds.
 
         A stale value is returned if the database is unavailable, or if it is slow and ``fresh`` is not 0.
@@ -43,7 +43,7 @@ class Lookups(Generic[T]):
         loaded_at, cached = self._known.get(key, (float("-inf"), None))
         if now - loaded_at < fresh:
             return cached
-        fallback = cached if now - loaded_at < STALE else None
+        fallback = cached if now - loaded_at < STALE_TTL else None
         if fallback is None or not fresh:
             return self._load(key, now, fallback)
         try:
@@ -51,12 +51,12 @@ class Lookups(Generic[T]):
         except TimeoutError:
             return cached
 
-    def _refresh(self, key: str, now: float, fresh: float, cached: T) -> Errand[T | None]:
+    def _refresh(self, key: str, now: float, fresh: float, cached: T) -> BackgroundCall[T | None]:
         """Return the background refresh of ``key``, starting a new one if the last is older than ``fresh`` seconds."""
         with self._lock:
             started_at, task = self._refreshes.get(key, (now, None))
             if task is None or now - started_at >= fresh:
-                task = Errand(lambda: self._load(key, now, cached))
+                task = BackgroundCall(lambda: self._load(key, now, cached))
                 self._refreshes[key] = now, task
             return task
 
@@ -68,7 +68,7 @@ class Lookups(Generic[T]):
                 raise
             return fallback
         with self._lock:
-            if len(self._known) >= _MOST:
+            if len(self._known) >= _MAX_ENTRIES:
                 self._known.clear()
                 self._refreshes.clear()
             # A slow lookup can finish after a newer one, and must not overwrite it.

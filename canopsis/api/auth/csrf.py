@@ -14,7 +14,7 @@ CSRF_HEADER = "X-Requested-With"
 _SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 
 
-def demand_same_site(request: Request, identity: Identity, trusted: tuple[Network, ...] = ()) -> None:
+def require_same_site(request: Request, identity: Identity, trusted: tuple[Network, ...] = ()) -> None:
     """Raise RequestError (403) if a write request could be a cross-site request forgery.
 
     Browsers attach cookies and HTTP Basic credentials automatically, and so does a login proxy with its header. Scripts

@@ -10,17 +10,17 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from canopsis.api.backend.interfaces import Database
-from canopsis.api.http.error_responses import Seldom
+from canopsis.api.http.error_responses import LogThrottle
 from canopsis.api.login_settings import LoginSettings
 from canopsis.errors import LoginServerError, RequestError, shorten
 from canopsis.store.access import users
 from canopsis.store.access.users import User
 
-PLACES = 6
+MAX_CONCURRENT_CALLS = 6
 """Maximum number of threads in a process that may wait for the same login server."""
 
 _LOG = logging.getLogger(__name__)
-_LOG_THROTTLE = Seldom()
+_LOG_THROTTLE = LogThrottle()
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,13 +48,17 @@ class Accounts:
         Raises RequestError (403) if access is denied, and StoreError.
         """
         if not person.subject:
-            raise refused(person, "it has no stable id")
-        if len(person.name) > users.MOST_NAME or not re.match(users.NAME, person.name):
-            raise refused(person, f"its name {shorten(person.name)} is not a valid user name; allowed: {users.NAMES}")
+            raise access_denied(person, "it has no stable id")
+        if len(person.name) > users.MAX_USER_NAME_LENGTH or not re.match(users.NAME, person.name):
+            raise access_denied(
+                person, f"its name {shorten(person.name)} is not a valid user name; allowed: {users.NAMES}"
+            )
         roles = self._settings.roles_of(person.groups)
         if not roles:
             problem = "none of its groups gives a role here" if person.groups else "it has no groups"
-            raise refused(person, f"{problem}, see roles and default_role in [auth:{person.source}] of webserver.conf")
+            raise access_denied(
+                person, f"{problem}, see roles and default_role in [auth:{person.source}] of webserver.conf"
+            )
         wanted = User(
             name=person.name,
             roles=roles,
@@ -65,16 +69,16 @@ class Accounts:
         )
         user = self._ask(users.admit, wanted)
         if user is None:
-            raise refused(person, "its name belongs to another account here")
+            raise access_denied(person, "its name belongs to another account here")
         return user
 
 
-class Asking:
+class LoginServerLimiter:
     """Limits concurrent calls to a login server, so that an unresponsive server cannot occupy every thread."""
 
     def __init__(self, source: str) -> None:
         self._source = source
-        self._slots = threading.BoundedSemaphore(PLACES)
+        self._slots = threading.BoundedSemaphore(MAX_CONCURRENT_CALLS)
 
     @contextmanager
     def slot(self) -> Iterator[None]:
@@ -89,13 +93,13 @@ class Asking:
             self._slots.release()
 
 
-def texts(value: object) -> list[str]:
+def string_values(value: object) -> list[str]:
     """Return the non-empty strings of an attribute that is either a single value or a list."""
     found: Iterable[object] = value if isinstance(value, list | tuple) else [value]
     return [each for each in found if isinstance(each, str) and each]
 
 
-def refused(person: Person, why: str) -> RequestError:
+def access_denied(person: Person, why: str) -> RequestError:
     """Log and return the 403 error for a user who was authenticated externally but is denied access to Canopsis."""
     _LOG.warning("%s, authenticated by %s, is denied access: %s", shorten(person.name), person.source, why)
     return RequestError(403, f"{person.source} authenticated you, but this account is denied access: {why}")

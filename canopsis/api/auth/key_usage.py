@@ -10,33 +10,33 @@ from http import HTTPStatus
 
 from werkzeug.wrappers import Request
 
-from canopsis.api.auth import Parts
-from canopsis.api.backend.errand import Errand
+from canopsis.api.auth import LoginContext
+from canopsis.api.backend.errand import BackgroundCall
 from canopsis.api.http.audit import entry_of
-from canopsis.api.http.error_responses import Seldom
+from canopsis.api.http.error_responses import LogThrottle
 from canopsis.errors import StoreError
 from canopsis.ids import new_id
 from canopsis.store.access import audit, users
 from canopsis.store.access.users import AuthKey, User
 
-SELDOM = 60.0
+RECORD_INTERVAL = 60.0
 """Minimum seconds between two records for the same API key, because programs use their keys constantly."""
 
 
-class KeyUses:
+class KeyUsageRecorder:
     """Records the use of API keys. If the database is unavailable, the request proceeds and a later use is recorded."""
 
-    def __init__(self, parts: Parts) -> None:
+    def __init__(self, parts: LoginContext) -> None:
         self._ask = parts.database.ask
         self._trusted = parts.settings.trusted_proxies
         self._now: Callable[[], float] = parts.now
-        self._used, self._refused = Seldom(SELDOM), Seldom(SELDOM)
+        self._used, self._refused = LogThrottle(RECORD_INTERVAL), LogThrottle(RECORD_INTERVAL)
 
     def used(self, key: AuthKey) -> None:
         """Store the time at which an API key was last used, at most once a minute."""
         if self._used.allows(key.sha256):
             with suppress(StoreError, TimeoutError):
-                Errand(partial(self._ask, users.note_key, key.sha256, self._now())).result()
+                BackgroundCall(partial(self._ask, users.note_key, key.sha256, self._now())).result()
 
     def refused(self, request: Request, user: User, key: AuthKey, reason: str) -> None:
         """Add an audit entry for a rejected API key, at most once a minute."""

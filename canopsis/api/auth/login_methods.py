@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from importlib import import_module
 from types import ModuleType
 
-from canopsis.api.auth import Login, Parts, PasswordChecker, Provider, RedirectLogin
-from canopsis.api.auth.logins import Logins
+from canopsis.api.auth import Login, LoginContext, PasswordChecker, Provider, RedirectLogin
+from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.auth.providers import local
 from canopsis.api.auth.sessions import Sessions
 from canopsis.errors import RequestError
@@ -26,7 +26,7 @@ class LoginMethods:
 
     providers: tuple[Provider, ...]
     logins: tuple[Login, ...]
-    passwords: Logins
+    passwords: PasswordLogin
     sessions: Sessions | None
 
     @property
@@ -35,7 +35,7 @@ class LoginMethods:
         return {each.source: each for each in self.logins if isinstance(each, RedirectLogin)}
 
     @property
-    def take_passwords(self) -> bool:
+    def accept_passwords(self) -> bool:
         """Whether any enabled login method accepts a user name and password."""
         return any(isinstance(each, PasswordChecker) for each in self.logins)
 
@@ -48,10 +48,10 @@ class LoginMethods:
         return self.sessions
 
 
-def made(parts: Parts) -> LoginMethods:
+def build_login_methods(parts: LoginContext) -> LoginMethods:
     modules = [import_module(f"canopsis.api.auth.providers.{name}") for name in parts.settings.providers]
     logins = tuple(module.login(parts) for module in modules if hasattr(module, "login"))
-    passwords = Logins(parts.database, _checkers(logins))
+    passwords = PasswordLogin(parts.database, _checkers(logins))
     sessions = Sessions(parts.database, parts.settings.secret, parts.settings.lifetime) if logins else None
     providers = tuple(_providers(parts, modules, passwords, sessions))
     return LoginMethods(providers, logins, passwords, sessions)
@@ -64,7 +64,7 @@ def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:
 
 
 def _providers(
-    parts: Parts, modules: Sequence[ModuleType], passwords: Logins, sessions: Sessions | None
+    parts: LoginContext, modules: Sequence[ModuleType], passwords: PasswordLogin, sessions: Sessions | None
 ) -> Iterator[Provider]:
     """Yield the providers in the configured order. The session provider takes the place of the first login method."""
     for module in modules:

@@ -13,7 +13,7 @@ from canopsis.store.access import users
 from canopsis.store.access.users import User
 
 
-class Logins:
+class PasswordLogin:
     """Tries a password against each login method in order. Failed attempts are counted across all methods."""
 
     def __init__(self, database: Database, checkers: Sequence[PasswordChecker]) -> None:

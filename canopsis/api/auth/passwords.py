@@ -13,11 +13,11 @@ from canopsis.errors import InputError, RequestError
 
 MIN_LENGTH, MAX_LENGTH = 8, 1024
 
-PLACES = 4
+MAX_PENDING_CHECKS = 4
 """Maximum number of running or queued password checks. Further logins get a 503, so that they block no threads."""
 
 _HASHER = PasswordHasher()
-_SLOTS = threading.BoundedSemaphore(PLACES)
+_SLOTS = threading.BoundedSemaphore(MAX_PENDING_CHECKS)
 
 
 def _lower_priority() -> None:
@@ -30,7 +30,7 @@ def _lower_priority() -> None:
 # A verification takes 64 MiB and all processors for a quarter of a second, so only one runs at a time.
 _EXECUTOR = futures.ThreadPoolExecutor(1, "password", initializer=_lower_priority)
 # Checked for unknown users, so that the response time does not reveal whether a user exists.
-_NOBODY = "$argon2id$v=19$m=65536,t=3,p=4$c2l4dGVlbiBieXRlcyEhIQ$wqS8aZCXlwMJLDKm1DLNMd3SyBGVd2Kd0oVWe6wjbm0"
+_DUMMY_HASH = "$argon2id$v=19$m=65536,t=3,p=4$c2l4dGVlbiBieXRlcyEhIQ$wqS8aZCXlwMJLDKm1DLNMd3SyBGVd2Kd0oVWe6wjbm0"
 
 
 def hash_password(password: str) -> str:
@@ -55,6 +55,6 @@ def verify(stored: str, password: str) -> bool:
 
 def _verify(stored: str, password: str) -> bool:
     try:
-        return _HASHER.verify(stored or _NOBODY, password) and bool(stored)
+        return _HASHER.verify(stored or _DUMMY_HASH, password) and bool(stored)
     except (VerificationError, InvalidHashError):
         return False

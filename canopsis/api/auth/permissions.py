@@ -11,11 +11,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
 
 from canopsis.api.auth import Identity
-from canopsis.api.auth.cache import Lookups
+from canopsis.api.auth.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
-from canopsis.core.entities.scope import Scope, covers, within
+from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, read
-from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
+from canopsis.core.rules.role import BUILT_IN_ROLES, KIND, BuiltInRole, Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
@@ -25,17 +25,17 @@ from canopsis.store.mongo.client import Store
 NOTHING = Scope((frozenset(),))
 """The empty scope, which means that the caller does not have the right at all."""
 
-MEMBERS_FRESH = 5.0
+MEMBERS_TTL = 5.0
 """Seconds to cache the list of entities for a scope that selects them by their attributes."""
 
 
 class Roles:
     """Resolves roles to rights and scopes. ``lowest`` maps each right to the lowest built-in role that has it."""
 
-    def __init__(self, database: Database, lowest: Mapping[str, Shipped]) -> None:
+    def __init__(self, database: Database, lowest: Mapping[str, BuiltInRole]) -> None:
         self.lowest = lowest
-        self._custom_roles = Lookups(lambda _kind: database.ask(own_roles))
-        self._members = Lookups(lambda each: _members(database, each))
+        self._custom_roles = LookupCache(lambda _kind: database.ask(custom_roles))
+        self._members = LookupCache(lambda each: _members(database, each))
 
     def scope(self, identity: Identity, right: str) -> Scope | None:
         """Return the entities on which the caller has ``right``, or None for all entities.
@@ -48,7 +48,7 @@ class Roles:
         return found and found.resolved(self._members_of)
 
     def _members_of(self, selection: Selection) -> Members:
-        found = self._members.get(selection.text, MEMBERS_FRESH)
+        found = self._members.get(selection.text, MEMBERS_TTL)
         if isinstance(found, Members):
             return found
         detail = f"the scope of one of your roles is too large; ask an administrator to change its facts: {found}"
@@ -57,7 +57,7 @@ class Roles:
     def reach(self, identity: Identity, *rights: str) -> Scope | None:
         """Return the scope in which the caller has all ``rights``: None if unlimited, or NOTHING. Raises StoreError."""
         try:
-            return reduce(within, (self.scope(identity, right) for right in rights))
+            return reduce(intersect_scopes, (self.scope(identity, right) for right in rights))
         except RequestError:
             return NOTHING
 
@@ -68,12 +68,12 @@ class Roles:
 
     def demand_known(self, names: Mapping[str, str]) -> None:
         """Raise InputError if a role does not exist. ``names`` maps each input field to the role name in it."""
-        known = [*SHIPPED, *sorted(self._custom_roles.get(KIND.name, 0.0) or {})]
+        known = [*BUILT_IN_ROLES, *sorted(self._custom_roles.get(KIND.name, 0.0) or {})]
         for field, name in names.items():
             if name not in known:
                 raise InputError(field, name, ", ".join(known))
 
-    def demand_as_much(self, identity: Identity | None, other: Identity) -> None:
+    def require_rights_of_user(self, identity: Identity | None, other: Identity) -> None:
         """Raise RequestError (403) unless ``identity`` has every right and scope of ``other``. Raises StoreError."""
         # Reload the cached roles, so that rights granted a moment ago are included.
         self._custom_roles.get(KIND.name, 0.0)
@@ -81,7 +81,7 @@ class Roles:
             identity, {right: self._unresolved_scope(other, right) for right in self.lowest}, f"{other.name} has"
         )
 
-    def demand_all_of(self, identity: Identity | None, role: Role) -> None:
+    def require_rights_of_role(self, identity: Identity | None, role: Role) -> None:
         """Raise RequestError (403) unless ``identity`` has every right and scope of ``role``. Raises StoreError."""
         given = {right: role.scope() for right in self.lowest if role.may(right)}
         self._require_rights(identity, given, f"the role {role.id} gives")
@@ -98,20 +98,20 @@ class Roles:
         """Return the scope of a right, narrowed by the API key's role: NOTHING if it is not granted, None for all."""
         found = _union(self._role_scopes(identity.roles, right))
         limit = _union(self._role_scopes([identity.limit], right)) if identity.limit else None
-        return NOTHING if NOTHING in (found, limit) else within(found, limit)
+        return NOTHING if NOTHING in (found, limit) else intersect_scopes(found, limit)
 
     def _role_scopes(self, names: Iterable[str], right: str) -> list[Scope | None]:
         found: list[Scope | None] = []
         for name in names:
-            if name in SHIPPED:
-                if SHIPPED.index(name) >= SHIPPED.index(self.lowest[right]):
+            if name in BUILT_IN_ROLES:
+                if BUILT_IN_ROLES.index(name) >= BUILT_IN_ROLES.index(self.lowest[right]):
                     found.append(None)
             elif (role := (self._custom_roles.get(KIND.name) or {}).get(name)) is not None and role.may(right):
                 found.append(role.scope())
         return found
 
     def _forbidden(self, identity: Identity, right: str) -> RequestError:
-        built_in = ", ".join(SHIPPED[SHIPPED.index(self.lowest[right]) :])
+        built_in = ", ".join(BUILT_IN_ROLES[BUILT_IN_ROLES.index(self.lowest[right]) :])
         roles = ", ".join(identity.roles) or "no role"
         limited = f", with a key limited to the role {identity.limit}" if identity.limit else ""
         detail = f"{identity.name} has the roles: {roles}{limited}; this needs the right {right} (roles: {built_in})"
@@ -119,7 +119,7 @@ class Roles:
         return RequestError(403, detail, {"field": "role", "value": identity.limit or roles, "allowed": allowed})
 
 
-def own_roles(db: Store) -> dict[str, Role]:
+def custom_roles(db: Store) -> dict[str, Role]:
     """Return the custom roles by name, skipping invalid ones. Raises StoreError."""
     stored = rules.changed(db, (KIND.name,), {})
     found: dict[str, Role] = {}

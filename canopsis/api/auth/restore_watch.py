@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from canopsis.api.auth.cache import FRESH, Lookups
+from canopsis.api.auth.cache import CACHE_TTL, LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.errors import StoreError
 from canopsis.store.mongo import migrations
@@ -16,7 +16,7 @@ class RestoreWatch:
     """Checks whether a backup is being restored, before a request is denied. The result is cached for a few seconds."""
 
     def __init__(self, database: Database, clock: Callable[[], float] = time.monotonic) -> None:
-        self._unfinished = Lookups(lambda _key: database.ask(migrations.has_unfinished_restore), clock)
+        self._unfinished = LookupCache(lambda _key: database.ask(migrations.has_unfinished_restore), clock)
         self._clock = clock
         self._last_seen = float("-inf")
 
@@ -26,4 +26,4 @@ class RestoreWatch:
             if self._unfinished.get(migrations.RESTORE):
                 self._last_seen = self._clock()
         # A key that was missing during the restore stays cached as unknown for this long.
-        return self._clock() - self._last_seen < FRESH
+        return self._clock() - self._last_seen < CACHE_TTL

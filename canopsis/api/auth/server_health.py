@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from canopsis.api.auth import Login
 from canopsis.core.health import Server
 
-KEPT = 15.0
+STATUS_TTL = 15.0
 """Seconds to cache the status of the login servers."""
 
-PATIENCE = 1.0
+MAX_WAIT = 1.0
 """Seconds to wait for a running check before the previous result is returned."""
 
 
@@ -30,13 +30,13 @@ class LoginServers:
         """Return the latest status of each login server, and start a new check if it has expired."""
         with self._lock:
             is_running = self._thread is not None and self._thread.is_alive()
-            if not is_running and time.monotonic() - self._checked_at > KEPT:
+            if not is_running and time.monotonic() - self._checked_at > STATUS_TTL:
                 self._checked_at = time.monotonic()
                 self._thread = threading.Thread(target=self._check, daemon=True)
                 self._thread.start()
             thread = self._thread
         if thread is not None:
-            thread.join(PATIENCE)
+            thread.join(MAX_WAIT)
         return self._servers
 
     def _check(self) -> None:

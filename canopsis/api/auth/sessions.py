@@ -9,8 +9,8 @@ from typing import ClassVar
 from itsdangerous import BadSignature, Signer
 from werkzeug.wrappers import Request, Response
 
-from canopsis.api.auth import Identity, Schemes, of_user, unauthorized
-from canopsis.api.auth.cache import FRESH, Lookups
+from canopsis.api.auth import Identity, Schemes, identity_of_user, unauthorized
+from canopsis.api.auth.cache import CACHE_TTL, LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import User
@@ -18,7 +18,7 @@ from canopsis.store.mongo.operations import Document
 
 COOKIE = "canopsis_session"
 
-MOST_BROWSER = 300
+MAX_USER_AGENT_LENGTH = 300
 """Maximum number of characters of the User-Agent header that are stored with a session."""
 
 
@@ -31,7 +31,7 @@ class Sessions:
 
     def __init__(self, database: Database, secret: str, lifetime: float) -> None:
         self._ask = database.ask
-        self._users = Lookups(lambda name: database.ask(users.get, name))
+        self._users = LookupCache(lambda name: database.ask(users.get, name))
         self._signer = Signer(secret, salt="canopsis.session", digest_method=hashlib.sha256)
         self._lifetime = lifetime
 
@@ -50,7 +50,11 @@ class Sessions:
         Raises RequestError (401) if the account was changed in the meantime.
         """
         token = secrets.token_urlsafe(32)
-        fields = {"binding": user.binding, "address": address, "browser": request.user_agent.string[:MOST_BROWSER]}
+        fields = {
+            "binding": user.binding,
+            "address": address,
+            "browser": request.user_agent.string[:MAX_USER_AGENT_LENGTH],
+        }
         fields |= {"login": digest(login)} if login else {}
         self._ask(sessions.create, digest(token), user.name, self._lifetime, **fields)
         if self._ask(users.get, user.name) != user:
@@ -76,10 +80,10 @@ class Sessions:
 
     def _owner(self, session: Document, token_sha256: str) -> Identity | None:
         """Return a session's identity. Delete the session if its user was removed, disabled or given a new password."""
-        for fresh in (FRESH, 0.0):
+        for fresh in (CACHE_TTL, 0.0):
             user = self._users.get(str(session["user"]), fresh)
             if user is not None and user.enabled and user.binding == session.get("binding"):
-                return of_user(user, "session", token_sha256)
+                return identity_of_user(user, "session", token_sha256)
         self._ask(sessions.delete, token_sha256)
         return None
 

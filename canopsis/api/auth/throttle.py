@@ -8,15 +8,15 @@ import math
 from canopsis.api.backend.interfaces import Database
 from canopsis.errors import RequestError
 from canopsis.store.access import login_attempts
-from canopsis.store.access.login_attempts import Found, Rule
+from canopsis.store.access.login_attempts import BackoffPolicy, ThrottleState
 
-PAIR = Rule(free=5, longest=300.0)
+PAIR = BackoffPolicy(free=5, longest=300.0)
 """The limit on failed logins for one account from one IP address."""
 
-ACCOUNT = Rule(free=10, longest=30.0)
+ACCOUNT = BackoffPolicy(free=10, longest=30.0)
 """The limit on failed logins for one account from all addresses. Addresses it has logged in from are exempt."""
 
-ADDRESS = Rule(free=20, longest=30.0)
+ADDRESS = BackoffPolicy(free=20, longest=30.0)
 """The limit on failed logins from one IP address. Many users may share an address, so the delays are short."""
 
 
@@ -33,14 +33,14 @@ class Throttle:
         found = self._ask(login_attempts.find, [*keys, known])
         if known in found:
             del keys[1:]
-        longest = max((found.get(key, Found()) for key in keys), key=lambda each: each.wait)
+        longest = max((found.get(key, ThrottleState()) for key in keys), key=lambda each: each.wait)
         if longest.wait > 0:
             raise _too_many_attempts(longest)
 
     def failed(self, name: str, address: str) -> None:
         """Count a failed login. Raises RequestError (429) if the attempt was too early, which hides its result."""
         if not self._ask(login_attempts.failed, _key("pair", name, address), PAIR):
-            raise _too_many_attempts(Found(PAIR.free, 1.0))
+            raise _too_many_attempts(ThrottleState(PAIR.free, 1.0))
         self._ask(login_attempts.failed, _key("account", name), ACCOUNT)
         self._ask(login_attempts.failed, _key("address", address), ADDRESS)
 
@@ -50,7 +50,7 @@ class Throttle:
         self._ask(login_attempts.remember, _key("known", name, address))
 
 
-def _too_many_attempts(found: Found) -> RequestError:
+def _too_many_attempts(found: ThrottleState) -> RequestError:
     seconds = math.ceil(found.wait)
     detail = f"{found.count} wrong passwords: try again in {seconds} s"
     return RequestError(429, detail, headers={"Retry-After": str(seconds)})

@@ -8,16 +8,16 @@ from __future__ import annotations
 import threading
 import time
 
-from canopsis.api.auth.cache import Lookups
+from canopsis.api.auth.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.body import SMALL_POST
 from canopsis.errors import StoreError
 from canopsis.store.coordination import leases
 
-BYTES_A_SECOND = 64 << 10
+BYTES_PER_SECOND = 64 << 10
 """The rate to which a connection is limited while the engines have a backlog."""
 
-LONGEST = 6.0
+MAX_DELAY = 6.0
 """Maximum delay of a POST, in seconds. With processing time, it stays within a typical client timeout."""
 
 _MAX_WAITING = 16
@@ -31,7 +31,7 @@ class Backpressure:
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self._behind = Lookups(lambda _key: self._has_backlog())
+        self._behind = LookupCache(lambda _key: self._has_backlog())
         self._skip_until = 0.0
         self._slots = threading.BoundedSemaphore(_MAX_WAITING)
 
@@ -40,7 +40,7 @@ class Backpressure:
         if size <= SMALL_POST or not self._slots.acquire(blocking=False):
             return
         try:
-            until = time.monotonic() + min(LONGEST, size / BYTES_A_SECOND)
+            until = time.monotonic() + min(MAX_DELAY, size / BYTES_PER_SECOND)
             while time.monotonic() < until and self._behind.get("", _POLL_INTERVAL):
                 threading.Event().wait(_POLL_INTERVAL)
         finally:

@@ -27,7 +27,7 @@ class Task(Generic[T]):
     wakeup: threading.Lock = field(default_factory=threading.Lock)
 
 
-class Turns(Generic[T]):
+class CallBatcher(Generic[T]):
     """Processes the items submitted by concurrent threads in batches, one batch at a time.
 
     ``process`` handles a batch and sets ``error`` on each task that failed. A batch is full when the sizes of its

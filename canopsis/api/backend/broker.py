@@ -10,9 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import TypeVar
 
-from canopsis.api.backend.batcher import Task, Turns
-from canopsis.api.backend.circuit_breaker import Breaker
-from canopsis.api.backend.interfaces import Depth, Look, Publication
+from canopsis.api.backend.batcher import CallBatcher, Task
+from canopsis.api.backend.circuit_breaker import CircuitBreaker
+from canopsis.api.backend.interfaces import BrokerSnapshot, Publication, QueueDepth
 from canopsis.core.health import Server
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection, connect
@@ -29,7 +29,7 @@ _BATCH_BYTES = 1 << 20
 """A batch takes no further requests once its messages add up to this many bytes."""
 
 _CONNECT_TIMEOUT = 2.0
-_SECOND_TRY_WITHIN = 1.0
+_RETRY_WITHIN = 1.0
 _PROBE = "canopsis.probe"
 
 
@@ -78,7 +78,7 @@ class _Link:
         self.connection.close()
 
 
-def silent_hosts(hosts: Sequence[tuple[str, int]]) -> dict[str, str]:
+def unreachable_hosts(hosts: Sequence[tuple[str, int]]) -> dict[str, str]:
     """Probe the brokers in parallel, and return the error of each unreachable one. A single broker is not probed."""
     if len(hosts) < 2:
         return {}
@@ -99,9 +99,9 @@ def _missing(connection: Connection, *exchanges: str) -> tuple[str, ...]:
     return tuple(name for name in exchanges if not has_exchange(connection, name))
 
 
-def _depth(connection: Connection, queue: str) -> Depth | None:
+def _depth(connection: Connection, queue: str) -> QueueDepth | None:
     found = inspect(connection, queue)
-    return Depth(*found) if found else None
+    return QueueDepth(*found) if found else None
 
 
 def _blocked(connection: Connection) -> str:
@@ -131,8 +131,8 @@ class AmqpBroker:
             write_timeout=min(settings.write_timeout, CONFIRM_TIMEOUT),
         )
         self._hosts = tuple(f"{host}:{port}" for host, port in settings.hosts)
-        self._breaker = Breaker(TransportError)
-        self._publishing = Turns(self._publish_batch, _bytes_of, _BATCH_BYTES)
+        self._breaker = CircuitBreaker(TransportError)
+        self._publishing = CallBatcher(self._publish_batch, _bytes_of, _BATCH_BYTES)
         self._link: _Link | None = None
         """The publishing connection. Only the thread that processes the current batch uses it."""
         self._inspection_lock = threading.Lock()
@@ -151,7 +151,7 @@ class AmqpBroker:
         failure = self._try_publish(tasks)
         if failure is None:
             return
-        failed_slowly = time.monotonic() - begin > _SECOND_TRY_WITHIN
+        failed_slowly = time.monotonic() - begin > _RETRY_WITHIN
         retry_may_help = was_connected or len(tasks) > 1
         if failed_slowly or not retry_may_help:
             for task in tasks:
@@ -174,16 +174,16 @@ class AmqpBroker:
             return error
         return None
 
-    def look(self, queues: Sequence[str]) -> Look:
+    def look(self, queues: Sequence[str]) -> BrokerSnapshot:
         """Return the queue depths, the missing exchanges and the unreachable brokers. Raises TransportError."""
 
-        def ask(connection: Connection) -> Look:
+        def ask(connection: Connection) -> BrokerSnapshot:
             missing = _missing(connection, EVENTS, ALERTS, DEAD)
-            return Look({queue: _depth(connection, queue) for queue in queues}, missing)
+            return BrokerSnapshot({queue: _depth(connection, queue) for queue in queues}, missing)
 
-        return replace(self._inspect(ask), away=silent_hosts(self._settings.hosts))
+        return replace(self._inspect(ask), away=unreachable_hosts(self._settings.hosts))
 
-    def depth(self, queue: str) -> Depth | None:
+    def depth(self, queue: str) -> QueueDepth | None:
         """Return a queue's message and consumer counts, or None if it does not exist. Raises TransportError."""
         return self._inspect(lambda connection: _depth(connection, queue))
 

@@ -9,7 +9,7 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 from pymongo.errors import ServerSelectionTimeoutError
 
-from canopsis.api.backend.circuit_breaker import Breaker
+from canopsis.api.backend.circuit_breaker import CircuitBreaker
 from canopsis.core.health import Server
 from canopsis.errors import StoreError
 from canopsis.store.mongo.client import Store, connect, store_errors
@@ -34,7 +34,7 @@ class MongoDatabase:
         )
         self._lock = threading.Lock()
         self._db: Store | None = None
-        self._breaker = Breaker(StoreError)
+        self._breaker = CircuitBreaker(StoreError)
 
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call ``function`` with the database handle as its first argument, and return its result.

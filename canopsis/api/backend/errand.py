@@ -7,17 +7,17 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Generic, TypeVar
 
-PATIENCE = 1.0
+MAX_WAIT = 1.0
 """Seconds that requests wait for a background call, counted from its start."""
 
 T = TypeVar("T")
 
 
-class Errand(Generic[T]):
+class BackgroundCall(Generic[T]):
     """Runs a function in its own thread. It runs to completion even if the callers stop waiting."""
 
     def __init__(self, work: Callable[[], T]) -> None:
-        self._until = time.monotonic() + PATIENCE
+        self._until = time.monotonic() + MAX_WAIT
         # In a shared pool, calls that hang would prevent others from starting.
         executor = ThreadPoolExecutor(1, "errand")
         self._future = executor.submit(work)

@@ -26,7 +26,7 @@ class Publication:
 
 
 @dataclass(frozen=True, slots=True)
-class Depth:
+class QueueDepth:
     """The number of ready messages and of consumers of a queue."""
 
     messages: int
@@ -34,7 +34,7 @@ class Depth:
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class BrokerSnapshot:
     """A snapshot of RabbitMQ's state.
 
     Attributes:
@@ -43,7 +43,7 @@ class Look:
         away: The error of each unreachable host.
     """
 
-    queues: Mapping[str, Depth | None]
+    queues: Mapping[str, QueueDepth | None]
     missing: tuple[str, ...] = ()
     away: Mapping[str, str] = field(default_factory=dict)
 
@@ -53,11 +53,11 @@ class Broker(Protocol):
         """Publish messages and wait until the broker has confirmed them all. Raises TransportError."""
         ...
 
-    def look(self, queues: Sequence[str]) -> Look:
+    def look(self, queues: Sequence[str]) -> BrokerSnapshot:
         """Return the queue depths, the missing exchanges and the unreachable brokers. Raises TransportError."""
         ...
 
-    def depth(self, queue: str) -> Depth | None:
+    def depth(self, queue: str) -> QueueDepth | None:
         """Return a queue's message and consumer counts, or None if it does not exist. Raises TransportError."""
         ...
 

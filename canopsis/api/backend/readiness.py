@@ -7,38 +7,38 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from canopsis.api.backend.interfaces import Backend, Depth, Look
+from canopsis.api.backend.interfaces import Backend, BrokerSnapshot, QueueDepth
 from canopsis.core import health
-from canopsis.core.health import Facts, Instance, Letters, Process, Queue, Server
+from canopsis.core.health import DeadLetterSummary, HealthFacts, Instance, Process, Queue, Server
 from canopsis.core.limits.forecast import Forecast
 from canopsis.errors import StoreError, TransportError
 from canopsis.store import alarms, dead_letters, entities, notifications, rules
-from canopsis.store.alarms import Standing
+from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.coordination import forecasts, leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
 
-KEPT = 1.0
+STATUS_TTL = 1.0
 """Seconds to cache a health check, so that frequent probes cannot overload the servers."""
 
-COUNTED = 10.0
+COUNTS_TTL = 10.0
 """Seconds to cache the alarm and notification counts, because counting scans every matching document."""
 
 GRACE = 30.0
 """Seconds that the event queue may lack a consumer before the web server is not ready. Engines restart faster."""
 
-ENTRY = "Engine_cleaner_events"
+INPUT_QUEUE = "Engine_cleaner_events"
 """The queue that receives new events."""
 
 
 @dataclass(slots=True)
-class Watch:
+class QueueTracker:
     """Tracks the queues across successive checks, to detect stalled ones. Times are monotonic seconds."""
 
     _unread: dict[str, float] = field(default_factory=dict)
     _lowest: dict[str, tuple[int, float]] = field(default_factory=dict)
 
-    def see(self, name: str, depth: Depth | None, now: float) -> Queue:
+    def see(self, name: str, depth: QueueDepth | None, now: float) -> Queue:
         """Record a queue's depth. Return its status, with how long it has had no consumer and has not shrunk."""
         if depth is None or depth.consumers:
             self._unread.pop(name, None)
@@ -54,10 +54,10 @@ class Watch:
 
 
 @dataclass(frozen=True, slots=True)
-class Counts:
+class StatusCounts:
     """The counts of open alarms by state, and the number of pending notifications."""
 
-    alarms: Sequence[Standing]
+    alarms: Sequence[OpenAlarmCount]
     notifications: int
 
 
@@ -81,23 +81,23 @@ class Readiness:
         self._lock = threading.Lock()
         self._logins = logins
         self._servers_checked_at = self._readiness_checked_at = self._counted_at = float("-inf")
-        self._counts = Counts((), 0)
+        self._counts = StatusCounts((), 0)
         self._servers: tuple[Server, ...] = ()
         self._refusals: list[str] = []
         self._idle_since: float | None = None
-        self._watch = Watch()
+        self._watch = QueueTracker()
 
     def servers(self) -> tuple[Server, ...]:
         """Return the status of the database and the broker, cached for ``STATUS_TTL`` seconds."""
         with self._lock:
             return self._fresh_servers()
 
-    def counts(self) -> Counts:
+    def counts(self) -> StatusCounts:
         """Return the alarm and notification counts, cached for ``COUNTS_TTL`` seconds. Raises StoreError."""
         with self._lock:
-            if self._clock() - self._counted_at > COUNTED:
+            if self._clock() - self._counted_at > COUNTS_TTL:
                 ask = self._backend.database.ask
-                self._counts = Counts(ask(alarms.standing_by_state), ask(notifications.count_waiting))
+                self._counts = StatusCounts(ask(alarms.count_open_by_state), ask(notifications.count_waiting))
                 self._counted_at = self._clock()
             return self._counts
 
@@ -111,12 +111,12 @@ class Readiness:
     def refusals(self) -> list[str]:
         """Return the reasons why this web server is not ready, if any. They are cached for ``STATUS_TTL`` seconds."""
         with self._lock:
-            if self._clock() - self._readiness_checked_at > KEPT:
+            if self._clock() - self._readiness_checked_at > STATUS_TTL:
                 self._refusals = self._check_readiness()
                 self._readiness_checked_at = self._clock()
             return self._refusals
 
-    def gather(self) -> tuple[Facts, list[Document], Look | None]:
+    def gather(self) -> tuple[HealthFacts, list[Document], BrokerSnapshot | None]:
         """Return the current health data, the lease documents of the engine instances, and the broker's snapshot."""
         servers, chain = self.servers(), self._known_chain()
         look, broker_error = self._ask_broker([name for process in chain for name in process.queues])
@@ -126,27 +126,27 @@ class Readiness:
         facts = replace(stored, servers=shown, chain=chain, queues=self._queues(look), logins=self._logins())
         return facts, instances, look
 
-    def _ask_broker(self, queues: Sequence[str]) -> tuple[Look | None, str]:
+    def _ask_broker(self, queues: Sequence[str]) -> tuple[BrokerSnapshot | None, str]:
         try:
             return self._backend.broker.look(queues), ""
         except TransportError as error:
             return None, str(error)
 
-    def _ask_database(self) -> tuple[Facts, list[Document], str]:
+    def _ask_database(self) -> tuple[HealthFacts, list[Document], str]:
         """Return the health data in the database, the engine instances' leases, and the error if it is unavailable."""
         ask = self._backend.database.ask
         try:
             instances = ask(leases.all_instances)
-            facts = Facts(
+            facts = HealthFacts(
                 instances=[instance_of(each) for each in instances],
                 schema=(ask(migrations.version), migrations.VERSION),
-                letters=Letters(*ask(dead_letters.recent, health.LETTERS_WITHIN)),
+                letters=DeadLetterSummary(*ask(dead_letters.recent, health.DEAD_LETTER_WINDOW)),
                 unusable=ask(rules.unusable),
                 silent=ask(entities.silent_sources),
                 unnotified=ask(alarms.count_unnotified),
             )
         except StoreError as error:
-            return Facts(), [], str(error)
+            return HealthFacts(), [], str(error)
         return facts, instances, ""
 
     def _known_chain(self) -> Sequence[Process]:
@@ -157,7 +157,7 @@ class Readiness:
         except StoreError:
             return ()
 
-    def _queues(self, look: Look | None) -> list[Queue] | None:
+    def _queues(self, look: BrokerSnapshot | None) -> list[Queue] | None:
         if look is None:
             return None
         with self._lock:
@@ -165,27 +165,27 @@ class Readiness:
             return [self._watch.see(name, depth, now) for name, depth in look.queues.items()]
 
     def _fresh_servers(self) -> tuple[Server, ...]:
-        if self._clock() - self._servers_checked_at > KEPT:
+        if self._clock() - self._servers_checked_at > STATUS_TTL:
             self._servers = (self._backend.database.server(), self._backend.broker.server())
             self._servers_checked_at = self._clock()
         return self._servers
 
     def _check_readiness(self) -> list[str]:
         servers = self._fresh_servers()
-        if refusals := health.refusals(servers, None, 0.0, GRACE):
+        if refusals := health.not_ready_reasons(servers, None, 0.0, GRACE):
             return refusals
         try:
-            return health.refusals(servers, *self._input_queue_status(), GRACE)
+            return health.not_ready_reasons(servers, *self._input_queue_status(), GRACE)
         except (TransportError, StoreError):
             # A server failed between two queries. The next check will report which one.
             return ["a server is becoming unavailable"]
 
     def _input_queue_status(self) -> tuple[Queue | None, float]:
         """Return the status of the queue of new events (None if no engine is assigned to it) and its idle seconds."""
-        owner = next((each for each in self._known_chain() if ENTRY in each.queues), None)
+        owner = next((each for each in self._known_chain() if INPUT_QUEUE in each.queues), None)
         if owner is None:
             return None, 0.0
-        entry = self._watch.see(ENTRY, self._backend.broker.depth(ENTRY), self._clock())
+        entry = self._watch.see(INPUT_QUEUE, self._backend.broker.depth(INPUT_QUEUE), self._clock())
         return entry, self._idle_for(entry, self._backend.database.ask(leases.all_instances), owner.name)
 
     def _idle_for(self, entry: Queue, instances: Sequence[Document], owner: str) -> float:
@@ -217,6 +217,6 @@ def instance_of(document: Mapping[str, object]) -> Instance:
     )
 
 
-def _merge(server: Server, error: str, look: Look | None) -> Server:
+def _merge(server: Server, error: str, look: BrokerSnapshot | None) -> Server:
     server = replace(server, error=server.error or error)
     return replace(server, missing=look.missing, away={**server.away, **look.away}) if look is not None else server

@@ -16,7 +16,7 @@ WRITE_SECONDS = 10.0
 _LOG = logging.getLogger(__name__)
 
 
-class RuleCounting:
+class RuleCountBuffer:
     """Buffers the rule match counts of a process. Thread-safe. Unwritten counts are lost when the process exits."""
 
     def __init__(self, delay: float = WRITE_SECONDS) -> None:

@@ -37,7 +37,7 @@ class ExportedKind(msgspec.Struct, omit_defaults=True):
     left_out: Annotated[str, Meta(description="Why the kind is not exported.")] = ""
 
 
-def exported(call: Call, *, secrets: bool) -> list[ExportedKind]:
+def export_config(call: Call, *, secrets: bool) -> list[ExportedKind]:
     """Export the requested item kinds. Raises RequestError if an explicitly requested kind is not readable."""
     named = call.query.kind
     return [_export_kind(call, each, secrets) for each in sections().values() if not named or each.name in named]

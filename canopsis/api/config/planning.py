@@ -16,16 +16,24 @@ from canopsis.api.config.sections import Section, sections
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import encode
 from canopsis.core.config.differences import Difference, differences, is_same
-from canopsis.core.config.items import NAME_EACH_OTHER, Item, as_json, defaults_of, form_of, item_of, kind_names
+from canopsis.core.config.items import (
+    MUTUALLY_REFERRING_KINDS,
+    Item,
+    as_json,
+    canonical_form,
+    defaults_of,
+    item_of,
+    kind_names,
+)
 from canopsis.core.config.plan import ItemChange, Plan
-from canopsis.core.config.references import demand_resolved
+from canopsis.core.config.references import reject_references
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store.mongo.operations import Document
 
 _KIND = Meta(pattern=rf"^({'|'.join(kind_names())})$(?!\n)", extra={"allowed": ", ".join(kind_names())})
 
 
-class Wanted(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+class DesiredConfig(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """The desired configuration of the Canopsis installation."""
 
     items: Annotated[list[dict[str, Any]], Meta(description="Each has `kind`, `id` and the fields of its own route.")]
@@ -36,7 +44,7 @@ class Wanted(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class PlanStep:
     """One planned configuration change, with the data needed to write it.
 
     Attributes:
@@ -55,7 +63,7 @@ class Planner:
     The constructor raises InputError for an item without an id or a kind, and StoreError.
     """
 
-    def __init__(self, call: Call, wanted: Wanted) -> None:
+    def __init__(self, call: Call, wanted: DesiredConfig) -> None:
         self._call = replace(call, foreseen=self._planned_items)
         self._wanted = wanted
         self._planned: dict[str, dict[str, Document]] = {}
@@ -63,11 +71,11 @@ class Planner:
         self._unchanged = self._spared = 0
         by_kind = _by_kind(wanted)
 
-        def writes(kind: str, only: Collection[str] | None) -> Iterator[Step]:
+        def writes(kind: str, only: Collection[str] | None) -> Iterator[PlanStep]:
             items = [each for each in by_kind[kind] if only is None or each.id in only]
             return self._plan_writes(sections()[kind], items)
 
-        def deletions(kind: str, _only: Collection[str] | None) -> Iterator[Step]:
+        def deletions(kind: str, _only: Collection[str] | None) -> Iterator[PlanStep]:
             return self._plan_deletions(sections()[kind], {each.id for each in by_kind[kind]})
 
         self.steps = list(_in_order(list(by_kind), writes))
@@ -109,7 +117,7 @@ class Planner:
         except RequestError:
             return self._authorize(section, "PUT")
 
-    def _plan_writes(self, section: Section, items: Sequence[Item]) -> Iterator[Step]:
+    def _plan_writes(self, section: Section, items: Sequence[Item]) -> Iterator[PlanStep]:
         counts = Counter(each.id for each in items)
         stored = self._planned_items(section.name, list(counts))
         obstacles = section.obstacles(self._call, [key for key in counts if key not in stored])
@@ -124,7 +132,7 @@ class Planner:
             except (InputError, RequestError) as error:
                 yield _rejected_step(section, item.id, error)
 
-    def _plan_write(self, section: Section, item: Item, stored: dict[str, Document]) -> Iterator[Step]:
+    def _plan_write(self, section: Section, item: Item, stored: dict[str, Document]) -> Iterator[PlanStep]:
         """Yield the step that writes an item, unless it is unchanged. Raises InputError, RequestError."""
         crud, found = section.crud, stored.get(item.id)
         if found and not section.is_in_scope(self._authorize_read(section), found):
@@ -141,14 +149,14 @@ class Planner:
             return
         shown = crud.masked(found) if found else None
         crud.allow(self._authorize(section, "PUT"), parsed, shown)
-        stored[item.id] = form_of(parsed)
+        stored[item.id] = canonical_form(parsed)
         fields = _changed_fields(section, before, after) if before else _new_item_fields(section, item, after)
-        yield Step(ItemChange(section.name, item.id, "change" if found else "create", fields), parsed, shown)
+        yield PlanStep(ItemChange(section.name, item.id, "change" if found else "create", fields), parsed, shown)
 
     def _parse_item(self, section: Section, item: Item, found: Document | None) -> msgspec.Struct:
         """Parse an item and replace its masked secrets with the stored values. Raises InputError, RequestError."""
         crud = section.crud
-        demand_resolved(item)
+        reject_references(item)
         if crud.limit is not None and len(encode(item.fields)) > crud.limit:
             raise InputError("item", "too large", f"at most {crud.limit} bytes")
         sent = section.parsed(self._call, item.fields, found)
@@ -158,7 +166,7 @@ class Planner:
         parsed: msgspec.Struct = crud.restored(sent, found or {})
         return parsed
 
-    def _plan_deletions(self, section: Section, kept: set[str]) -> Iterator[Step]:
+    def _plan_deletions(self, section: Section, kept: set[str]) -> Iterator[PlanStep]:
         try:
             read_call = self._authorize_read(section)
         except RequestError as error:
@@ -176,15 +184,17 @@ class Planner:
                 yield _rejected_step(section, key, error)
             else:
                 del stored[key]
-                yield Step(ItemChange(section.name, key, "delete"), found=shown)
+                yield PlanStep(ItemChange(section.name, key, "delete"), found=shown)
 
 
-def _in_order(kinds: Sequence[str], plan: Callable[[str, Collection[str] | None], Iterator[Step]]) -> Iterator[Step]:
+def _in_order(
+    kinds: Sequence[str], plan: Callable[[str, Collection[str] | None], Iterator[PlanStep]]
+) -> Iterator[PlanStep]:
     """Call ``plan(kind, ids)`` for each item kind and yield the steps. ``ids`` is None for all items.
 
     Some kinds can refer to each other, so their rejected items are retried for as long as other items succeed.
     """
-    for is_mutual, group in groupby(kinds, NAME_EACH_OTHER.__contains__):
+    for is_mutual, group in groupby(kinds, MUTUALLY_REFERRING_KINDS.__contains__):
         steps = [step for kind in group for step in plan(kind, None)]
         while is_mutual and (accepted := [step for step in steps if step.change.action != "refuse"]):
             yield from accepted
@@ -193,7 +203,7 @@ def _in_order(kinds: Sequence[str], plan: Callable[[str, Collection[str] | None]
         yield from steps
 
 
-def _by_kind(wanted: Wanted) -> dict[str, list[Item]]:
+def _by_kind(wanted: DesiredConfig) -> dict[str, list[Item]]:
     """Group the desired items by kind, in the order in which the kinds are written. Raises InputError."""
     found: dict[str, list[Item]] = {name: [] for name in sections()}
     for place, document in enumerate(wanted.items):
@@ -202,9 +212,9 @@ def _by_kind(wanted: Wanted) -> dict[str, list[Item]]:
     return {kind: items for kind, items in found.items() if (kind in wanted.kinds if wanted.kinds else items)}
 
 
-def _rejected_step(section: Section, key: str, why: Exception | str) -> Step:
+def _rejected_step(section: Section, key: str, why: Exception | str) -> PlanStep:
     reason = str(why).removeprefix(f"rule {why.rule}: ") if isinstance(why, InvalidRule) else str(why)
-    return Step(ItemChange(section.name, key, "refuse", reason=reason))
+    return PlanStep(ItemChange(section.name, key, "refuse", reason=reason))
 
 
 def _new_item_fields(section: Section, item: Item, form: Document) -> list[Difference]:

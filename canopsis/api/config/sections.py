@@ -12,10 +12,10 @@ import msgspec
 
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.dispatch import demand_service, scope_for
+from canopsis.api.http.dispatch import require_service, scope_for
 from canopsis.api.http.endpoints import PREFIX
 from canopsis.api.resources import MODULES
-from canopsis.core.config.items import VIEW, as_json, form_of, kind_names
+from canopsis.core.config.items import VIEW, as_json, canonical_form, kind_names
 from canopsis.core.rules.kinds import kinds
 from canopsis.errors import InputError
 from canopsis.store import rules, views
@@ -42,7 +42,7 @@ class Section:
         path = f"{PREFIX}{self.crud.path}/<{self.crud.thing.segment}>"
         endpoint = next(each for each in call.site.endpoints if (each.method, each.path) == (method, path))
         scope = scope_for(endpoint, call.site, call.identity) if call.identity else None
-        demand_service(endpoint, call.site)
+        require_service(endpoint, call.site)
         return replace(call, endpoint=endpoint, scope=scope, changes={})
 
     def stored(self, call: Call, since: float, named: Collection[str] = ()) -> dict[str, Document]:
@@ -75,7 +75,7 @@ class Section:
 
     def form(self, parsed: msgspec.Struct) -> Document:
         """Return the normalized form of an item, which is used for comparison and export."""
-        return form_of(self.crud.normal(parsed))
+        return canonical_form(self.crud.normal(parsed))
 
     def stored_form(self, found: Document) -> Document:
         """Return the normalized form of a stored item, or its raw fields if this release cannot parse it."""
@@ -101,7 +101,7 @@ class ViewSection(Section):
         return super().parsed(call, {**fields, "shared": True}, found)
 
     def obstacles(self, call: Call, new: Sequence[str]) -> dict[str, str]:
-        return {key: str(error) for key, error in call.ask(views.obstacles, new, call.user).items()}
+        return {key: str(error) for key, error in call.ask(views.creation_errors, new, call.user).items()}
 
 
 @cache

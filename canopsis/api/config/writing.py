@@ -9,18 +9,18 @@ from itertools import groupby
 
 from flask import Response
 
-from canopsis.api.config.planning import Step
+from canopsis.api.config.planning import PlanStep
 from canopsis.api.config.sections import ORIGIN, Section, sections
 from canopsis.api.http import audit
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import encode
 from canopsis.store import rules
-from canopsis.store.access.audit import MOST_BYTES
+from canopsis.store.access.audit import MAX_VALUE_BYTES
 
 MAX_BATCH_ITEMS = 500
 
 
-def write(call: Call, steps: Sequence[Step], *, claim: bool) -> None:
+def write(call: Call, steps: Sequence[PlanStep], *, claim: bool) -> None:
     """Write the accepted steps of a plan. With ``claim``, a later prune may delete the new maintenance windows.
 
     Raises StoreError. Batches that were written before the error are not rolled back.
@@ -34,16 +34,18 @@ def write(call: Call, steps: Sequence[Step], *, claim: bool) -> None:
         section = sections()[kind]
         for batch in _batches(group):
             handler = partial(_delete, section, batch) if deletes else partial(_put, section, batch, claim)
-            audit.followed(replace(authorized, endpoint=replace(authorized.endpoint, handler=handler), changes={}))
+            audit.handle_audited(
+                replace(authorized, endpoint=replace(authorized.endpoint, handler=handler), changes={})
+            )
 
 
-def _batches(steps: Sequence[Step]) -> Iterator[list[Step]]:
+def _batches(steps: Sequence[PlanStep]) -> Iterator[list[PlanStep]]:
     """Split the steps into batches that are small enough for one audit trail entry each."""
-    batch: list[Step] = []
+    batch: list[PlanStep] = []
     size = 0
     for step in steps:
         step_size = max(len(encode(step.parsed)), len(encode(step.found)))
-        if batch and (size + step_size > MOST_BYTES // 2 or len(batch) == MAX_BATCH_ITEMS):
+        if batch and (size + step_size > MAX_VALUE_BYTES // 2 or len(batch) == MAX_BATCH_ITEMS):
             yield batch
             batch, size = [], 0
         batch.append(step)
@@ -51,7 +53,7 @@ def _batches(steps: Sequence[Step]) -> Iterator[list[Step]]:
     yield batch
 
 
-def _put(section: Section, steps: Sequence[Step], claim: bool, call: Call) -> Response:
+def _put(section: Section, steps: Sequence[PlanStep], claim: bool, call: Call) -> Response:
     crud = section.crud
     if crud.put_all is not None:
         pairs = call.ask(crud.put_all, [step.parsed for step in steps], call.user)
@@ -64,7 +66,7 @@ def _put(section: Section, steps: Sequence[Step], claim: bool, call: Call) -> Re
     return Response()
 
 
-def _delete(section: Section, steps: Sequence[Step], call: Call) -> Response:
+def _delete(section: Section, steps: Sequence[PlanStep], call: Call) -> Response:
     crud, ids = section.crud, [step.change.id for step in steps]
     if crud.delete_all is not None:
         call.ask(crud.delete_all, ids)

@@ -14,7 +14,7 @@ from canopsis.api.handlers import event_intake
 from canopsis.api.handlers.causes import members
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS
@@ -49,7 +49,7 @@ class CommentBody(ActionBody, forbid_unknown_fields=True, kw_only=True):
     message: Annotated[str, text("The comment.")]
 
 
-class Accepted(msgspec.Struct):
+class AcceptedAction(msgspec.Struct):
     """Confirms that the event for an alarm action was queued."""
 
     alarm_id: str
@@ -91,14 +91,14 @@ PARAMETERS = {name: parameters_of(action) for name, action in ACTIONS.items()}
 prepare(*PARAMETERS.values())
 
 
-def declare(resource: Resource, thing: Thing) -> None:
+def declare(resource: Resource, thing: ItemLookup) -> None:
     """Declare ``POST /alarms/<alarm_id>/<action>`` for each action."""
     for action in ACTIONS.values():
         _declare(resource, thing, action)
     _declare_lead(resource, thing)
 
 
-def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
+def _declare(resource: Resource, thing: ItemLookup, action: EventType) -> None:
     kind = msgspec.defstruct(
         f"{action.struct.__name__}One",
         [("event_id", Annotated[str, _EVENT_ID], ""), ("with_followers", members.WithFollowers, False)],
@@ -115,13 +115,16 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
         cause = members.named_cause(call, given)
         if cause is not None and cause.id == alarm.id:
             raise InputError("cause", given["cause"], "another alarm: an alarm cannot be its own cause")
-        rejection_reason = objection_in_group(action, given, named=[alarm.id], cause=cause)
-        chosen = members.of_lines(call, [alarm], rejection_reason) if call.body.with_followers else [alarm]
+        rejection_reason = group_rejection_check(action, given, named=[alarm.id], cause=cause)
+        chosen = members.expand_with_followers(call, [alarm], rejection_reason) if call.body.with_followers else [alarm]
         if why := rejection_reason(chosen[0]):
             raise RequestError(409, f"{action.name} does not apply to alarm {alarm.id}: {why}")
         event_fields = {name: value for name, value in given.items() if name not in ("event_id", "with_followers")}
         event_fields |= {"cause": cause.id} if cause else {}
-        events = [event_of(action, each, event_fields | members.along(each, [alarm.id]), call, "") for each in chosen]
+        events = [
+            event_of(action, each, event_fields | members.indirect_action_fields(each, [alarm.id]), call, "")
+            for each in chosen
+        ]
         return _publish_events(call, alarm, events)
 
     act.__name__ = action.name
@@ -134,7 +137,7 @@ def _declare(resource: Resource, thing: Thing, action: EventType) -> None:
         bounded=True,
         segments=thing.segments,
         body=body_of(kind, optional=is_optional),
-        answer=Accepted,
+        answer=AcceptedAction,
         answers=_RESPONSES,
     )(act)
 
@@ -153,7 +156,7 @@ class LeadBody(ActionBody, forbid_unknown_fields=True):
     event_id: Annotated[str, _EVENT_ID] = ""
 
 
-def _declare_lead(resource: Resource, thing: Thing) -> None:
+def _declare_lead(resource: Resource, thing: ItemLookup) -> None:
     @resource.post(
         "/alarms/<alarm_id>/lead",
         "Make a follower the cause of its group.",
@@ -162,7 +165,7 @@ def _declare_lead(resource: Resource, thing: Thing) -> None:
         bounded=True,
         segments=thing.segments,
         body=body_of(LeadBody, optional=True),
-        answer=Accepted,
+        answer=AcceptedAction,
         answers=_RESPONSES,
     )
     def lead(call: Call) -> Response:
@@ -187,10 +190,10 @@ def _publish_events(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) 
     except RequestError as error:
         error.members["event_id"] = own
         raise
-    return many([Accepted(each["alarm_id"], ids[each["alarm_id"]]) for each in events], status=202)
+    return many([AcceptedAction(each["alarm_id"], ids[each["alarm_id"]]) for each in events], status=202)
 
 
-def objection(
+def reason_to_reject(
     action: EventType, alarm: Alarm, cause: Alarm | None = None, *, fields: Mapping[str, Any] | None = None
 ) -> str:
     """Return why an action cannot be applied to an alarm in its current state, or "" if it can.
@@ -208,18 +211,20 @@ def objection(
     return action.objection(alarm) if action.objection is not None else ""
 
 
-def objection_in_group(
+def group_rejection_check(
     action: EventType, parameters: Mapping[str, Any], *, named: Collection[str], cause: Alarm | None
 ) -> Objection:
     """Return a function that gives the reason to reject an action, for a named alarm or one grouped under it."""
 
     def find_objection(alarm: Alarm) -> str:
-        return objection(action, alarm, cause, fields={**parameters, **members.along(alarm, named)})
+        return reason_to_reject(
+            action, alarm, cause, fields={**parameters, **members.indirect_action_fields(alarm, named)}
+        )
 
     return find_objection
 
 
-def signed(message: str, author: str, call: Call) -> str:
+def append_author(message: str, author: str, call: Call) -> str:
     """Return the message with the author appended in parentheses, unless the author is the current user."""
     return message if author in ("", call.user) else f"{message} ({author})".strip()
 
@@ -234,7 +239,7 @@ def event_of(action: EventType, alarm: Alarm, given: dict[str, Any], call: Call,
         "component": alarm.component,
         "timestamp": call.now,
         "author": call.user,
-        "output": signed(given["message"], given.get("author", ""), call),
+        "output": append_author(given["message"], given.get("author", ""), call),
         "event_id": event_id,
         "alarm_id": alarm.id,
         **{name: value for name, value in given.items() if name not in ("message", "author")},

@@ -10,7 +10,7 @@ import msgspec
 from flask import Response, request
 
 from canopsis.api.auth import Identity
-from canopsis.api.auth.providers.authkey import LONGEST, digest, given_key, new_key
+from canopsis.api.auth.providers.authkey import MAX_KEY_LIFETIME, digest, given_key, new_key
 from canopsis.api.http.body import body_of, text, word
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
@@ -21,7 +21,7 @@ from canopsis.core.rules.rule import Time
 from canopsis.errors import InputError, RequestError
 from canopsis.store.access import accounts, users
 from canopsis.store.access.accounts import KeyQuery, OwnKeyQuery
-from canopsis.store.access.users import MOST_NAME, AuthKey, User
+from canopsis.store.access.users import MAX_USER_NAME_LENGTH, AuthKey, User
 
 MAX_KEYS_PER_USER = 100
 
@@ -47,7 +47,7 @@ class OwnKeyRequest(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 class UserKeyRequest(OwnKeyRequest, kw_only=True):
     """An API key to create for a given user."""
 
-    user: Annotated[str, text("The owner of the key.", MOST_NAME)]
+    user: Annotated[str, text("The owner of the key.", MAX_USER_NAME_LENGTH)]
 
 
 class ApiKey(msgspec.Struct, kw_only=True):
@@ -156,12 +156,12 @@ def _check_key_limits(call: Call, user: User, requested: OwnKeyRequest) -> None:
     """
     if requested.role:
         call.site.roles.demand_known({"role": requested.role})
-    if requested.until is not None and not 0 < requested.until.timestamp() - call.now <= LONGEST:
+    if requested.until is not None and not 0 < requested.until.timestamp() - call.now <= MAX_KEY_LIFETIME:
         raise InputError(
-            "until", requested.until.isoformat(), f"a future time, at most {LONGEST // 86400} days from now"
+            "until", requested.until.isoformat(), f"a future time, at most {MAX_KEY_LIFETIME // 86400} days from now"
         )
     roles = tuple(user.roles)
-    call.site.roles.demand_as_much(call.identity, Identity(user.name, roles, "authkey", requested.role or None))
+    call.site.roles.require_rights_of_user(call.identity, Identity(user.name, roles, "authkey", requested.role or None))
     caller_expiry = _caller_key_expiry(call)
     if caller_expiry is not None and (requested.until is None or requested.until.timestamp() > caller_expiry):
         latest = datetime.fromtimestamp(caller_expiry, UTC).isoformat()

@@ -12,13 +12,13 @@ from flask import Response
 from msgspec import Meta, convert
 
 from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.alarm_actions import PARAMETERS, event_of, objection, objection_in_group
+from canopsis.api.handlers.alarm_actions import PARAMETERS, event_of, group_rejection_check, reason_to_reject
 from canopsis.api.handlers.causes import members
-from canopsis.api.handlers.causes.members import MOST
+from canopsis.api.handlers.causes.members import MAX_ALARMS_PER_ACTION
 from canopsis.api.http import arguments
 from canopsis.api.http.body import body_of, read_struct, text
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.lifecycle import APPLIED
@@ -46,7 +46,7 @@ class BulkAction(msgspec.Struct, forbid_unknown_fields=True):
     parameters: Annotated[
         dict[str, Any], Meta(description="The action's parameters, as for one alarm, such as `message`.")
     ] = {}
-    alarm_ids: Annotated[list[str] | None, Meta(description=f"At most {MOST} ids.")] = None
+    alarm_ids: Annotated[list[str] | None, Meta(description=f"At most {MAX_ALARMS_PER_ACTION} ids.")] = None
     filter: Annotated[
         dict[str, Any] | None, Meta(description='The parameters of `GET /alarms`, such as `{"component": "web1"}`.')
     ] = None
@@ -82,7 +82,7 @@ class Task(msgspec.Struct):
     alarm_ids: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
-TASK = Thing("task", "task_id", tasks.get)
+TASK = ItemLookup("task", "task_id", tasks.get)
 
 _RESPONSES = {
     409: "A different task already has this id.",
@@ -150,7 +150,7 @@ def _new_task(call: Call, given: BulkAction, parameters: Mapping[str, Any], caus
     ids = [each for each in _selected_ids(call, given) if given.filter is None or cause is None or each != cause.id]
     if given.with_followers:
         named = set(given.alarm_ids or ())
-        rejection_reason = objection_in_group(ACTIONS[given.action], parameters, named=named, cause=cause)
+        rejection_reason = group_rejection_check(ACTIONS[given.action], parameters, named=named, cause=cause)
         ids = _with_followers(call, ids, rejection_reason)
     return {
         "_id": given.task_id or call.backend.new_id(),
@@ -181,20 +181,22 @@ def _selected_ids(call: Call, given: BulkAction) -> Sequence[str]:
     if (given.alarm_ids is None) == (given.filter is None):
         raise InputError("alarm_ids", given.alarm_ids, "either alarm_ids or filter")
     ids = _ids_matching(call, given.filter) if given.filter is not None else list(dict.fromkeys(given.alarm_ids or ()))
-    if len(ids) > MOST:
-        raise InputError("alarm_ids" if given.filter is None else "filter", f"{len(ids)} alarms", f"at most {MOST}")
+    if len(ids) > MAX_ALARMS_PER_ACTION:
+        raise InputError(
+            "alarm_ids" if given.filter is None else "filter", f"{len(ids)} alarms", f"at most {MAX_ALARMS_PER_ACTION}"
+        )
     return ids
 
 
 def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection) -> list[str]:
-    known = {each.id: each for each in call.ask(alarms.standing, ids) if call.reaches(each.entity_id)}
-    found = members.of_lines(call, [known[each] for each in ids if each in known], rejection_reason)
+    known = {each.id: each for each in call.ask(alarms.summaries_by_ids, ids) if call.reaches(each.entity_id)}
+    found = members.expand_with_followers(call, [known[each] for each in ids if each in known], rejection_reason)
     return [each.id for each in found] + [each for each in ids if each not in known]
 
 
 def _ids_matching(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
     query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.scope)
-    return call.ask(alarms.matching, query, MOST + 1)
+    return call.ask(alarms.matching, query, MAX_ALARMS_PER_ACTION + 1)
 
 
 @dataclass(slots=True)
@@ -221,7 +223,9 @@ class _TaskPublisher:
 
     def _events(self, begin: int) -> Iterator[dict[str, Any]]:
         action, ids = ACTIONS[self.task["action"]], self.task["alarm_ids"][begin : begin + _CHUNK_SIZE]
-        known = {each.id: each for each in self.call.ask(alarms.standing, ids) if self.call.reaches(each.entity_id)}
+        known = {
+            each.id: each for each in self.call.ask(alarms.summaries_by_ids, ids) if self.call.reaches(each.entity_id)
+        }
         given: BulkAction = self.call.body
         named = set(given.alarm_ids or ())
         for number, alarm_id in enumerate(ids, begin):
@@ -229,8 +233,8 @@ class _TaskPublisher:
             if alarm is None:
                 self.refused.append(Refused(alarm_id, "there is no such alarm"))
                 continue
-            fields = self.parameters | (members.along(alarm, named) if given.with_followers else {})
-            if not self.is_retry and (why := objection(action, alarm, self.cause, fields=fields)):
+            fields = self.parameters | (members.indirect_action_fields(alarm, named) if given.with_followers else {})
+            if not self.is_retry and (why := reason_to_reject(action, alarm, self.cause, fields=fields)):
                 self.refused.append(Refused(alarm_id, why))
             else:
                 event_id = tasks.event_id(self.task["_id"], number)

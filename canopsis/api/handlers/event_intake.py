@@ -42,7 +42,7 @@ class ValidEvent(NamedTuple):
 
 
 @dataclass(slots=True)
-class Examined:
+class ValidatedBatch:
     """The outcome of validating a request's events: those to publish, and one result per event in request order.
 
     A result is ``{index, event_id, status, warnings?}``, or ``{index, status, detail, field, value, allowed}``.
@@ -53,7 +53,7 @@ class Examined:
     refused: int = 0
 
 
-class Wish(msgspec.Struct, frozen=True):
+class IntakeOptions(msgspec.Struct, frozen=True):
     """Query parameters of a request that sends events."""
 
     atomic: Annotated[bool, flag("All events or none: nothing is published when one is refused.")] = False
@@ -82,17 +82,17 @@ def sender_of(call: Call) -> SenderPermissions:
 
 _DOWNTIME_RIGHTS = ("maintenance_windows:create", "maintenance_windows:update")
 _INTERNAL_SENDER = SenderPermissions(None, NOTHING)
-_DEFAULT_OPTIONS = Wish()
+_DEFAULT_OPTIONS = IntakeOptions()
 
-Examiner = Callable[[bytes], Examined]
-EXAMINER = "canopsis.examiner"
+BodyValidator = Callable[[bytes], ValidatedBatch]
+VALIDATOR_KEY = "canopsis.examiner"
 """WSGI environ key for the function that validated this request's body.
 
 The server's fast path reuses that function for later requests with identical headers.
 """
 
 
-def send(validated: Examined, backend: Backend, options: Wish = _DEFAULT_OPTIONS) -> Examined:
+def send(validated: ValidatedBatch, backend: Backend, options: IntakeOptions = _DEFAULT_OPTIONS) -> ValidatedBatch:
     """Publish validated events and wait for the broker's confirmation.
 
     Raises RequestError (400), and publishes nothing, if all events are invalid, or any is and the request is atomic.
@@ -103,26 +103,26 @@ def send(validated: Examined, backend: Backend, options: Wish = _DEFAULT_OPTIONS
     try:
         backend.broker.publish(list(messages(validated.taken)))
     except TransportError as error:
-        raise in_doubt(error, validated) from error
+        raise unconfirmed_error(error, validated) from error
     return validated
 
 
-def in_doubt(error: TransportError, validated: Examined) -> RequestError:
+def unconfirmed_error(error: TransportError, validated: ValidatedBatch) -> RequestError:
     """Return the 503 error for events that the broker did not confirm. Their status becomes "unknown"."""
     return unconfirmed(error, list(map(_unconfirmed_result, validated.results)))
 
 
 def publish(raws: Sequence[dict[str, Any]], backend: Backend) -> list[ValidEvent]:
     """Validate and publish raw events, all or none, and wait for confirmation. Raises RequestError (400, 503)."""
-    return send(examine(elements_of(list(raws)), backend), backend, Wish(atomic=True)).taken
+    return send(validate_events(elements_of(list(raws)), backend), backend, IntakeOptions(atomic=True)).taken
 
 
-def examine(
+def validate_events(
     raws: Sequence[dict[str, Any] | InvalidEvent],
     backend: Backend,
-    options: Wish = _DEFAULT_OPTIONS,
+    options: IntakeOptions = _DEFAULT_OPTIONS,
     sender: SenderPermissions = _INTERNAL_SENDER,
-) -> Examined:
+) -> ValidatedBatch:
     """Validate raw events and check the sender's permissions. Raises InvalidEvent if there are too many events.
 
     An element of ``raws`` may be an InvalidEvent from an earlier parsing step. It is reported as rejected.
@@ -130,7 +130,7 @@ def examine(
     if len(raws) > MAX_EVENTS:
         raise InvalidEvent("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
     now = backend.now()
-    validated = Examined()
+    validated = ValidatedBatch()
     ids: dict[str, dict[str, Any]] = {}
     for index, raw in enumerate(raws):
         try:
@@ -204,7 +204,7 @@ def unwrap(found: object) -> object:
     return found["event"] if isinstance(found, dict) and found.keys() == {"event"} else found
 
 
-def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: Wish) -> ValidEvent:
+def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: IntakeOptions) -> ValidEvent:
     if options.state_scale is not None and raw.get("state_scale") is None:
         raw = raw | {"state_scale": options.state_scale}
     event = normalise(raw, now)
@@ -225,7 +225,7 @@ def _receipt_fields(raw: Mapping[str, Any], event_id: str, now: float) -> dict[s
     return fields
 
 
-def _rejection_error(validated: Examined) -> RequestError:
+def _rejection_error(validated: ValidatedBatch) -> RequestError:
     errors = [each for each in validated.results if each["status"] == "refused"][:MAX_DETAILED_ERRORS]
     first, total = errors[0], len(validated.results)
     detail = f"{validated.refused} of {total} events are refused, nothing is published; the first: {first['detail']}"

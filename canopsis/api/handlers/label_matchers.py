@@ -212,7 +212,7 @@ def _condition(matcher: Matcher, field: str, prefix: str) -> object:
     return values[0] if len(values) == 1 else {"$in": values}
 
 
-def burning(call: Call, wanted: Sequence[Matcher]) -> Iterator[Alarm]:
+def firing_alarms(call: Call, wanted: Sequence[Matcher]) -> Iterator[Alarm]:
     """Yield the open, non-OK alarms that satisfy all label matchers. Raises InputError, StoreError."""
     matches = patterns.compile(pattern_of(wanted))
     count, after = 0, ""

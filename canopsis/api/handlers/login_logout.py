@@ -30,7 +30,7 @@ class Login(msgspec.Struct, forbid_unknown_fields=True):
     password: Annotated[str, text("The password.", limit=1024, secret=True)]
 
 
-class Me(msgspec.Struct):
+class CurrentUser(msgspec.Struct):
     """The current user, their rights and their login method.
 
     ``bounded`` lists the rights that are limited to a scope of entities. These rights apply only to the operations
@@ -46,14 +46,14 @@ class Me(msgspec.Struct):
     """The user's first role, for clients that expect a single role."""
 
 
-class Done(msgspec.Struct):
+class StatusMessage(msgspec.Struct):
     """Confirms that a request was carried out."""
 
     status: str
 
 
-OFF = {404: "Sessions are turned off: each request must carry credentials."}
-ANSWERS = {
+SESSIONS_DISABLED = {404: "Sessions are turned off: each request must carry credentials."}
+LOGIN_RESPONSES = {
     401: "The name or the password is wrong.",
     403: "The password is correct, but none of the account's groups maps to a role.",
     404: "No password provider is enabled.",
@@ -67,29 +67,29 @@ ANSWERS = {
     "Log in with name and password; the response sets the session cookie.",
     role=None,
     body=body_of(Login),
-    answer=Me,
-    answers=ANSWERS,
+    answer=CurrentUser,
+    answers=LOGIN_RESPONSES,
 )
 def login(call: Call) -> Response:
-    if not call.site.login_methods.take_passwords:
+    if not call.site.login_methods.accept_passwords:
         raise RequestError(404, "logging in with a password is turned off in etc/webserver.conf, section [auth]")
     given: Login = call.body
     address = client_address(request, call.site.settings.trusted_proxies)
     with audit.login(call, given.username):
         user = call.site.login_methods.passwords.check(given.username, given.password, address)
-    return welcome(call, user)
+    return login_response(call, user)
 
 
-def welcome(call: Call, user: User) -> Response:
+def login_response(call: Call, user: User) -> Response:
     """Start a session for an authenticated user, and return a response with their profile and the cookie.
 
     Raises StoreError, and RequestError: 401 if the account changed during the login, 403 if it is disabled.
     """
-    identity, cookie = begun(call, user)
+    identity, cookie = start_session(call, user)
     return with_session(call, one(describe_user(call, identity)), cookie)
 
 
-def begun(call: Call, user: User, login: str = "") -> tuple[Identity, str]:
+def start_session(call: Call, user: User, login: str = "") -> tuple[Identity, str]:
     """Start a session for an authenticated user, and return their identity and the session cookie.
 
     ``login`` is the single sign-on server's id for this login, with which that server can end the session later.
@@ -109,31 +109,33 @@ def with_session(call: Call, response: Response, cookie: str) -> Response:
     return response
 
 
-class Logout(msgspec.Struct, frozen=True):
+class LogoutQuery(msgspec.Struct, frozen=True):
     """Query parameters of a logout."""
 
     everywhere: Annotated[bool, flag("End all sessions of this user, in every browser.")] = False
 
 
-@resource.post("/logout", "End the current session.", role=None, query=Logout, answer=Done, answers=OFF)
+@resource.post(
+    "/logout", "End the current session.", role=None, query=LogoutQuery, answer=StatusMessage, answers=SESSIONS_DISABLED
+)
 def logout(call: Call) -> Response:
     """End the current session. Succeeds even if there is no session."""
-    query: Logout = call.query
+    query: LogoutQuery = call.query
     sessions = call.site.login_methods.session()
     owner = sessions.identify(request)
     sessions.end(request, everywhere=query.everywhere)
     if owner is not None:
         audit.note(call, owner.name, audit.LOGOUT)
-    return with_session(call, one(Done("logged out")), "")
+    return with_session(call, one(StatusMessage("logged out")), "")
 
 
-@resource.get("/me", "Show the current user.", answer=Me)
+@resource.get("/me", "Show the current user.", answer=CurrentUser)
 def me(call: Call) -> Response:
     return one(describe_user(call, call.identity) if call.identity else {})
 
 
-def describe_user(call: Call, identity: Identity) -> Me:
+def describe_user(call: Call, identity: Identity) -> CurrentUser:
     rights = call.site.roles.rights(identity)
     bounded = [right for right, scope in rights.items() if scope is not None]
     first = next(iter(identity.roles), "")
-    return Me(identity.name, identity.roles, list(rights), bounded, identity.via, first)
+    return CurrentUser(identity.name, identity.roles, list(rights), bounded, identity.via, first)

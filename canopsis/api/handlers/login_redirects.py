@@ -16,9 +16,9 @@ from flask import Response, request
 from canopsis.api.auth import PasswordChecker, RedirectLogin, unauthorized
 from canopsis.api.auth.proxies import scheme_of
 from canopsis.api.auth.sessions import digest
-from canopsis.api.handlers.login_logout import Done, begun, with_session
+from canopsis.api.handlers.login_logout import StatusMessage, start_session, with_session
 from canopsis.api.http import audit
-from canopsis.api.http.arguments import Foreign
+from canopsis.api.http.arguments import ThirdPartyQuery
 from canopsis.api.http.body import FORM, body_of
 from canopsis.api.http.body import text as field_text
 from canopsis.api.http.call import Call
@@ -96,7 +96,7 @@ def start_login(call: Call) -> Response:
     response.set_cookie(
         _state_cookie_name(state),
         state,
-        int(login_states.LASTS),
+        int(login_states.LIFETIME_SECONDS),
         path=_path(provider),
         httponly=True,
         samesite="Lax",
@@ -105,7 +105,7 @@ def start_login(call: Call) -> Response:
     return response
 
 
-class CallbackQuery(Foreign, frozen=True):
+class CallbackQuery(ThirdPartyQuery, frozen=True):
     """Query parameters of the single sign-on callback. Each protocol adds parameters of its own."""
 
     state: Annotated[str, text("The state value issued when the login began.", limit=100)] = ""
@@ -138,7 +138,7 @@ def arrive(call: Call) -> Response:
         )
     with audit.login(call, ""):
         user = provider.arrive(_callback_url(call, provider), request.args.to_dict(), facts["kept"])
-    _, cookie = begun(call, user, _login_key(provider, provider.login_of(request.args)))
+    _, cookie = start_session(call, user, _login_key(provider, provider.login_of(request.args)))
     response = with_session(call, Response(status=303, headers={"Location": facts["next"]}), cookie)
     response.delete_cookie(_state_cookie_name(state), path=_path(provider))
     return response
@@ -159,7 +159,7 @@ class CasLogoutRequest(msgspec.Struct):
     query=CallbackQuery,
     segments=_SEGMENTS,
     body=body_of(CasLogoutRequest, types=(FORM,)),
-    answer=Done,
+    answer=StatusMessage,
     answers={404: _NOT_FOUND},
 )
 def single_logout(call: Call) -> Response:
@@ -168,9 +168,9 @@ def single_logout(call: Call) -> Response:
     login = _login_key(provider, provider.ended(call.body.message))
     user = call.site.login_methods.session().end_login(login) if login else None
     if user is None:
-        return one(Done("no session of this login is open"))
+        return one(StatusMessage("no session of this login is open"))
     audit.note(call, user, audit.LOGOUT)
-    return one(Done("logged out"))
+    return one(StatusMessage("logged out"))
 
 
 def _login_key(provider: RedirectLogin, name: str) -> str:

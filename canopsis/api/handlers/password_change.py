@@ -10,7 +10,7 @@ from flask import Response, request
 from canopsis.api.auth.passwords import MAX_LENGTH, MIN_LENGTH, hash_password, verify
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.auth.throttle import Throttle
-from canopsis.api.handlers.login_logout import Done
+from canopsis.api.handlers.login_logout import StatusMessage
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -39,7 +39,7 @@ def declare(resource: Resource) -> None:
         "Change your password. This ends all your sessions, including this one.",
         own=True,
         body=body_of(PasswordChange),
-        answer=Done,
+        answer=StatusMessage,
         answers={403: "The old password is wrong.", 409: "An external provider manages your password."},
     )(change_password)
 
@@ -52,7 +52,7 @@ def change_password(call: Call) -> Response:
     _verify_password(call, user, given.old)
     new = hash_password(given.password)
     call.ask(users.change, user.name, lambda old: old and msgspec.structs.replace(old, password=new))
-    return one(Done("changed: log in again"))
+    return one(StatusMessage("changed: log in again"))
 
 
 def _verify_password(call: Call, user: User, password: str) -> None:

@@ -16,29 +16,29 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.core.rules import table
 from canopsis.core.rules.ambiguities import first_ambiguity
-from canopsis.core.rules.rule import DeclaredKind, parse
-from canopsis.core.rules.rule_set import A, Kind, R, RuleSet, make
+from canopsis.core.rules.rule import ConfigKind, parse
+from canopsis.core.rules.rule_set import A, R, RuleKind, RuleSet, build_rule_set
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.operations import Document
 
-MOST_TRIED = 200
+MAX_DRY_RUN_ITEMS = 200
 
-Few = Annotated[list[dict[str, Any]], msgspec.Meta(max_length=MOST_TRIED)]
+DryRunItems = Annotated[list[dict[str, Any]], msgspec.Meta(max_length=MAX_DRY_RUN_ITEMS)]
 
 
-class TrialBody(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+class DryRunRequest(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """Base body of a dry run. Subclasses add the sample input, and ``tables`` if their rules use lookup tables."""
 
-    rules: Annotated[Few, msgspec.Meta(description="New rules, or replacements for stored ones.")] = []
+    rules: Annotated[DryRunItems, msgspec.Meta(description="New rules, or replacements for stored ones.")] = []
     alone: Annotated[bool, msgspec.Meta(description="Ignore the stored rules.")] = False
 
 
 @dataclass(frozen=True, slots=True)
-class TrialRoute(Generic[R, A]):
+class DryRunRoute(Generic[R, A]):
     """The dry-run route for one kind of rule. ``run`` applies the rules to the request's input and yields results."""
 
-    kind: Kind[R, A]
-    body: type[TrialBody]
+    kind: RuleKind[R, A]
+    body: type[DryRunRequest]
     answer: type[msgspec.Struct]
     run: Callable[[Call, RuleSet[R, A]], Iterable[object]]
 
@@ -57,11 +57,11 @@ class TrialRoute(Generic[R, A]):
         for name, stored in ({} if sent.alone else stored_rules(call, *given)).items():
             replaced = {each["id"] for each in given[name]}
             given[name] = [*(each for each in stored if each["id"] not in replaced), *given[name]]
-        rules = make(self.kind, given[self.kind.name], table.tables_of(given.get(table.KIND.name, ())))
+        rules = build_rule_set(self.kind, given[self.kind.name], table.tables_of(given.get(table.KIND.name, ())))
         return many(list(self.run(call, rules)))
 
 
-def _validate_rules(kind: DeclaredKind[Any], documents: Sequence[Document], field: str) -> Sequence[Document]:
+def _validate_rules(kind: ConfigKind[Any], documents: Sequence[Document], field: str) -> Sequence[Document]:
     """Validate and return submitted rules, without running their embedded tests. Raises InvalidRule."""
     for place, document in enumerate(documents):
         rule = parse(kind.struct, document, f"{field}[{place}]")

@@ -12,21 +12,21 @@ import msgspec
 
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.endpoints import Thing
+from canopsis.api.http.endpoints import ItemLookup
 from canopsis.core.rules.ambiguities import first_ambiguity
-from canopsis.core.rules.rule import Declared, DeclaredKind, demand_storable, parse
+from canopsis.core.rules.rule import ConfigKind, ConfigObject, check_storable, parse
 from canopsis.errors import InvalidRule
 from canopsis.notifiers.notifier import MASK
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page
-from canopsis.store.rules import Replaced, RuleQuery, Stored, written
+from canopsis.store.rules import OldAndNewRule, RuleQuery, RuleStore, without_metadata
 
-LARGEST = 8 << 20
+MAX_RULE_BYTES = 8 << 20
 """Maximum size of a rule or a lookup table, in bytes. A MongoDB document is limited to 16 MiB."""
 
-D = TypeVar("D", bound=Declared)
+D = TypeVar("D", bound=ConfigObject)
 
 
 class RuleFailure(msgspec.Struct):
@@ -60,7 +60,7 @@ _READ_ONLY_FIELDS = (
 )
 
 
-class Masked(Stored[D]):
+class MaskedRuleStore(RuleStore[D]):
     """Storage for rules that contain secrets. Every rule that it returns has its secrets masked.
 
     ``shown`` masks the secrets of a document. ``restored`` replaces the masks in a submitted rule with stored values.
@@ -83,7 +83,7 @@ class Masked(Stored[D]):
         stored = super().put(db, rule, author, rev)
         return None if stored is None else self.shown(stored)
 
-    def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[Replaced]:
+    def put_all(self, db: Store, rules: Sequence[D], author: str) -> list[OldAndNewRule]:
         return [(old and self.shown(old), self.shown(new)) for old, new in super().put_all(db, rules, author)]
 
     def whole(self, db: Store, rule: D) -> D:
@@ -93,12 +93,12 @@ class Masked(Stored[D]):
         return self.restored(rule, super().get(db, rule.id) or {})
 
 
-def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, RuleQuery]:
+def crud_of(kind: ConfigKind[D], masked: MaskedRuleStore[D] | None = None) -> Crud[D, RuleQuery]:
     """Build the CRUD routes for one kind of rule. Rules are validated before they are stored."""
-    stored: Stored[D] = masked or Stored(kind.name)
+    stored: RuleStore[D] = masked or RuleStore(kind.name)
     crud = Crud(
         f"/{kind.path}",
-        Thing(kind.noun or kind.name, "rule_id", stored.get),
+        ItemLookup(kind.noun or kind.name, "rule_id", stored.get),
         kind.struct,
         msgspec.defstruct(f"Shown{kind.struct.__name__}", _READ_ONLY_FIELDS, bases=(kind.struct,), kw_only=True),
         query=RuleQuery,
@@ -106,21 +106,21 @@ def crud_of(kind: DeclaredKind[D], masked: Masked[D] | None = None) -> Crud[D, R
         put=stored.put,
         put_all=stored.put_all,
         delete=stored.delete,
-        written=written,
-        parse=partial(parsed, kind),
-        limit=LARGEST,
+        written=without_metadata,
+        parse=partial(parse_submitted_rule, kind),
+        limit=MAX_RULE_BYTES,
         delete_all=stored.delete_all,
     )
     return crud if masked is None else replace(crud, masked=masked.shown, restored=masked.restored)
 
 
-def parsed(kind: DeclaredKind[D], sent: Mapping[str, Any]) -> D:
+def parse_submitted_rule(kind: ConfigKind[D], sent: Mapping[str, Any]) -> D:
     """Parse a submitted rule, and check that it is valid, unambiguous and storable in MongoDB.
 
     Raises InvalidRule, InputError.
     """
     for name, value in sent.items():
-        demand_storable(value, name)
+        check_storable(value, name)
     rule = parse(kind.struct, sent)
     kind.demand_good(rule)
     if ambiguity := first_ambiguity(kind, rule):

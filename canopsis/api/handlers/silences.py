@@ -12,12 +12,12 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response
 
-from canopsis.api.handlers.alarm_actions import signed
-from canopsis.api.handlers.label_matchers import Matcher, burning, read
+from canopsis.api.handlers.alarm_actions import append_author
+from canopsis.api.handlers.label_matchers import Matcher, firing_alarms, read
 from canopsis.api.handlers.maintenance import snoozes, windows
 from canopsis.api.handlers.maintenance.silence_windows import (
     Silence,
-    WantedSilence,
+    SubmittedSilence,
     matchers_of,
     silence_of,
     window_of,
@@ -26,13 +26,13 @@ from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
-from canopsis.core.events.timestamps import moment_of
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.parameters import LATEST, repeated
 from canopsis.core.rules.rule import document_of
 from canopsis.errors import InputError, RequestError
 from canopsis.store.maintenance.windows import current
 from canopsis.store.mongo.operations import Document
-from canopsis.store.rules import written
+from canopsis.store.rules import without_metadata
 
 EXPIRED_RETENTION = 5 * 86_400
 """How long an expired silence stays in the list, in seconds. Alertmanager uses the same retention."""
@@ -67,7 +67,7 @@ def declare(resource: Resource) -> None:
     resource.post(
         "/silences",
         "Create or change a silence, which is a maintenance window.",
-        body=body_of(WantedSilence, limit=1 << 20),
+        body=body_of(SubmittedSilence, limit=1 << 20),
         answer=SilenceId,
         answers={200: "Done.", 404: f"{_NOT_FOUND} Or the caller may only snooze, and no firing alarm matches."},
         **act | form,
@@ -114,7 +114,7 @@ def _not_found_error(silence_id: str) -> RequestError:
 
 
 def _create_or_update(call: Call) -> Response:
-    wanted: WantedSilence = call.body
+    wanted: SubmittedSilence = call.body
     start, stop = _times(wanted, call.now)
     if all([each.test()("") for each in wanted.matchers]):  # noqa: C419 - validate every regex
         raise InputError("matchers", [each.text() for each in wanted.matchers], "at least one that demands a label")
@@ -133,9 +133,9 @@ def _create_or_update(call: Call) -> Response:
     return bare(SilenceId(saved["id"]))
 
 
-def _times(wanted: WantedSilence, now: float) -> tuple[float, float]:
+def _times(wanted: SubmittedSilence, now: float) -> tuple[float, float]:
     """Return a silence's start and end. As in Alertmanager, a past start becomes now. Raises InputError."""
-    start, stop = moment_of(wanted.starts_at), moment_of(wanted.ends_at)
+    start, stop = parse_iso_timestamp(wanted.starts_at), parse_iso_timestamp(wanted.ends_at)
     # Go clients send the year 1 for an unset time.
     if start is None and wanted.starts_at and not wanted.starts_at.startswith("0001"):
         raise InputError("startsAt", wanted.starts_at, f"a time {_TIME_EXAMPLE}")
@@ -145,7 +145,7 @@ def _times(wanted: WantedSilence, now: float) -> tuple[float, float]:
     return start, min(stop, LATEST)
 
 
-def _change(call: Call, wanted: WantedSilence, old: Document, start: float, stop: float) -> str:
+def _change(call: Call, wanted: SubmittedSilence, old: Document, start: float, stop: float) -> str:
     """Update the maintenance window of a silence and return its id.
 
     The past is never rewritten, so some changes end the old window and create one with a new id.
@@ -155,16 +155,20 @@ def _change(call: Call, wanted: WantedSilence, old: Document, start: float, stop
     state = silence_of(old, call.now).status.state
     stays_active = state == "active" and start <= call.now and wanted.matchers == matchers_of(old)
     if stays_active or state == "pending":
-        changed = window_of(wanted, start, stop, written(old)) | ({"start": old.get("start")} if stays_active else {})
+        changed = window_of(wanted, start, stop, without_metadata(old)) | (
+            {"start": old.get("start")} if stays_active else {}
+        )
         return str(windows.save(call, changed, old["rev"])["id"])
-    successor = windows.checked(call, window_of(wanted, start, stop, written(old)) | _NEW_WINDOW_FIELDS, None)
+    successor = windows.validate_window(
+        call, window_of(wanted, start, stop, without_metadata(old)) | _NEW_WINDOW_FIELDS, None
+    )
     windows.withdraw(call, old)
     return str(windows.save(call, document_of(successor), 0)["id"])
 
 
-def _snooze(call: Call, wanted: WantedSilence, stop: float, denial: RequestError) -> str:
-    found = list(burning(call, wanted.matchers))
+def _snooze(call: Call, wanted: SubmittedSilence, stop: float, denial: RequestError) -> str:
+    found = list(firing_alarms(call, wanted.matchers))
     if not found:
         detail = f"no firing alarm matches, and you cannot silence future ones: {denial}"
         raise RequestError(404, detail, {"field": "matchers"})
-    return snoozes.begin(call, found, signed(wanted.comment, wanted.created_by, call), stop)
+    return snoozes.begin(call, found, append_author(wanted.comment, wanted.created_by, call), stop)

@@ -18,9 +18,9 @@ from canopsis.core.parameters import ANY_KEY, Parameter, choice, declared_name, 
 from canopsis.core.schedules.durations import AmbiguousDurationError
 from canopsis.errors import InputError
 from canopsis.store.alarms import FilterOrTags
-from canopsis.store.mongo.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, Weigh, free
+from canopsis.store.mongo.query import MAX_LIMIT, MAX_SKIP, Listing, Paging, Query, SizeCheck, allow_any_size
 
-EVERYWHERE = ("authkey",)
+COMMON_PARAMETERS = ("authkey",)
 """Query parameters that every endpoint accepts."""
 
 _MAX_CURSOR_LENGTH = 4096
@@ -35,7 +35,7 @@ _LITERAL = "literal"
 _FILTERS_OR_TAGS = "filters_or_tags"
 
 
-class Foreign(msgspec.Struct, frozen=True):
+class ThirdPartyQuery(msgspec.Struct, frozen=True):
     """Base class for the query of an endpoint that third-party products call. Unknown parameters are ignored."""
 
 
@@ -49,15 +49,17 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     if issubclass(kind, Query) and kind.PAGED:
         paging = *_sorting(kind.LIST), _LIMIT, _START, *([_AFTER] if kind.LIST.by_key else [])
         found |= {each.name: each for each in paging}
-    if issubclass(kind, Query) and search.REST in found:
+    if issubclass(kind, Query) and search.TEXT_PARAMETER in found:
         found[_TEXT.name] = _TEXT
     return found
 
 
-def named_in_text(kind: type[msgspec.Struct]) -> Mapping[str, Parameter]:
+def search_filters(kind: type[msgspec.Struct]) -> Mapping[str, Parameter]:
     """Return the filters that can be written inside the search parameter ``q``, by name."""
     own = parameters_of(kind).items()
-    return {each.name: each for field, each in own if field in kind.__struct_fields__ and each.name != search.REST}
+    return {
+        each.name: each for field, each in own if field in kind.__struct_fields__ and each.name != search.TEXT_PARAMETER
+    }
 
 
 def _parameter(field: msgspec.structs.FieldInfo) -> Parameter:
@@ -79,7 +81,7 @@ def read(
     kind: type[msgspec.Struct] | None,
     given: MultiDict[str, str],
     now: float,
-    weigh: Weigh = free,
+    weigh: SizeCheck = allow_any_size,
     within: Scope | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
     """Parse query parameters into the struct ``kind``; return None if the endpoint declares no struct.
@@ -91,16 +93,16 @@ def read(
     from_text: dict[str, Any] = {}
     if kind is not None and _TEXT.name in known and _TEXT.name in given:
         given, from_text = _expand_search(kind, given, now)
-    ignores_unknown = kind is not None and issubclass(kind, Foreign)
+    ignores_unknown = kind is not None and issubclass(kind, ThirdPartyQuery)
     for name in given:
-        if not declared_name(name, known) and name not in EVERYWHERE and not ignores_unknown:
+        if not declared_name(name, known) and name not in COMMON_PARAMETERS and not ignores_unknown:
             raise InputError(name, given[name], "the parameters " + (", ".join(sorted(known)) or "(none)"))
     values = _values(parameters, known, given, now)
     if kind is None:
         return None
-    if search.NOT in given and search.NOT in known:
-        texts = values[known[search.NOT]]
-        values[known[search.NOT]] = [each for text in texts for each in _excluded(kind, text, now)]
+    if search.NOT_PARAMETER in given and search.NOT_PARAMETER in known:
+        texts = values[known[search.NOT_PARAMETER]]
+        values[known[search.NOT_PARAMETER]] = [each for text in texts for each in _excluded(kind, text, now)]
     if issubclass(kind, Query) and kind.PAGED:
         default = "" if kind.LIST.note else kind.LIST.default_sort
         page = values.pop("start", 0), values.pop("limit", 50), values.pop("sort", default)
@@ -132,7 +134,9 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
 def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
     """Yield the parsed query for the search text of an exclusion filter, unless it is empty. Raises InputError."""
     # ``show`` and ``fold`` select the kind of list, so they cannot be negated.
-    names = {name: each for name, each in named_in_text(kind).items() if name not in (search.NOT, "show", "fold")}
+    names = {
+        name: each for name, each in search_filters(kind).items() if name not in (search.NOT_PARAMETER, "show", "fold")
+    }
     found = list(search.read(text, names))
     if found:
         yield read(kind, MultiDict(found), now)
@@ -150,11 +154,11 @@ def _expand_search(
     if _FILTERS_OR_TAGS in kind.__struct_fields__:
         text, tag_terms = search.split_tag_terms(text)
     others = [(name, each) for name, each in given.items(multi=True) if name != _TEXT.name]
-    parameters = MultiDict([*others, *search.read(text, named_in_text(kind))])
+    parameters = MultiDict([*others, *search.read(text, search_filters(kind))])
 
     filters_or_tags = []
     for name, terms in tag_terms.items():
-        own_parameters = MultiDict(search.read(" ".join(terms), named_in_text(kind)))
+        own_parameters = MultiDict(search.read(" ".join(terms), search_filters(kind)))
         for each in list(own_parameters):
             # ``team=a&q=team:b`` means either team, as any repeated parameter does.
             own_parameters.setlistdefault(each).extend(parameters.poplist(each))
@@ -173,7 +177,7 @@ def read_object(
     kind: type[msgspec.Struct],
     given: Mapping[str, object],
     now: float,
-    weigh: Weigh = free,
+    weigh: SizeCheck = allow_any_size,
     within: Scope | None = None,
 ) -> Any:  # noqa: ANN401 - of that kind
     """Parse a JSON object into a query struct, treating its fields as query parameters. Raises InputError."""

@@ -25,7 +25,7 @@ LOGIN, LOGOUT = "sessions:create", "sessions:delete"
 _LOG = logging.getLogger(__name__)
 
 
-def followed(call: Call) -> Response:
+def handle_audited(call: Call) -> Response:
     """Run the handler of a write request, and record the request and its outcome in the audit trail."""
     entry = _entry(call)
     call.ask(audit.add, entry)

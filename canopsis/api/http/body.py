@@ -14,7 +14,7 @@ from werkzeug.exceptions import ClientDisconnected, RequestEntityTooLarge
 from werkzeug.wrappers import Request
 
 from canopsis.api.server.limits import Lease
-from canopsis.core.structs import convert_with_dates, prepare, refusal
+from canopsis.core.structs import convert_with_dates, describe_validation_error, prepare
 from canopsis.errors import InputError, RequestError
 
 MAX_BODY = 16 << 20
@@ -240,7 +240,7 @@ def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:
     try:
         return convert_with_dates(found, kind)
     except msgspec.ValidationError as error:
-        name, value, allowed = refusal(error, found, kind)
+        name, value, allowed = describe_validation_error(error, found, kind)
         raise InputError(name or "body", value, allowed) from error
 
 

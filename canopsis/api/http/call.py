@@ -9,8 +9,8 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 import msgspec
 from flask import Response, current_app
 
-from canopsis.api.auth import Identity, Parts, Provider
-from canopsis.api.auth.login_methods import LoginMethods, made
+from canopsis.api.auth import Identity, LoginContext, Provider
+from canopsis.api.auth.login_methods import LoginMethods, build_login_methods
 from canopsis.api.auth.permissions import Roles
 from canopsis.api.auth.restore_watch import RestoreWatch
 from canopsis.api.auth.server_health import LoginServers
@@ -18,23 +18,23 @@ from canopsis.api.backend.backpressure import Backpressure
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.backend.known_heartbeats import KnownHeartbeats
 from canopsis.api.backend.readiness import Readiness
-from canopsis.api.backend.rule_counts import RuleCounting
+from canopsis.api.backend.rule_counts import RuleCountBuffer
 from canopsis.api.http.arguments import parameters_of
 from canopsis.api.http.body import Body, Content, object_in, read_struct
-from canopsis.api.http.compression import File
+from canopsis.api.http.compression import StaticFile
 from canopsis.api.server import limits
 from canopsis.api.server.limits import Pool
 from canopsis.api.settings import WebSettings
-from canopsis.api.stream.streams import SPARE, Streams
+from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.entities.scope import Scope
 from canopsis.core.parameters import Parameter
-from canopsis.core.rules.role import Shipped, Verb
+from canopsis.core.rules.role import BuiltInRole, Verb
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind, RuleSet
+from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.store.live_rules import LiveKinds
 from canopsis.store.mongo.client import Store
-from canopsis.store.mongo.query import Weigh, free
+from canopsis.store.mongo.query import SizeCheck, allow_any_size
 from canopsis.store.rules import Counts
 
 P = ParamSpec("P")
@@ -69,8 +69,8 @@ class Site:
     memory: Pool = field(default_factory=limits.memory)
     rules: LiveKinds = field(default_factory=LiveKinds)
     heartbeats: KnownHeartbeats = field(default_factory=KnownHeartbeats)
-    counting: RuleCounting = field(default_factory=RuleCounting)
-    files: dict[str, File] = field(default_factory=dict)
+    counting: RuleCountBuffer = field(default_factory=RuleCountBuffer)
+    files: dict[str, StaticFile] = field(default_factory=dict)
     """Responses that are generated once and then cached, such as the OpenAPI document."""
     streams: Streams | None = None
 
@@ -78,7 +78,7 @@ class Site:
         """Size the request and stream limits for the number of threads in this process."""
         self.slots.total = threads
         if self.streams is not None:
-            self.streams.places.total = max(1, threads - SPARE)
+            self.streams.places.total = max(1, threads - SPARE_THREADS)
 
     @property
     def providers(self) -> tuple[Provider, ...]:
@@ -100,7 +100,7 @@ class Call:
     query: Any
     path: Mapping[str, str]
     content: Content
-    weigh: Weigh = free
+    weigh: SizeCheck = allow_any_size
     scope: Scope | None = None
     changes: dict[str, Any] = field(default_factory=dict)
     """The ``before`` and ``after`` values for the audit trail. Handlers that write fill them in."""
@@ -116,7 +116,7 @@ class Call:
         with budget.limited():
             return self.endpoint.handler(self)
 
-    def rules(self, kind: Kind[R, A]) -> RuleSet[R, A]:
+    def rules(self, kind: RuleKind[R, A]) -> RuleSet[R, A]:
         """Return the rules of ``kind`` that are in force. Raises StoreError."""
         return self.site.rules.current(kind, self)
 
@@ -187,7 +187,7 @@ class Endpoint:
     path: str
     summary: str
     handler: Handler
-    role: Shipped | None = "reader"
+    role: BuiltInRole | None = "reader"
     service: str | None = None
     subject: str = ""
     verb: Verb | None = None
@@ -240,21 +240,21 @@ class Endpoint:
         return self.shown or self.path.replace("<", "{").replace(">", "}")
 
 
-def lowest_of(endpoints: Sequence[Endpoint]) -> dict[str, Shipped]:
+def lowest_roles(endpoints: Sequence[Endpoint]) -> dict[str, BuiltInRole]:
     """Return the lowest built-in role for each right. Raises ValueError if two endpoints disagree about a right."""
-    found: dict[str, Shipped] = {}
+    found: dict[str, BuiltInRole] = {}
     for each in endpoints:
         if each.right and each.role and found.setdefault(each.right, each.role) != each.role:
             raise ValueError(f"{each.method} {each.path}: {each.right} belongs to {found[each.right]} elsewhere")
     return found
 
 
-def attach(
+def create_site(
     settings: WebSettings, backend: Backend, endpoints: Sequence[Endpoint], streams: Streams | None = None
 ) -> Site:
     """Create the shared state of an application, including its login methods and roles."""
-    login_methods = made(Parts(settings, backend.database, backend.now))
-    roles = Roles(backend.database, lowest_of(endpoints))
+    login_methods = build_login_methods(LoginContext(settings, backend.database, backend.now))
+    roles = Roles(backend.database, lowest_roles(endpoints))
     readiness = Readiness(backend, settings.chain, logins=LoginServers(login_methods.logins).known)
     backpressure = Backpressure(backend.database)
     restore = RestoreWatch(backend.database)

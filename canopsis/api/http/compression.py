@@ -10,10 +10,10 @@ from http import HTTPStatus
 
 from flask import Response, request
 
-NOT_AGAIN = {304: "Not modified: `If-None-Match` matches."}
+NOT_MODIFIED = {304: "Not modified: `If-None-Match` matches."}
 """The OpenAPI description of the 304 response, for endpoints that serve a cacheable file."""
 
-SMALL = 4 << 10
+MAX_UNCOMPRESSED_BYTES = 4 << 10
 """Responses up to this many bytes are not compressed."""
 
 _FAST_LEVEL = 1
@@ -21,7 +21,7 @@ _FAST_LEVEL = 1
 
 
 @dataclass(frozen=True, slots=True)
-class File:
+class StaticFile:
     """A static response body, with its gzipped form and its ETag."""
 
     data: bytes
@@ -30,29 +30,29 @@ class File:
     media: str
 
 
-def file_of(data: bytes, media: str) -> File:
+def file_of(data: bytes, media: str) -> StaticFile:
     """Compress ``data`` and compute its ETag, for serving as a static file."""
-    return File(data, gzip.compress(data, 9, mtime=0), hashlib.sha256(data).hexdigest()[:16], media)
+    return StaticFile(data, gzip.compress(data, 9, mtime=0), hashlib.sha256(data).hexdigest()[:16], media)
 
 
-def kept(files: dict[str, File], name: str, make: Callable[[], bytes], media: str) -> File:
+def cached_file(files: dict[str, StaticFile], name: str, make: Callable[[], bytes], media: str) -> StaticFile:
     """Return the file ``name`` from the cache ``files``, calling ``make`` to generate it on first use."""
     if name not in files:
         files[name] = file_of(make(), media)
     return files[name]
 
 
-def send(found: File) -> Response:
+def send(found: StaticFile) -> Response:
     """Return the response for a static file, gzipped if the client accepts that, or 304 if its ETag matches."""
     use_gzip = _accepts_gzip()
     response = Response(found.packed if use_gzip else found.data, content_type=found.media)
     if use_gzip:
         response.content_encoding = "gzip"
     response.vary.add("Accept-Encoding")
-    return fresh(response, found.etag + ("-gzip" if use_gzip else ""))
+    return with_revalidation(response, found.etag + ("-gzip" if use_gzip else ""))
 
 
-def fresh(response: Response, etag: str) -> Response:
+def with_revalidation(response: Response, etag: str) -> Response:
     """Set the ETag and require revalidation. The response becomes a 304 if the client's copy is current."""
     response.headers["Cache-Control"] = "no-cache"
     response.set_etag(etag)
@@ -62,14 +62,14 @@ def fresh(response: Response, etag: str) -> Response:
     return response
 
 
-def pack(response: Response) -> Response:
+def compress_json(response: Response) -> Response:
     """Gzip a large JSON response if the client accepts gzip.
 
     A response with an ETag is left alone, because the ETag describes the uncompressed bytes.
     """
     if response.mimetype != "application/json" or response.is_streamed or "ETag" in response.headers:
         return response
-    if (response.content_length or 0) <= SMALL:
+    if (response.content_length or 0) <= MAX_UNCOMPRESSED_BYTES:
         return response
     response.vary.add("Accept-Encoding")
     if _accepts_gzip():

@@ -15,7 +15,7 @@ from canopsis.api.auth.providers import authkey
 from canopsis.api.auth.proxies import host_of
 from canopsis.api.http import idempotency
 
-SENT = (
+ALLOWED_HEADERS = (
     "Authorization",
     "Content-Type",
     "If-Match",
@@ -26,7 +26,7 @@ SENT = (
 )
 """The request headers that a cross-origin page may send."""
 
-SHOWN = ("ETag", "Location", "Retry-After", idempotency.REPLAYED)
+EXPOSED_HEADERS = ("ETag", "Location", "Retry-After", idempotency.REPLAYED)
 """The response headers that a cross-origin page may read, in addition to the standard ones."""
 
 MAX_AGE = 600
@@ -50,14 +50,14 @@ def allow(app: Flask, origins: Collection[str], *, allow_same_host: bool = False
         if request.method != "OPTIONS" or origin_allowed() is None or not isinstance(routing_error, MethodNotAllowed):
             return None
         methods = ", ".join(sorted(routing_error.valid_methods or ()))
-        headers = {"Access-Control-Allow-Methods": methods, "Access-Control-Allow-Headers": ", ".join(SENT)}
+        headers = {"Access-Control-Allow-Methods": methods, "Access-Control-Allow-Headers": ", ".join(ALLOWED_HEADERS)}
         return Response(status=204, headers=headers | {"Access-Control-Max-Age": str(MAX_AGE)})
 
     def after(response: Response) -> Response:
         response.vary.add("Origin")
         if (origin := origin_allowed()) is not None:
             response.headers["Access-Control-Allow-Origin"] = origin
-            response.headers["Access-Control-Expose-Headers"] = ", ".join(SHOWN)
+            response.headers["Access-Control-Expose-Headers"] = ", ".join(EXPOSED_HEADERS)
             if allow_same_host and _is_same_host(origin):
                 response.headers["Access-Control-Allow-Credentials"] = "true"
         return response

@@ -13,10 +13,10 @@ from flask import Response, request
 
 from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Shown, Thing, as_stored
-from canopsis.api.http.etags import demand, is_conditional, refusal, tagged
-from canopsis.api.http.responses import many, one, partly
-from canopsis.core.rules.role import Shipped
+from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, as_stored
+from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
+from canopsis.api.http.responses import many, one, partial_success
+from canopsis.core.rules.role import BuiltInRole
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
@@ -102,7 +102,7 @@ class Crud(Generic[S, Q]):
     """
 
     path: str
-    thing: Thing
+    thing: ItemLookup
     kind: type[S]
     answer: type
     query: type[Q]
@@ -111,8 +111,8 @@ class Crud(Generic[S, Q]):
     delete: Callable[[Store, str, int | None], bool]
     written: Callable[[Document], Mapping[str, Any]]
     parse: Callable[[Mapping[str, Any]], S] | None = None
-    role: Shipped = "admin"
-    reading: Shipped = "reader"
+    role: BuiltInRole = "admin"
+    reading: BuiltInRole = "reader"
     limit: int | None = None
     bounded: bool = False
     put_all: Callable[[Store, Sequence[S], str], Sequence[tuple[Document | None, Document]]] | None = None
@@ -173,7 +173,7 @@ class Crud(Generic[S, Q]):
         sent = self.read(call, {KEY: key} | object_in(call.content), found)
         if getattr(sent, KEY) != key:
             raise InputError(KEY, getattr(sent, KEY), f"{key}, as in the path")
-        demand(request, found)
+        check_preconditions(request, found)
         before = (found["rev"] if found else 0) if is_conditional(request) else None
         stored = self.shown(call, self.store(call, sent, before, found))
         return tagged(request, stored) if stored["rev"] > 1 else _created(stored, request.path)
@@ -196,12 +196,12 @@ class Crud(Generic[S, Q]):
         pairs = call.ask(self.put_all, good, call.user) if self.put_all is not None else ()
         call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
         outcomes += [Outcome(after[KEY], "replaced" if before else "made") for before, after in pairs]
-        return partly(outcomes, refused) if refused else many(outcomes)
+        return partial_success(outcomes, refused) if refused else many(outcomes)
 
     def change(self, call: Call) -> Response:
         """Handle PATCH: apply a JSON merge patch (RFC 7396), in which null removes a field."""
         found = self.thing.find(call)
-        demand(request, found)
+        check_preconditions(request, found)
         sent = self.read(call, merged(self.written(found), object_in(call.content)), found)
         if getattr(sent, KEY) != call.path[self.thing.segment]:
             raise InputError(KEY, getattr(sent, KEY), f"{call.path[self.thing.segment]}, as in the path")
@@ -209,11 +209,11 @@ class Crud(Generic[S, Q]):
 
     def remove(self, call: Call) -> Response:
         found = self.thing.find(call)
-        demand(request, found)
+        check_preconditions(request, found)
         self.allow(call, None, found)
         key = call.path[self.thing.segment]
         if not call.ask(self.delete, key, found["rev"] if is_conditional(request) else None):
-            raise refusal(request, "If-Match", "it has changed since you read it")
+            raise precondition_failed(request, "If-Match", "it has changed since you read it")
         call.changes["before"] = found
         return one(Deleted(key))
 
@@ -230,7 +230,7 @@ class Crud(Generic[S, Q]):
             call.changes.update(before=found, after=stored)
             return stored
         if is_conditional(request):
-            raise refusal(request, "If-Match", "it has changed since you read it")
+            raise precondition_failed(request, "If-Match", "it has changed since you read it")
         raise RequestError(409, f"another request changed the {self.thing.noun} at the same time: retry")
 
 

@@ -8,7 +8,7 @@ from flask import Response, request
 
 from canopsis.api import auth
 from canopsis.api.auth import Identity
-from canopsis.api.auth.csrf import demand_same_site
+from canopsis.api.auth.csrf import require_same_site
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.http import audit, idempotency, visibility
 from canopsis.api.http.arguments import check_encoding
@@ -18,7 +18,7 @@ from canopsis.api.http.call import Call, Endpoint, Site, current_site
 from canopsis.api.server.limits import Lease
 from canopsis.core.entities.scope import Scope
 from canopsis.errors import RequestError
-from canopsis.store.mongo.query import Weigh, free
+from canopsis.store.mongo.query import SizeCheck, allow_any_size
 
 Admitted = tuple[Identity | None, Scope | None]
 
@@ -32,7 +32,7 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
     def view(**path: str) -> Response:
         site = current_site()
         if endpoint.light:
-            demand_service(endpoint, site)
+            require_service(endpoint, site)
             return endpoint.handler(_call(endpoint, site, (None, None), path, None))
         address = client_address(request, site.settings.trusted_proxies)
         with site.slots.held(address):
@@ -55,7 +55,7 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
 
 
 def _run_handler(call: Call) -> Response:
-    return audit.followed(call) if call.endpoint.leaves_entry else call.handle()
+    return audit.handle_audited(call) if call.endpoint.leaves_entry else call.handle()
 
 
 def _admit(endpoint: Endpoint, site: Site) -> Admitted:
@@ -64,8 +64,8 @@ def _admit(endpoint: Endpoint, site: Site) -> Admitted:
     if endpoint.role is not None:
         identity = auth.identify(site.providers, request)
         scope = scope_for(endpoint, site, identity)
-        demand_same_site(request, identity, site.settings.trusted_proxies)
-    demand_service(endpoint, site)
+        require_same_site(request, identity, site.settings.trusted_proxies)
+    require_service(endpoint, site)
     return identity, scope
 
 
@@ -78,7 +78,7 @@ def scope_for(endpoint: Endpoint, site: Site, identity: Identity) -> Scope | Non
     return scope
 
 
-def demand_service(endpoint: Endpoint, site: Site) -> None:
+def require_service(endpoint: Endpoint, site: Site) -> None:
     """Raise RequestError (404) if the endpoint's web service is disabled in the configuration."""
     if endpoint.service is not None and endpoint.service not in site.settings.services:
         detail = f"the web service {endpoint.service} is turned off in etc/webserver.conf, section [webservices]"
@@ -96,9 +96,9 @@ def _call(endpoint: Endpoint, site: Site, admitted: Admitted, path: Mapping[str,
     return Call(site, endpoint, admitted[0], query, path, content, weigh, admitted[1])
 
 
-def _memory_reserver(lease: Lease | None) -> Weigh:
+def _memory_reserver(lease: Lease | None) -> SizeCheck:
     """Return a callback that reserves memory for documents read from the database. It raises RequestError (503)."""
-    return free if lease is None else lambda size: lease.grow(size * _DOCUMENT_COST)
+    return allow_any_size if lease is None else lambda size: lease.grow(size * _DOCUMENT_COST)
 
 
 def _with_memory_lease(response: Response, lease: Lease) -> Response:

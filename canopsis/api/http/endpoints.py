@@ -32,7 +32,7 @@ def as_stored(_call: Call, stored: Document) -> Document:
 
 
 @dataclass(frozen=True, slots=True)
-class Thing:
+class ItemLookup:
     """Describes how to load one item of an API resource by the id in the request path.
 
     Attributes:
@@ -125,7 +125,7 @@ class Resource:
         self,
         path: str,
         summary: str,
-        thing: Thing,
+        thing: ItemLookup,
         shown: Shown = as_stored,
         **facts: Any,  # noqa: ANN401 - Endpoint's
     ) -> None:
@@ -166,3 +166,7 @@ class Resource:
             return handler
 
         return declare
+
+
+Thing = ItemLookup
+"""The former name, which extensions may import."""

@@ -30,7 +30,7 @@ _DEPEND_ON_STORED_DATA = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPSta
 _LOG = logging.getLogger(__name__)
 
 
-class Seldom:
+class LogThrottle:
     """Allows an action, usually a log line, at most once per ``interval`` seconds for each key."""
 
     def __init__(self, interval: float = 5.0, clock: Callable[[], float] = time.monotonic) -> None:
@@ -48,7 +48,7 @@ class Seldom:
 
 
 # During an outage every request fails with 503, and logging each one would fill the disk.
-_SELDOM = Seldom()
+_LOG_THROTTLE = LogThrottle()
 
 
 def problem(
@@ -135,7 +135,7 @@ def _on_store(error: StoreError) -> Response:
 
 
 def _log_outage(server: str, error: Exception) -> None:
-    if _SELDOM.allows(server):
+    if _LOG_THROTTLE.allows(server):
         _LOG.warning("answering 503, the %s is unavailable: %s", server, error)
 
 

@@ -35,20 +35,20 @@ def is_conditional(request: Request) -> bool:
     return "If-Match" in request.headers or "If-None-Match" in request.headers
 
 
-def demand(request: Request, found: Mapping[str, Any] | None) -> None:
+def check_preconditions(request: Request, found: Mapping[str, Any] | None) -> None:
     """Raise RequestError (412) if ``If-Match`` or ``If-None-Match`` fails for the stored item (None if absent)."""
     if "If-None-Match" in request.headers and found is not None:
-        raise refusal(request, "If-None-Match", "it already exists")
+        raise precondition_failed(request, "If-None-Match", "it already exists")
     if "If-Match" not in request.headers:
         return
     if found is None:
-        raise refusal(request, "If-Match", "it does not exist")
+        raise precondition_failed(request, "If-Match", "it does not exist")
     seen = {tag.partition(".")[0] for tag in request.if_match.as_set()}
     if not request.if_match.star_tag and str(found.get("rev", 0)) not in seen:
-        raise refusal(request, "If-Match", "it has changed since you read it")
+        raise precondition_failed(request, "If-Match", "it has changed since you read it")
 
 
-def refusal(request: Request, header: str, why: str) -> RequestError:
+def precondition_failed(request: Request, header: str, why: str) -> RequestError:
     """Return the 412 error for a write whose precondition header does not match."""
     allowed = "the current ETag: read the item again and check that your change still applies"
     members = {"field": header, "value": request.headers.get(header), "allowed": allowed}

@@ -16,7 +16,7 @@ from flask import Response, request
 from canopsis.api.http.call import Call
 from canopsis.errors import InputError, RequestError, StoreError
 from canopsis.store.coordination import idempotency_keys
-from canopsis.store.coordination.idempotency_keys import Answer
+from canopsis.store.coordination.idempotency_keys import StoredResponse
 
 HEADER, REPLAYED = "Idempotency-Key", "Idempotency-Replayed"
 KEY = re.compile(r"[!-~]{1,255}")
@@ -44,11 +44,11 @@ def once(call: Call, work: Callable[[Call], Response]) -> Response:
     headers = {name: response.headers[name] for name in _STORED_HEADERS if name in response.headers}
     # The work has succeeded, so a database error here must not fail the request.
     with suppress(StoreError):
-        call.ask(idempotency_keys.keep, key, Answer(digest, response.status_code, headers, response.data))
+        call.ask(idempotency_keys.keep, key, StoredResponse(digest, response.status_code, headers, response.data))
     return response
 
 
-def _replay(known: Answer, digest: str, given: str) -> Response:
+def _replay(known: StoredResponse, digest: str, given: str) -> Response:
     members = {"field": HEADER, "value": given}
     if known.digest != digest:
         allowed = {"allowed": "a key that no other request used in the last 24 hours"}

@@ -11,7 +11,7 @@ from flask import Response, request
 
 from canopsis.store.mongo.query import Page
 
-ENDLESS = "canopsis.endless"
+STREAMING_FLAG = "canopsis.endless"
 """The WSGI environ key that marks a request whose response is an open-ended stream."""
 
 CALENDAR = "text/calendar"
@@ -50,12 +50,12 @@ def calendar(content: str, name: str) -> Response:
     return Response(content, content_type=f"{CALENDAR}; charset=utf-8", headers=headers)
 
 
-def endless(pieces: Iterable[bytes], media: str) -> Response:
+def streaming_response(pieces: Iterable[bytes], media: str) -> Response:
     """Return a streaming response that lasts until the iterator ends, the client disconnects or the process stops.
 
     An idle iterator must yield an empty chunk every few seconds.
     """
-    request.environ[ENDLESS] = True
+    request.environ[STREAMING_FLAG] = True
     return Response(pieces, content_type=media)
 
 
@@ -69,7 +69,7 @@ def listed(data: Sequence[Any]) -> bytes:
     return _ENCODER.encode({"total": len(data), "success": True, "data": data})
 
 
-def partly(data: Sequence[Any], refused: int) -> Response:
+def partial_success(data: Sequence[Any], refused: int) -> Response:
     """Return a 207 response for a bulk request in which some items were rejected."""
     body = {
         "total": len(data),

@@ -29,11 +29,13 @@ _POLICY = "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'n
     light=True,
     answer=str,
     media="text/html",
-    answers=compression.NOT_AGAIN,
+    answers=compression.NOT_MODIFIED,
 )
 def page(_call: Call) -> Response:
     root = root_of(request.path)
-    made = compression.kept(current_site().files, f"page {root}", lambda: _page(root), "text/html; charset=utf-8")
+    made = compression.cached_file(
+        current_site().files, f"page {root}", lambda: _page(root), "text/html; charset=utf-8"
+    )
     response = compression.send(made)
     response.headers["Content-Security-Policy"] = _POLICY
     return response
@@ -46,10 +48,10 @@ def page(_call: Call) -> Response:
     light=True,
     answer=str,
     media="text/css",
-    answers=compression.NOT_AGAIN,
+    answers=compression.NOT_MODIFIED,
 )
 def style(_call: Call) -> Response:
-    return compression.send(compression.kept(current_site().files, "style", _style, "text/css; charset=utf-8"))
+    return compression.send(compression.cached_file(current_site().files, "style", _style, "text/css; charset=utf-8"))
 
 
 def _style() -> bytes:

@@ -74,13 +74,13 @@ def start(call: Call) -> Response:
 def missing(_error: NotFound) -> Response:
     """Return the 404 response for an unknown path, with a suggestion if a similar path exists."""
     everything = f"GET {PREFIX} lists all paths"
-    found = meant(request.path, [each.shown_path for each in _endpoints()])
+    found = suggest_path(request.path, [each.shown_path for each in _endpoints()])
     detail = f"there is no path {request.path}; {f'did you mean {found}? ' if found else ''}{everything}"
     members = {"field": "path", "value": request.path, "allowed": found or everything}
     return problem(404, detail, members)
 
 
-def meant(path: str, known: Sequence[str]) -> str:
+def suggest_path(path: str, known: Sequence[str]) -> str:
     """Return the known path closest to a mistyped or outdated one, or an empty string if none is similar."""
     rest = _VERSION.sub("", f"/{path}", count=1).strip("/")
     first, _, more = rest.partition("/")

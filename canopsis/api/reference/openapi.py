@@ -31,10 +31,12 @@ Document = Schema
     "Show this document.",
     answer=dict[str, Any],
     bare=True,
-    answers=compression.NOT_AGAIN,
+    answers=compression.NOT_MODIFIED,
 )
 def openapi(_call: Call) -> Response:
-    return compression.send(compression.kept(current_site().files, "openapi", _encode_document, "application/json"))
+    return compression.send(
+        compression.cached_file(current_site().files, "openapi", _encode_document, "application/json")
+    )
 
 
 def _encode_document() -> bytes:

@@ -15,13 +15,13 @@ from canopsis.api.ack_links.access import Grant, LinkError, authorize, load_link
 from canopsis.api.ack_links.actions import Choice, perform, select_alarms
 from canopsis.api.ack_links.page import choose_language, render_page
 from canopsis.api.ack_links.texts import ENGLISH, LANGUAGES, Texts, format_duration
-from canopsis.api.handlers.login_logout import Done
+from canopsis.api.handlers.login_logout import StatusMessage
 from canopsis.api.http.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.core.ack_links import PATH, AckLink
-from canopsis.core.parameters import UNSEEN
+from canopsis.core.parameters import INVISIBLE_CHARACTERS
 from canopsis.errors import StoreError
 from canopsis.notifiers.phones import twiml
 from canopsis.store import ack_links
@@ -35,7 +35,7 @@ TypedName = Annotated[
     text(
         "Your name, if the link was not sent to a user.",
         MAX_NAME_LENGTH,
-        f"[^{UNSEEN}]*",
+        f"[^{INVISIBLE_CHARACTERS}]*",
         f"at most {MAX_NAME_LENGTH} visible characters",
     ),
 ]
@@ -166,11 +166,13 @@ def take_key_press(call: Call) -> Response:
     return Response(document, mimetype="text/xml")
 
 
-@resource.delete("/ack-links", "Revoke all acknowledgement links that have been sent.", role="admin", answer=Done)
+@resource.delete(
+    "/ack-links", "Revoke all acknowledgement links that have been sent.", role="admin", answer=StatusMessage
+)
 def revoke(call: Call) -> Response:
     """Revoke all links by deleting the signing key. The next notification creates a new key."""
     call.ask(ack_links.revoke_all)
-    return one(Done("revoked"))
+    return one(StatusMessage("revoked"))
 
 
 def _handle_mattermost_click(call: Call, click: MattermostClick) -> Response:

@@ -10,19 +10,19 @@ from flask import Response
 from canopsis.api.handlers import alarm_actions, bulk_actions
 from canopsis.api.handlers.notifying import by_hand
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import page_of, part_of
 from canopsis.core import parameters
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.errors import RequestError
 from canopsis.store import alarm_steps, alarms
-from canopsis.store.alarms import MOST_STEPS, AlarmQuery
+from canopsis.store.alarms import MAX_STEPS_PER_PAGE, AlarmQuery
 from canopsis.store.lists import groups
 
 resource = Resource("alarms", service="alarms")
 
-ALARM = Thing("alarm", "alarm_id", alarms.get, entity="entity_id")
-ALARM_WITH_STEPS = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
+ALARM = ItemLookup("alarm", "alarm_id", alarms.get, entity="entity_id")
+ALARM_WITH_STEPS = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
 
 
 class StepsQuery(msgspec.Struct, frozen=True):
@@ -65,7 +65,7 @@ def steps(call: Call) -> Response:
     counters = [step["value"] for step in alarm["steps"] if step["type"] == "statecounter"]
     own = [step for step in alarm["steps"] if step["type"] != "statecounter"]
     begin, shown = (alarm.get("older", ""), own) if older is None else (older, [])
-    found = call.ask(alarm_steps.before, alarm["_id"], begin, MOST_STEPS - len(shown))
+    found = call.ask(alarm_steps.read_older_steps, alarm["_id"], begin, MAX_STEPS_PER_PAGE - len(shown))
     if found is None:
         raise RequestError(404, f"alarm {alarm['_id']} has no part {begin}", {"field": "older", "value": begin})
     return part_of([*found[0], *shown][::-1], sum(counters) + len(own), found[1] or None)

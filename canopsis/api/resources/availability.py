@@ -26,7 +26,7 @@ from canopsis.store.mongo.operations import Document
 
 resource = Resource("availability", service="availability")
 
-SECONDS = 4.0
+TIME_LIMIT = 4.0
 """Time limit for reading an entity's alarm history, in seconds."""
 
 MAX_PERIODS = 50_000
@@ -74,7 +74,7 @@ class Availability(msgspec.Struct, kw_only=True):
 def availability(call: Call) -> Response:
     query: AvailabilityQuery = call.query
     entity, requested = _entity(call, query.entity_id), _requested_range(query, call.now)
-    alarms, complete = call.ask(histories.of_entity, entity["_id"], *requested, SECONDS)
+    alarms, complete = call.ask(histories.of_entity, entity["_id"], *requested, TIME_LIMIT)
     known = min([entity.get("created", requested.start), *(each.created for each in alarms)])
     span = Period(min(max(complete, known), requested.stop), requested.stop)
     maintenance_periods = _maintenance_periods(call, entity, span)

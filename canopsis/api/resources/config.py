@@ -7,8 +7,8 @@ from typing import Annotated
 from flask import Response
 from msgspec import Meta, structs, to_builtins
 
-from canopsis.api.config.exporting import ExportedKind, ExportQuery, exported
-from canopsis.api.config.planning import Planner, Wanted
+from canopsis.api.config.exporting import ExportedKind, ExportQuery, export_config
+from canopsis.api.config.planning import DesiredConfig, Planner
 from canopsis.api.config.writing import write
 from canopsis.api.http.body import MAX_BODY, body_of
 from canopsis.api.http.call import Call
@@ -27,7 +27,7 @@ _APPLY_RESPONSES = {
 }
 
 
-class ApplyRequest(Wanted, kw_only=True):
+class ApplyRequest(DesiredConfig, kw_only=True):
     """The desired configuration, and the conditions under which it is applied."""
 
     expect: Annotated[str, Meta(description="Write only if the plan has this fingerprint.", max_length=64)] = ""
@@ -45,7 +45,7 @@ class ApplyRequest(Wanted, kw_only=True):
     bounded=True,
 )
 def export(call: Call) -> Response:
-    return many(exported(call, secrets=False))
+    return many(export_config(call, secrets=False))
 
 
 @resource.post(
@@ -65,7 +65,7 @@ def export_secrets(call: Call) -> Response:
     if call.identity is None or roles.rights(call.identity) != dict.fromkeys(roles.lowest):
         members = {"field": "role", "value": call.user, "allowed": "admin"}
         raise RequestError(403, "only an administrator may export secrets", members)
-    found = exported(call, secrets=True)
+    found = export_config(call, secrets=True)
     call.changes["after"] = {each.kind: each.count for each in found}
     return many(found)
 
@@ -76,7 +76,7 @@ def export_secrets(call: Call) -> Response:
     verb="read",
     audited=False,
     bounded=True,
-    body=body_of(Wanted, limit=MAX_BODY),
+    body=body_of(DesiredConfig, limit=MAX_BODY),
     answer=Plan,
 )
 def plan(call: Call) -> Response:

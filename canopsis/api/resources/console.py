@@ -26,7 +26,7 @@ SERVED_SUFFIXES = frozenset({".css", ".js", ".json", ".svg"})
 _SOURCE_LANGUAGE = "en"
 """The language of the strings in the source code. Every other language has a translation file."""
 _WORKER = "stream/worker.js"
-LATER = frozenset({"vendor/uplot.js", "vendor/yaml.js", _WORKER})
+NOT_PRELOADED = frozenset({"vendor/uplot.js", "vendor/yaml.js", _WORKER})
 """Scripts that the page does not preload: the plot and YAML libraries, which load on demand, and the stream worker."""
 _HOST = re.compile(r"[\w.-]+")
 
@@ -48,7 +48,7 @@ def page(_call: Call) -> Response:
         "console.html",
         language=request.accept_languages.best_match([_SOURCE_LANGUAGE, *languages()]) or _SOURCE_LANGUAGE,
         languages=[_SOURCE_LANGUAGE, *languages()],
-        modules=[name for name in names() if name.endswith(".js") and name not in LATER],
+        modules=[name for name in names() if name.endswith(".js") and name not in NOT_PRELOADED],
         styles=[name for name in names() if name.endswith(".css")],
         root=root_of(request.path),
         files=f"{root_of(request.path)}{PAGE[1:]}/{release()}",
@@ -57,7 +57,7 @@ def page(_call: Call) -> Response:
     response = Response(text, content_type="text/html; charset=utf-8")
     response.headers["Content-Security-Policy"] = _content_security_policy()
     response.vary.update(("Accept-Language", "Cookie"))
-    return compression.fresh(response, hashlib.sha256(text.encode()).hexdigest()[:16])
+    return compression.with_revalidation(response, hashlib.sha256(text.encode()).hexdigest()[:16])
 
 
 @resource.get(
@@ -72,7 +72,7 @@ def page(_call: Call) -> Response:
     shown=f"{PAGE}/{{release}}/{{name}}",
     answer=str,
     media="*/*",
-    answers={**compression.NOT_AGAIN, 404: "There is no such file."},
+    answers={**compression.NOT_MODIFIED, 404: "There is no such file."},
 )
 def file(call: Call) -> Response:
     """Return a static file. If the URL has the current release hash, browsers may cache it indefinitely."""
@@ -106,7 +106,7 @@ def languages() -> list[str]:
 
 
 @cache
-def read(name: str) -> compression.File:
+def read(name: str) -> compression.StaticFile:
     """Read a static file of the console, and cache it for the life of the process."""
     media = mimetypes.guess_type(name)[0] or "text/plain"
     return compression.file_of((FILES / name).read_bytes(), f"{media}; charset=utf-8")

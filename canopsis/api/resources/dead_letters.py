@@ -11,17 +11,17 @@ from flask import Response
 from canopsis.api.backend.interfaces import Publication
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 from canopsis.store import dead_letters
 from canopsis.store.dead_letters import DeadLetter, DeadLetterQuery
 from canopsis.store.mongo.operations import Document
-from canopsis.transport.topology import ALERTS, DEAD, DOORS, EVENTS
+from canopsis.transport.topology import ALERTS, DEAD, EVENTS, INPUT_EXCHANGES
 
 resource = Resource("dead_letters", service="dead_letters")
 
-DEAD_LETTER = Thing("dead letter", "letter_id", dead_letters.get, weighed=True)
+DEAD_LETTER = ItemLookup("dead letter", "letter_id", dead_letters.get, weighed=True)
 _MAX_HEADER_BYTES = 1 << 16
 """Maximum total size of a message's headers, in bytes. They must fit in one AMQP frame."""
 
@@ -140,7 +140,7 @@ def message_of(dead_letter: Document, corrected_body: bytes = b"") -> Publicatio
         )
     return Publication(
         # A message that failed between two engines restarts at the input exchange. It carries its event id.
-        exchange if exchange in DOORS else EVENTS,
+        exchange if exchange in INPUT_EXCHANGES else EVENTS,
         key if _is_short_string(key) else "",
         corrected_body or bytes(dead_letter["body"]),
         _short_string_or_empty(dead_letter.get("content_type")) or "application/octet-stream",

@@ -10,7 +10,7 @@ from flask import Response
 from canopsis.api.handlers.notifying import why
 from canopsis.api.http import visibility
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one, page_of
 from canopsis.errors import RequestError
 from canopsis.store import notifications
@@ -18,7 +18,7 @@ from canopsis.store.notifications import Notification, NotificationQuery
 
 resource = Resource("notifications", service="notifications")
 
-NOTIFICATION = Thing("notification", "notification_id", notifications.get, entity="entity_id")
+NOTIFICATION = ItemLookup("notification", "notification_id", notifications.get, entity="entity_id")
 
 
 class NotificationWithAlert(Notification, kw_only=True):

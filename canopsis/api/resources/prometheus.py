@@ -17,16 +17,16 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from canopsis import __version__
-from canopsis.api.backend.readiness import Counts
+from canopsis.api.backend.readiness import StatusCounts
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.server.traffic import SHARED
 from canopsis.core import health
 from canopsis.core.alarms.status import STATES
-from canopsis.core.health import Facts
+from canopsis.core.health import HealthFacts
 from canopsis.core.limits.forecast import Forecast
 from canopsis.errors import StoreError
-from canopsis.store.alarms import Standing
+from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("prometheus", service="prometheus", prefix="")
@@ -41,9 +41,9 @@ Sample = tuple[tuple[str, ...], float]
 class Snapshot:
     """The system state that one Prometheus scrape reports. ``counts`` is None if the database is unavailable."""
 
-    facts: Facts
+    facts: HealthFacts
     instances: Sequence[Document] = ()
-    counts: Counts | None = None
+    counts: StatusCounts | None = None
     forecasts: Sequence[Forecast] = ()
 
 
@@ -156,7 +156,7 @@ def _unnotified(snapshot: Snapshot) -> Iterator[Sample]:
         yield (), float(sum(group.count for group in snapshot.facts.unnotified))
 
 
-def _alarm_labels(alarms: Standing) -> tuple[str, ...]:
+def _alarm_labels(alarms: OpenAlarmCount) -> tuple[str, ...]:
     return STATES[alarms.state], *(str(getattr(alarms, each)).lower() for each in _ALARM_FLAGS)
 
 
@@ -184,7 +184,7 @@ def _forecasts(snapshot: Snapshot) -> Iterator[Sample]:
         yield (each.host, each.kind, each.name), math.inf if each.left is None else each.left
 
 
-FIGURES = (
+METRICS = (
     MetricSpec("build_info", "gauge", "The version of Canopsis; always 1.", labels=("version",), read=_build),
     MetricSpec("server_up", "gauge", "Whether database and broker accept requests.", labels=("server",), read=_servers),
     MetricSpec("problems", "gauge", "Problems that status reports.", labels=("severity",), read=_problems),
@@ -265,7 +265,7 @@ class _SnapshotCollector(Collector):
         self._snapshot = snapshot
 
     def collect(self) -> Iterator[Metric]:
-        for spec in FIGURES:
+        for spec in METRICS:
             yield spec.family(self._snapshot)
 
 

@@ -11,17 +11,17 @@ import msgspec
 from flask import Response
 
 from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.event_intake import Examined
+from canopsis.api.handlers.event_intake import ValidatedBatch
 from canopsis.api.http.body import FORM, JSON, MAX_BODY, TEXT, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
-from canopsis.api.resources.events import ANSWERS, Result, answer_of
+from canopsis.api.resources.events import INTAKE_RESPONSES, EventResult, intake_response
 from canopsis.core.event_types.check import Check
 from canopsis.core.parameters import text
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.errors import InvalidEvent, RequestError, bounded
-from canopsis.sources.webhook import Arrival, ByRule, Source, sources
+from canopsis.sources.webhook import RuleOutput, Source, WebhookRequest, sources
 from canopsis.store.rules import Counts, RuleCount
 
 _LOG = logging.getLogger(__name__)
@@ -72,27 +72,28 @@ def _receive_payload(call: Call) -> Response:
     name = call.path["name"]
     labels, component = _split_names(call.query.labels), _split_names(call.query.component)
     rules = call.rules(found.rules) if found.rules is not None else RuleSet()
-    mapped = found.map(found.decode(call.content.data), Arrival(call.now, labels, name, rules, component))
+    mapped = found.map(found.decode(call.content.data), WebhookRequest(call.now, labels, name, rules, component))
     connector_fields: dict[str, Any] = {"connector": found.kind, "connector_name": name}
     # Stop just past the limit, because a short payload can expand to more events than fit in memory.
     items = [
-        each if isinstance(each, ByRule) else ByRule("", each) for each in islice(mapped, event_intake.MAX_EVENTS + 1)
+        each if isinstance(each, RuleOutput) else RuleOutput("", each)
+        for each in islice(mapped, event_intake.MAX_EVENTS + 1)
     ]
     raws = [each.found if isinstance(each.found, InvalidEvent) else each.found | connector_fields for each in items]
     if not raws:
         return many([], status=202)
-    validated = event_intake.examine(raws, call.backend, sender=event_intake.sender_of(call))
+    validated = event_intake.validate_events(raws, call.backend, sender=event_intake.sender_of(call))
     _warn_about_merged_alerts(validated)
     if found.rules is not None:
         call.count(_counts(found.rules.name, items, validated, call.now))
-    return answer_of(event_intake.send(validated, call.backend))
+    return intake_response(event_intake.send(validated, call.backend))
 
 
 def _split_names(given: str | None) -> tuple[str, ...]:
     return tuple(each.strip() for each in (given or "").split(",") if each.strip())
 
 
-def _warn_about_merged_alerts(validated: Examined) -> None:
+def _warn_about_merged_alerts(validated: ValidatedBatch) -> None:
     """Add a warning to each result whose entity has several alerts in the payload, as they merge into one alarm."""
     alerts: dict[str, set[str]] = {}
     checks = [each.event for each in validated.taken if isinstance(each.event, Check) and each.event.alert_fingerprint]
@@ -107,7 +108,7 @@ def _warn_about_merged_alerts(validated: Examined) -> None:
             result["warnings"] = [*(known if isinstance(known, list) else ()), warning]
 
 
-def _counts(kind: str, items: Sequence[ByRule], validated: Examined, now: float) -> Counts:
+def _counts(kind: str, items: Sequence[RuleOutput], validated: ValidatedBatch, now: float) -> Counts:
     """Count, for each mapping rule, the events that it produced and how many of them were rejected."""
     counts: Counts = {}
     for item, result in zip(items, validated.results, strict=True):
@@ -131,11 +132,11 @@ def _declare(suffix: str) -> None:
         audited=False,
         query=SourceQuery,
         segments=_SEGMENTS,
-        answer=Result,
+        answer=EventResult,
         bounded=True,
         takes_events=True,
         body=Body({}, (JSON, TEXT, FORM), limit=MAX_BODY),
-        answers=ANSWERS | {404: "There is no such kind of source."},
+        answers=INTAKE_RESPONSES | {404: "There is no such kind of source."},
     )(take)
 
 

@@ -11,7 +11,7 @@ import msgspec
 from flask import Response
 
 from canopsis import __version__
-from canopsis.api.backend.interfaces import Look
+from canopsis.api.backend.interfaces import BrokerSnapshot
 from canopsis.api.backend.readiness import instance_of
 from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
@@ -145,7 +145,7 @@ def report_limits(call: Call) -> Response:
     if not _HOST.fullmatch(host):
         raise InputError("host", host, "a host name: at most 253 letters, digits, dots, dashes and underscores")
     call.ask(forecasts.put, host, limits)
-    return many([forecast.of(host, each) for each in limits])
+    return many([forecast.build_forecast(host, each) for each in limits])
 
 
 def _sources(instances: Sequence[Document]) -> list[Document]:
@@ -171,7 +171,7 @@ def _partitions(instances: Sequence[Document]) -> list[HeldPartition]:
     return sorted(held, key=lambda each: (each.process, each.partition))
 
 
-def _queues(look: Look | None) -> list[SiteQueue]:
+def _queues(look: BrokerSnapshot | None) -> list[SiteQueue]:
     found = look.queues if look is not None else {}
     return [
         SiteQueue(name, depth.messages, depth.consumers, exists=True)

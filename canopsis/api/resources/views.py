@@ -11,8 +11,8 @@ import msgspec
 from canopsis.api.http.body import WORD, WORDS, read_struct, text, word
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.endpoints import Resource, Thing
-from canopsis.core.rules.rule import demand_storable
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.core.rules.rule import check_storable
 from canopsis.errors import InputError, RequestError
 from canopsis.ids import new_id
 from canopsis.store import views
@@ -57,7 +57,7 @@ class ShownView(View, kw_only=True):
 
 def _parsed(sent: Mapping[str, Any]) -> SentView:
     for name, value in sent.items():
-        demand_storable(value, name)
+        check_storable(value, name)
     found = read_struct(sent, SentView)
     if found.start and not found.shared:
         raise InputError("start", found.start, "no roles, unless the view is shared")
@@ -81,7 +81,7 @@ def _allow(call: Call, sent: View | None, found: Document | None) -> None:
 
 VIEWS = Crud(
     "/views",
-    Thing("view", "view_id", views.get, personal=True),
+    ItemLookup("view", "view_id", views.get, personal=True),
     SentView,
     ShownView,
     ViewQuery,

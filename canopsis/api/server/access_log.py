@@ -15,7 +15,7 @@ from gunicorn.glogging import Logger
 
 from canopsis.api.http.masking import HIDDEN, hide_keys
 from canopsis.api.server.traffic import SHARED
-from canopsis.log_format import Bounded
+from canopsis.log_format import TruncatingFormatter
 
 _HEADER = re.compile(r"((?:x[-_]canopsis[-_]authkey|authorization|cookie)[\"']*\s*[:=,]?\s*)[^\r\n\"']+", re.IGNORECASE)
 
@@ -23,7 +23,7 @@ _LINES_PER_WRITE = 20
 """All workers write to the same pipe, and a pipe write is atomic only up to 4 KiB."""
 
 
-class Entry(NamedTuple):
+class AccessLogEntry(NamedTuple):
     """The access log entry of a completed request."""
 
     client: str
@@ -40,7 +40,7 @@ class Entry(NamedTuple):
         return f'{self.client} {moment} "{request_line}" {self.status} {self.sent} {int(self.seconds * 1000)}ms\n'
 
 
-class Masking(Bounded):
+class MaskingFormatter(TruncatingFormatter):
     """A log formatter that masks credentials, including in tracebacks, and truncates long lines."""
 
     def format(self, record: logging.LogRecord) -> str:
@@ -53,15 +53,15 @@ class AccessLogger(Logger):  # type: ignore[misc]
     def setup(self, cfg: Any) -> None:  # noqa: ANN401 - gunicorn's
         super().setup(cfg)
         for handler in self.error_log.handlers:
-            handler.setFormatter(Masking(self.error_fmt, self.datefmt))
+            handler.setFormatter(MaskingFormatter(self.error_fmt, self.datefmt))
 
     def access(self, resp: Any, req: Any, environ: dict[str, Any], request_time: timedelta) -> None:  # noqa: ANN401, ARG002 - gunicorn's
         """Count and log a response from the Flask application."""
         request_line = environ["REQUEST_METHOD"], environ["RAW_URI"], environ["SERVER_PROTOCOL"]
         status, seconds = int(str(resp.status).split(None, 1)[0]), request_time.total_seconds()
-        self.answered([Entry(environ.get("REMOTE_ADDR", "-"), *request_line, status, resp.sent, seconds)])
+        self.answered([AccessLogEntry(environ.get("REMOTE_ADDR", "-"), *request_line, status, resp.sent, seconds)])
 
-    def answered(self, entries: Sequence[Entry]) -> None:
+    def answered(self, entries: Sequence[AccessLogEntry]) -> None:
         """Add responses to the traffic counters, and write them to the access log."""
         for entry in entries:
             SHARED.count(entry.status, entry.seconds)

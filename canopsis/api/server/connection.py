@@ -14,10 +14,10 @@ from gunicorn import util
 from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn
 
-BODY, BYTES_A_SECOND, LONGEST = 10.0, 16 << 10, 120.0
+BODY_TIMEOUT, MIN_BYTES_PER_SECOND, MAX_BODY_TIMEOUT = 10.0, 16 << 10, 120.0
 """A request body may take 10 seconds, plus one second for each 16 KiB received, up to 120 seconds in total."""
 
-CLOSING = 1.0
+CLOSE_TIMEOUT = 1.0
 """Seconds that a client gets to read the response before its connection is closed."""
 
 NEVER = float("inf")
@@ -78,12 +78,12 @@ class Connection(TConn):  # type: ignore[misc]
             self.closed = True
             if graceful:
                 self.sock.setblocking(True)
-                util.close_graceful(self.sock, timeout=CLOSING)
+                util.close_graceful(self.sock, timeout=CLOSE_TIMEOUT)
             else:
                 util.close(self.sock)
 
 
-class Input:
+class RequestBody:
     """The ``wsgi.input`` stream: a request body that is read with a deadline."""
 
     def __init__(self, body: Any, connection: Connection) -> None:  # noqa: ANN401 - gunicorn's
@@ -131,7 +131,7 @@ class Input:
     def readline(self, size: int | None = None) -> bytes:
         return self._read_with_deadline(lambda: self._body.readline(size))
 
-    def __iter__(self) -> Input:
+    def __iter__(self) -> RequestBody:
         return self
 
     def __next__(self) -> bytes:
@@ -147,7 +147,7 @@ class Input:
             return b""
         now = time.monotonic()
         self._begun = self._begun or now
-        seconds = min(BODY + self._size / BYTES_A_SECOND, LONGEST)
+        seconds = min(BODY_TIMEOUT + self._size / MIN_BYTES_PER_SECOND, MAX_BODY_TIMEOUT)
         self.connection.start_deadline(self._begun + seconds - now)
         try:
             data = read()
@@ -157,7 +157,7 @@ class Input:
         return data
 
 
-def greediest(connections: Iterable[Connection], count: int) -> list[Connection]:
+def connections_to_drop(connections: Iterable[Connection], count: int) -> list[Connection]:
     """Choose ``count`` connections to drop, each time the oldest of the IP address that has the most."""
     left = sorted(connections, key=lambda conn: conn.timeout or 0.0 if conn.since == NEVER else conn.since)
     chosen: list[Connection] = []

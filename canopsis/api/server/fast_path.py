@@ -10,10 +10,10 @@ from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from canopsis.api.auth.cache import REUSED
+from canopsis.api.auth.cache import FAST_PATH_TTL
 from canopsis.api.auth.proxies import is_one_of
 from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.event_intake import Examined, Examiner
+from canopsis.api.handlers.event_intake import BodyValidator, ValidatedBatch
 from canopsis.api.http import error_responses
 from canopsis.api.http.call import Site
 from canopsis.api.http.responses import listed
@@ -28,7 +28,7 @@ _MAX_CACHED = 256
 _MAX_HEADER_BYTES = 4096
 
 
-class Answer(NamedTuple):
+class FastPathResponse(NamedTuple):
     """A response from the fast path. ``headers`` holds the raw header lines."""
 
     status: int
@@ -40,7 +40,7 @@ class Answer(NamedTuple):
 class Admission:
     """A cached authorisation for the fast path: the event validator, the response headers and the expiry time."""
 
-    examine: Examiner
+    examine: BodyValidator
     headers: str
     until: float
 
@@ -53,21 +53,23 @@ class FastPath:
         self._proxies = site.settings.trusted_proxies
         self._admissions: dict[Hashable, Admission] = {}
 
-    def remember(self, post: Post, examine: Examiner, headers: Iterable[tuple[str, str]], checked_at: float) -> None:
+    def remember(
+        self, post: Post, examine: BodyValidator, headers: Iterable[tuple[str, str]], checked_at: float
+    ) -> None:
         """Cache that Flask accepted ``post``, so that requests with the same headers can briefly take the fast path."""
         if sum(len(name) + len(value) for name, value in post.request.headers) > _MAX_HEADER_BYTES:
             return
         if len(self._admissions) >= _MAX_CACHED:
             self._admissions.clear()
         kept = _lines((name, value) for name, value in headers if name not in _BODY_HEADERS)
-        self._admissions[self._cache_key(post)] = Admission(examine, kept, checked_at + REUSED)
+        self._admissions[self._cache_key(post)] = Admission(examine, kept, checked_at + FAST_PATH_TTL)
 
     def admission(self, post: Post) -> Admission | None:
         """Return the cached authorisation for a POST, or None if it must go through Flask."""
         found = None if post.failed_fast else self._admissions.get(self._cache_key(post))
         return found if found and time.monotonic() < found.until else None
 
-    def publish(self, posts: Sequence[tuple[Post, Admission]]) -> dict[Post, Answer]:
+    def publish(self, posts: Sequence[tuple[Post, Admission]]) -> dict[Post, FastPathResponse]:
         """Publish the POSTs whose events are all valid, and return their responses once the broker has confirmed."""
         good = [(post, admitted, found) for post, admitted in posts if (found := _examine_if_valid(post, admitted))]
         try:
@@ -75,10 +77,11 @@ class FastPath:
                 self._broker.publish([message for *_, found in good for message in event_intake.messages(found.taken)])
         except TransportError as error:
             return {
-                post: refusal(event_intake.in_doubt(error, found), admitted.headers) for post, admitted, found in good
+                post: error_response(event_intake.unconfirmed_error(error, found), admitted.headers)
+                for post, admitted, found in good
             }
         return {
-            post: Answer(202, f"Content-Type: application/json\r\n{admitted.headers}", listed(found.results))
+            post: FastPathResponse(202, f"Content-Type: application/json\r\n{admitted.headers}", listed(found.results))
             for post, admitted, found in good
         }
 
@@ -87,14 +90,14 @@ class FastPath:
         return post.request.uri, is_one_of(post.connection.address, self._proxies), *headers
 
 
-def refusal(error: RequestError, headers: str = "") -> Answer:
+def error_response(error: RequestError, headers: str = "") -> FastPathResponse:
     """Convert an error to a fast-path response with an RFC 9457 body."""
     found = error_responses.problem(error.status, error.detail, error.members, error.headers)
     del found.headers["Content-Length"]
-    return Answer(error.status, _lines(found.headers) + headers, found.data)
+    return FastPathResponse(error.status, _lines(found.headers) + headers, found.data)
 
 
-def _examine_if_valid(post: Post, admission: Admission) -> Examined | None:
+def _examine_if_valid(post: Post, admission: Admission) -> ValidatedBatch | None:
     try:
         found = admission.examine(post.body)
     except InputError:

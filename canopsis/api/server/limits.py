@@ -15,7 +15,7 @@ THREADS = 16
 MEMORY = 320 << 20
 """The memory budget in bytes for all requests of a process: bodies, decoded data and responses."""
 
-PATIENCE = 10.0
+MAX_WAIT = 10.0
 """Maximum seconds that a request waits for a free slot, which is a typical client timeout."""
 
 RETRY_AFTER = "2"
@@ -117,7 +117,7 @@ class Lease:
 
 def slots() -> Pool:
     """Create the pool that limits the concurrent requests of a process."""
-    return Pool("slots", THREADS, share=0.75, waiting=32, patience=PATIENCE)
+    return Pool("slots", THREADS, share=0.75, waiting=32, patience=MAX_WAIT)
 
 
 def memory() -> Pool:

@@ -6,12 +6,12 @@ from collections import deque
 from collections.abc import Callable, Iterator
 
 from canopsis.api.server.fast_path import Admission
-from canopsis.api.server.limits import PATIENCE
+from canopsis.api.server.limits import MAX_WAIT
 from canopsis.api.server.posts import Post
 
 _BATCH_BYTES = 256 << 10
 
-GATHER = 0.003
+BATCH_DELAY = 0.003
 """Seconds that a batch waits for the clients of the previous one. Otherwise busy clients split into two half batches.
 """
 
@@ -52,7 +52,7 @@ class PostQueue:
         """Mark a thread as free after Flask has handled a POST."""
         self._free += 1
 
-    def gathering(self, now: float) -> float | None:
+    def seconds_until_batch(self, now: float) -> float | None:
         """Return the seconds until the next batch is due, or None if nothing is queued or a batch is running."""
         if self._publishing or not self._admitted:
             return None
@@ -60,7 +60,7 @@ class PostQueue:
 
     def batch(self, now: float) -> list[tuple[Post, Admission]]:
         """Return the next fast-path batch if it is due. Only one runs at a time, so batches grow with the load."""
-        if self.gathering(now) != 0:
+        if self.seconds_until_batch(now) != 0:
             return []
         batch, size = [], 0
         while self._admitted and size < _BATCH_BYTES:
@@ -71,15 +71,15 @@ class PostQueue:
 
     def batch_done(self, now: float) -> None:
         """Record that the running batch has finished, so that the next one can start."""
-        self._expected, self._until = self._publishing + len(self._admitted), now + GATHER
+        self._expected, self._until = self._publishing + len(self._admitted), now + BATCH_DELAY
         self._publishing = 0
 
     def overdue(self, now: float) -> Iterator[Post]:
         """Remove and yield the POSTs that have waited longer than a typical client timeout."""
-        while self._admitted and now - self._admitted[0][0].arrived > PATIENCE:
+        while self._admitted and now - self._admitted[0][0].arrived > MAX_WAIT:
             yield self._admitted.popleft()[0]
         for address, waiting in list(self._by_address.items()):
-            while waiting and now - waiting[0].arrived > PATIENCE:
+            while waiting and now - waiting[0].arrived > MAX_WAIT:
                 yield waiting.popleft()
             if not waiting:
                 del self._by_address[address]

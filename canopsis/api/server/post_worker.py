@@ -12,15 +12,15 @@ from typing import Any
 from gunicorn import SERVER, util
 from gunicorn.http.errors import ParseException
 
-from canopsis.api.handlers.event_intake import EXAMINER
+from canopsis.api.handlers.event_intake import VALIDATOR_KEY
 from canopsis.api.http.call import Site
 from canopsis.api.server import limits
-from canopsis.api.server.access_log import Entry
+from canopsis.api.server.access_log import AccessLogEntry
 from canopsis.api.server.connection import Connection
-from canopsis.api.server.fast_path import Admission, Answer, FastPath, refusal
+from canopsis.api.server.fast_path import Admission, FastPath, FastPathResponse, error_response
 from canopsis.api.server.post_queue import PostQueue
 from canopsis.api.server.posts import Post, PostReader
-from canopsis.api.server.worker import ANSWER, Application, Start, Worker
+from canopsis.api.server.worker import RESPONSE_TIMEOUT, Application, Start, Worker
 
 
 class PostWorker(Worker):
@@ -74,7 +74,7 @@ class PostWorker(Worker):
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
         """Poll the sockets, then dispatch queued POSTs to free threads and to the fast path."""
-        due = self._queue.gathering(time.monotonic())
+        due = self._queue.seconds_until_batch(time.monotonic())
         super().wait_for_and_dispatch_events(timeout if due is None else min(timeout, due))
         for post in self._queue.for_threads():
             self._served[post.connection] = post
@@ -85,7 +85,7 @@ class PostWorker(Worker):
 
     def _sweep(self, now: float) -> None:
         super()._sweep(now)
-        self._send({post: refusal(limits.busy("posts")) for post in self._queue.overdue(now)})
+        self._send({post: error_response(limits.busy("posts")) for post in self._queue.overdue(now)})
 
     def _in_thread(self, conn: Connection, work: Callable[[], bool]) -> None:
         self._busy.add(conn)
@@ -109,15 +109,15 @@ class PostWorker(Worker):
             return super()._serve(application, environ, start)
 
         def start_response(status: str, headers: list[tuple[str, str]], *error: object) -> object:
-            if status.startswith("202") and EXAMINER in environ:
-                self._fast_path.remember(post, environ[EXAMINER], headers, checked_at)
+            if status.startswith("202") and VALIDATOR_KEY in environ:
+                self._fast_path.remember(post, environ[VALIDATOR_KEY], headers, checked_at)
             # Release the slot now, so that a client that reads its response slowly does not delay the next POST.
             self.method_queue.defer(self._release, post.connection)
             return start(status, headers, *error)
 
         return super()._serve(application, environ, start_response)
 
-    def _published(self, batch: Sequence[tuple[Post, Admission]], done: Future[dict[Post, Answer]]) -> None:
+    def _published(self, batch: Sequence[tuple[Post, Admission]], done: Future[dict[Post, FastPathResponse]]) -> None:
         self._queue.batch_done(time.monotonic())
         if bug := done.exception():
             self.log.error("internal error in the fast path", exc_info=bug)
@@ -128,7 +128,7 @@ class PostWorker(Worker):
                 self._queue.add(post)
         self._send(responses)
 
-    def _send(self, responses: Mapping[Post, Answer]) -> None:
+    def _send(self, responses: Mapping[Post, FastPathResponse]) -> None:
         allows_keepalive = self.alive and bool(self.cfg.keepalive) and self.nr_conns < self.max_keepalived
         for post, response in responses.items():
             conn, keep_alive = post.connection, allows_keepalive and not post.request.should_close()
@@ -145,12 +145,12 @@ class PostWorker(Worker):
 
 def _send_rest(conn: Connection, data: bytes, keep_alive: bool) -> bool:
     conn.responding = True
-    conn.start_deadline(ANSWER)
+    conn.start_deadline(RESPONSE_TIMEOUT)
     conn.sock.sendall(data)
     return keep_alive
 
 
-def _head(response: Answer, keep_alive: bool) -> bytes:
+def _head(response: FastPathResponse, keep_alive: bool) -> bytes:
     first = _first_lines(response.status, keep_alive, int(time.time()))
     return f"{first}Content-Length: {len(response.body)}\r\n{response.headers}\r\n".encode("latin-1")
 
@@ -171,7 +171,9 @@ def _result(keep_alive: bool) -> Future[bool]:
     return done
 
 
-def _entry(post: Post, response: Answer) -> Entry:
+def _entry(post: Post, response: FastPathResponse) -> AccessLogEntry:
     request, seconds = post.request, time.monotonic() - post.arrived
     protocol = "HTTP/{}.{}".format(*request.version)
-    return Entry(post.connection.address, "POST", request.uri, protocol, response.status, len(response.body), seconds)
+    return AccessLogEntry(
+        post.connection.address, "POST", request.uri, protocol, response.status, len(response.body), seconds
+    )

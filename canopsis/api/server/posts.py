@@ -17,7 +17,7 @@ from gunicorn.http.unreader import IterUnreader
 
 from canopsis.api.http.body import SMALL_POST
 from canopsis.api.http.call import Endpoint
-from canopsis.api.server.connection import Connection, Input
+from canopsis.api.server.connection import Connection, RequestBody
 
 
 @dataclass(slots=True, eq=False)
@@ -30,9 +30,9 @@ class Post:
     arrived: float = field(default_factory=time.monotonic)
     failed_fast: bool = False
 
-    def unread(self) -> Input:
+    def unread(self) -> RequestBody:
         """Return the body as a new ``wsgi.input`` stream."""
-        return Input(Body(io.BytesIO(self.body)), self.connection)
+        return RequestBody(Body(io.BytesIO(self.body)), self.connection)
 
 
 class PostReader:

@@ -37,9 +37,9 @@ _RESPONSES: tuple[tuple[type[BaseException], int, str], ...] = (
 )
 
 
-def refuse(worker: Any, req: Any, client: Any, addr: Any, error: BaseException) -> None:  # noqa: ANN401 - gunicorn's
+def send_error(worker: Any, req: Any, client: Any, addr: Any, error: BaseException) -> None:  # noqa: ANN401 - gunicorn's
     """Send an RFC 9457 error response for a malformed request, and log the client address and the error type."""
-    status, detail = answer_to(error)
+    status, detail = status_and_detail(error)
     address = addr[0] if isinstance(addr, tuple) else ""
     if status == HTTPStatus.INTERNAL_SERVER_ERROR:
         worker.log.error("internal error in the response to %s", getattr(req, "uri", "(no address)"), exc_info=error)
@@ -60,7 +60,7 @@ def refuse(worker: Any, req: Any, client: Any, addr: Any, error: BaseException) 
         return  # the client has disconnected
 
 
-def answer_to(error: BaseException) -> tuple[int, str]:
+def status_and_detail(error: BaseException) -> tuple[int, str]:
     """Return the HTTP status and message for one of gunicorn's parse errors, or 500 for any other exception."""
     is_server_fault = isinstance(error, errors.InvalidResponseHeader | errors.InvalidResponseHeaderName)
     for kind, status, detail in _RESPONSES:

@@ -17,7 +17,7 @@ _CONNECTIONS = 1
 _CELL = 8
 
 
-class Traffic:
+class TrafficCounters:
     """Response and connection counters in shared memory. Created before the fork; each worker writes its own slot."""
 
     def __init__(self) -> None:
@@ -59,5 +59,5 @@ class Traffic:
         return sum(self._cells[cell::_WIDTH])
 
 
-SHARED = Traffic()
+SHARED = TrafficCounters()
 """The counters of this web server. gunicorn imports them before it forks, so all workers share them."""

@@ -22,30 +22,30 @@ from typing import Any
 from gunicorn.workers.gthread import ThreadWorker
 
 from canopsis.api.http.call import EXTENSION, Site
-from canopsis.api.http.responses import ENDLESS
+from canopsis.api.http.responses import STREAMING_FLAG
 from canopsis.api.server import protocol_errors
-from canopsis.api.server.connection import CLOSING, NEVER, Connection, Input, greediest
+from canopsis.api.server.connection import CLOSE_TIMEOUT, NEVER, Connection, RequestBody, connections_to_drop
 from canopsis.api.server.traffic import SHARED
 
-READERS = 56
+READER_THREADS = 56
 """Extra threads that wait for slow clients, in addition to those that run handlers."""
 
-HEAD = 10.0
+HEADER_TIMEOUT = 10.0
 """Timeout in seconds for a connection's first byte, and again for the TLS handshake and request headers."""
 
-ANSWER = 60.0
+RESPONSE_TIMEOUT = 60.0
 """Timeout in seconds for a client to read its response."""
 
-PIECE = 15.0
+CHUNK_TIMEOUT = 15.0
 """Timeout in seconds for a client to read one chunk of a streaming response."""
 
-FOLLOWING = 0.002
+NEXT_REQUEST_WAIT = 0.002
 """Seconds that a thread waits for the next request on its connection, unless half of the threads are busy."""
 
-PATIENCE = 1.0
+GRACE_PERIOD = 1.0
 """Seconds that a slow or idle client is always allowed before it can be dropped to make room for others."""
 
-AFTER_YOU = 0.001
+ACCEPT_DELAY = 0.001
 """Seconds that a worker delays ``accept``, so that a worker with fewer connections can take the new one."""
 
 _SWEEP_INTERVAL = 0.25
@@ -59,7 +59,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:  # noqa: ANN401 - gunicorn's
         super().__init__(*args, **kwargs)
-        self._threads = self.cfg.threads + READERS
+        self._threads = self.cfg.threads + READER_THREADS
         self._busy: set[Connection] = set()
         self._started: dict[int, Connection] = {}
         self._swept = 0.0
@@ -89,7 +89,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
     def accept(self, listener: socket.socket) -> None:
         """Accept a connection. It is passed to a thread only when its first bytes arrive."""
         if self.nr_conns > SHARED.fewest_connections() and self._may_sleep():
-            threading.Event().wait(AFTER_YOU)
+            threading.Event().wait(ACCEPT_DELAY)
         try:
             sock, client = listener.accept()
         except OSError as error:
@@ -100,7 +100,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         conn = Connection(self.cfg, sock, client, listener.getsockname())
         self.nr_conns += 1
         SHARED.set_connections(self.nr_conns)
-        conn.timeout = time.monotonic() + HEAD
+        conn.timeout = time.monotonic() + HEADER_TIMEOUT
         self.pending_conns.append(conn)
         self.poller.register(sock, EVENT_READ, partial(self.on_pending_socket_readable, conn))
 
@@ -145,7 +145,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
             keep_alive = work()
             if not keep_alive:
                 conn.responding = True
-                conn.start_deadline(CLOSING)
+                conn.start_deadline(CLOSE_TIMEOUT)
                 conn.close(graceful=True)
             return keep_alive
         finally:
@@ -155,7 +155,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
     def _serve_request(self, conn: Connection) -> bool:
         """Serve one request, and return whether to keep the connection open."""
         conn.responding = False
-        conn.start_deadline(HEAD)
+        conn.start_deadline(HEADER_TIMEOUT)
         return bool(super().handle(conn)) and not conn.late
 
     def _next_request_is_ready(self, conn: Connection) -> bool:
@@ -165,12 +165,12 @@ class Worker(ThreadWorker):  # type: ignore[misc]
             return False
         waiting = select.poll()
         waiting.register(conn.sock, select.POLLIN)
-        return bool(waiting.poll(FOLLOWING * 1000))
+        return bool(waiting.poll(NEXT_REQUEST_WAIT * 1000))
 
     def handle_request(self, req: Any, conn: Connection) -> Any:  # noqa: ANN401 - gunicorn's
         """Serve a request whose headers have been parsed. Runs in a thread."""
         conn.clear_deadline()
-        req.body = Input(req.body, conn)
+        req.body = RequestBody(req.body, conn)
         return self._respond(req, conn)
 
     def _respond(self, req: Any, conn: Connection) -> bool:  # noqa: ANN401 - gunicorn's
@@ -180,7 +180,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
 
     def handle_error(self, req: Any, client: Any, addr: Any, exc: BaseException) -> None:  # noqa: ANN401 - gunicorn's
         """Send the error response for a malformed request or an unhandled exception."""
-        protocol_errors.refuse(self, req, client, addr, exc)
+        protocol_errors.send_error(self, req, client, addr, exc)
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
         """Poll the sockets and dispatch their events, then enforce the connection limit and the deadlines."""
@@ -202,8 +202,8 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         connection: Connection = environ["wsgi.input"].connection
         response = application(environ, start)
         connection.responding = True
-        connection.start_deadline(ANSWER)
-        return self._pieces(connection, response) if ENDLESS in environ else response
+        connection.start_deadline(RESPONSE_TIMEOUT)
+        return self._pieces(connection, response) if STREAMING_FLAG in environ else response
 
     def _pieces(self, connection: Connection, response: Any) -> Iterator[bytes]:  # noqa: ANN401 - werkzeug's
         """Yield the chunks of a streaming response until the client disconnects or the worker stops.
@@ -216,7 +216,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
                 # Polling the socket releases the GIL, so check for a disconnect only when there is nothing to send.
                 if not self.alive or (not piece and connection.peer_has_closed()):
                     return
-                connection.start_deadline(PIECE)
+                connection.start_deadline(CHUNK_TIMEOUT)
                 yield piece
                 connection.clear_deadline()
 
@@ -226,16 +226,16 @@ class Worker(ThreadWorker):  # type: ignore[misc]
             if now > conn.until:
                 conn.abort()
         missing_threads = len(self._busy) - self._threads
-        droppable = [conn for conn in waiting if now - conn.since > PATIENCE and not conn.late]
-        for conn in greediest(droppable, missing_threads + 1 if missing_threads >= 0 else 0):
+        droppable = [conn for conn in waiting if now - conn.since > GRACE_PERIOD and not conn.late]
+        for conn in connections_to_drop(droppable, missing_threads + 1 if missing_threads >= 0 else 0):
             conn.abort()
 
     def _close_idle_connection(self) -> None:
         """Close one idle connection. Recently active ones are spared; new clients wait in the kernel's backlog."""
-        self._lacks_files, before = False, time.monotonic() - PATIENCE
-        idle = [conn for conn in self.pending_conns if conn.timeout - HEAD < before]
+        self._lacks_files, before = False, time.monotonic() - GRACE_PERIOD
+        idle = [conn for conn in self.pending_conns if conn.timeout - HEADER_TIMEOUT < before]
         idle += [conn for conn in self.keepalived_conns if conn.timeout - self.cfg.keepalive < before]
-        for conn in greediest(idle, 1):
+        for conn in connections_to_drop(idle, 1):
             (self.pending_conns if conn in self.pending_conns else self.keepalived_conns).remove(conn)
             self.poller.unregister(conn.sock)
             self.nr_conns -= 1

@@ -15,7 +15,7 @@ from canopsis.api.auth.proxies import host_of, scheme_of
 from canopsis.api.http import arguments
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.http.responses import endless
+from canopsis.api.http.responses import streaming_response
 from canopsis.api.stream.history import View, Views
 from canopsis.core import parameters
 from canopsis.errors import InputError, RequestError, StoreError
@@ -25,7 +25,7 @@ resource = Resource("stream", service="alarms")
 
 MEDIA = "text/event-stream"
 
-MOST_VIEWS = 30
+MAX_VIEWS = 30
 """Maximum number of filtered alarm lists that one stream can follow."""
 
 
@@ -60,7 +60,7 @@ def stream(call: Call) -> Response:
     position = request.headers.get("Last-Event-ID") or call.query.last_event_id
     messages = streams.open(_views(call), position, _access_check(call))
     streams.places.take(call.user)
-    response = endless(messages, MEDIA)
+    response = streaming_response(messages, MEDIA)
     response.call_on_close(partial(streams.places.give, call.user))
     response.headers["X-Accel-Buffering"] = "no"
     return response
@@ -71,9 +71,9 @@ def _views(call: Call) -> Views:
     given = call.query.view
     if given is None:
         return View(call.query, call.scope)
-    if len(given) > MOST_VIEWS:
-        raise InputError("view", f"{len(given)} views", f"at most {MOST_VIEWS}")
-    for name in request.args.keys() - {"view", "last_event_id", *arguments.EVERYWHERE}:
+    if len(given) > MAX_VIEWS:
+        raise InputError("view", f"{len(given)} views", f"at most {MAX_VIEWS}")
+    for name in request.args.keys() - {"view", "last_event_id", *arguments.COMMON_PARAMETERS}:
         raise InputError(name, request.args[name], "either filters or view: put the filters into each view")
     queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)
     return tuple(View(arguments.read(AlarmQuery, query, call.now), call.scope) for query in queries)

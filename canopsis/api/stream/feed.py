@@ -10,18 +10,18 @@ from canopsis.api.backend.interfaces import Database
 from canopsis.api.stream.history import History
 from canopsis.errors import StoreError
 from canopsis.store import alarm_changes
-from canopsis.store.alarm_changes import News
+from canopsis.store.alarm_changes import ChangedAlarms
 
-BACK = 180.0
+LOOKBACK = 180.0
 """Seconds of past alarm changes to load at startup, so that clients of the previous process can resume."""
 
-PATIENCE = 10.0
+CATCH_UP_TIMEOUT = 10.0
 """Seconds that a new stream waits for the feed to catch up with the database."""
 
-PAUSE = 0.5
+RETRY_DELAY = 0.5
 """Seconds between retries while the database is unavailable."""
 
-SILENCE = 2.0
+MAX_SILENCE = 2.0
 """Seconds without a response after which the database is considered unavailable."""
 
 _LOG = logging.getLogger(__name__)
@@ -46,17 +46,17 @@ class Feed:
             if self._thread is None or not self._thread.is_alive():
                 self._thread = threading.Thread(target=self._run, name="feed", daemon=True)
                 self._thread.start()
-        if not self._complete.wait(PATIENCE):
+        if not self._complete.wait(CATCH_UP_TIMEOUT):
             raise StoreError("following alarms: the database does not report changes")
         return self._history
 
     def behind(self) -> float:
         """Return the seconds since the database last responded, or 0.0 if it responded recently."""
         silent = time.monotonic() - self._last_response_at
-        return round(silent, 1) if silent > SILENCE else 0.0
+        return round(silent, 1) if silent > MAX_SILENCE else 0.0
 
     def _run(self) -> None:
-        lookback = BACK
+        lookback = LOOKBACK
         try:
             while True:
                 self._begin(lookback)
@@ -70,10 +70,10 @@ class Feed:
     def _begin(self, lookback: float) -> None:
         while True:
             try:
-                self._catch_up_position = self._database.ask(alarm_changes.before, 0.0)
-                self._history = History(self._database.ask(alarm_changes.before, lookback))
+                self._catch_up_position = self._database.ask(alarm_changes.position_before, 0.0)
+                self._history = History(self._database.ask(alarm_changes.position_before, lookback))
             except StoreError:
-                self._paused.wait(PAUSE)
+                self._paused.wait(RETRY_DELAY)
             else:
                 return
 
@@ -84,7 +84,7 @@ class Feed:
                 self._database.ask(alarm_changes.follow, self._history.position, self._on_changes)
             except StoreError as error:
                 _LOG.info("the change stream will resume shortly: %s", error)
-                self._paused.wait(PAUSE)
+                self._paused.wait(RETRY_DELAY)
             else:
                 return
 
@@ -92,7 +92,7 @@ class Feed:
         self._complete.clear()
         self._history.end()
 
-    def _on_changes(self, news: News) -> None:
+    def _on_changes(self, news: ChangedAlarms) -> None:
         self._last_response_at = time.monotonic()
         self._history.add(news)
         if news.position >= self._catch_up_position:

@@ -13,14 +13,14 @@ from canopsis.api.http.responses import encode
 from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import pattern
 from canopsis.store import alarms
-from canopsis.store.alarm_changes import News
+from canopsis.store.alarm_changes import ChangedAlarms
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.operations import Document
 
-KEPT = 32 << 20
+MAX_HISTORY_BYTES = 32 << 20
 """Maximum total size of the alarm changes kept in memory, in bytes."""
 
-LARGEST = 8 << 20
+MAX_MESSAGE_BYTES = 8 << 20
 """Maximum size of the changes in one message, in bytes. A client that missed more must reload its list."""
 
 _CHANGE_OVERHEAD = 300
@@ -41,9 +41,9 @@ class View:
         self.query = query
         self.scope = scope
         self._causes = causes
-        self._may_meet = alarms.may_meet(query)
-        self._is_wanted = alarms.meets(query)
-        self.meets = alarms.meets(query, causes)
+        self._may_meet = alarms.compile_immutable_matcher(query)
+        self._is_wanted = alarms.compile_matcher(query)
+        self.meets = alarms.compile_matcher(query, causes)
 
     def is_outdated_by(self, alarm_id: str, alarm: Document | None) -> bool:
         """Return whether an alarm has become, or has stopped being, a root cause in this view."""
@@ -59,7 +59,7 @@ Views = View | tuple[View, ...]
 """The alarm filters of one stream: a single view or several."""
 
 
-def folding(views: Views) -> list[View]:
+def grouped_views(views: Views) -> list[View]:
     """Return the views that group alarms under their root causes."""
     return [view for view in ((views,) if isinstance(views, View) else views) if view.query.fold]
 
@@ -107,7 +107,9 @@ class Batch:
         """Return whether the root causes of a grouped view have changed, which can show or hide unchanged alarms."""
         with self._lock:
             return any(
-                view.is_outdated_by(change.alarm_id, alarm) for view in folding(views) for change, alarm in self._read()
+                view.is_outdated_by(change.alarm_id, alarm)
+                for view in grouped_views(views)
+                for change, alarm in self._read()
             )
 
     def _read(self) -> Iterator[tuple[ChangedAlarm, Document | None]]:
@@ -149,7 +151,7 @@ class History:
         self._size = 0
         self._batches: dict[str, Batch] = {}
 
-    def add(self, news: News) -> None:
+    def add(self, news: ChangedAlarms) -> None:
         """Store new alarm changes, and wake the threads that are waiting for them."""
         texts = {alarm_id: encode(alarm) if alarm else b"" for alarm_id, alarm in news.alarms.items()}
         with self._changed:
@@ -158,7 +160,7 @@ class History:
                 self._forget(alarm_id)
                 self._changes[alarm_id] = change = ChangedAlarm(alarm_id, news.position, text)
                 self._size += change.size
-            while self._size > KEPT:
+            while self._size > MAX_HISTORY_BYTES:
                 self._since = self._forget(next(iter(self._changes)))
             if texts:
                 self._last = news.position
@@ -185,7 +187,7 @@ class History:
 
     def _batch(self, position: str) -> Batch:
         found = list(takewhile(lambda change: change.position > position, reversed(self._changes.values())))
-        if sum(change.size for change in found) > LARGEST:
+        if sum(change.size for change in found) > MAX_MESSAGE_BYTES:
             return Batch(self.position, (), whole=False)
         return Batch(self.position, found[::-1])
 

@@ -9,48 +9,48 @@ from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.responses import encode
 from canopsis.api.server.limits import Pool
 from canopsis.api.stream.feed import Feed
-from canopsis.api.stream.history import History, View, Views, folding, message
+from canopsis.api.stream.history import History, View, Views, grouped_views, message
 from canopsis.errors import StoreError
 from canopsis.store import alarms
 from canopsis.store.alarm_changes import is_position
 
-MOST = 20
+MAX_STREAMS_PER_USER = 20
 
-SPARE = 20
+SPARE_THREADS = 20
 """Threads that streams may not use, so that health checks and rejected clients still get a response."""
 
-PULSE = 5.0
+PULSE_INTERVAL = 5.0
 """Seconds between keep-alive messages. One is also sent when the database fails or recovers."""
 
-CHECK = 10.0
+ACCESS_CHECK_INTERVAL = 10.0
 """Seconds between checks that a stream's client still has the same access."""
 
-WAKE = 1.0
+POLL_INTERVAL = 1.0
 """Seconds between checks of whether an idle stream should end."""
 
-RETRY = 1000
+RECONNECT_DELAY_MS = 1000
 """The reconnection delay sent to browsers, in milliseconds. Their default is longer."""
 
-PIECE = 64 << 10
+CHUNK_BYTES = 64 << 10
 """Messages are sent in chunks of this many bytes, because the write timeout applies to each chunk."""
 
 
-class Places(Pool):
+class StreamSlots(Pool):
     """Limits the number of open streams. A request over the limit is rejected at once."""
 
     def __init__(self) -> None:
-        super().__init__("streams", MOST, share=1.0, waiting=0, patience=0.0)
+        super().__init__("streams", MAX_STREAMS_PER_USER, share=1.0, waiting=0, patience=0.0)
 
     @property
     def most(self) -> int:
-        return MOST
+        return MAX_STREAMS_PER_USER
 
 
 class Streams:
     """Serves the live alarm streams of the ``webstream`` process."""
 
     def __init__(self, database: Database) -> None:
-        self.places = Places()
+        self.places = StreamSlots()
         self._database = database
         self._feed = Feed(database)
 
@@ -65,18 +65,18 @@ class Streams:
 
     def _messages(self, views: Views, position: str, is_admitted: Callable[[], bool]) -> Iterator[bytes]:
         now = time.monotonic()
-        pulse, check, was_behind = now, now + CHECK, False
+        pulse, check, was_behind = now, now + ACCESS_CHECK_INTERVAL, False
         for current_position, data in self._alarm_messages(views, position):
-            yield from (data[begin : begin + PIECE] for begin in range(0, len(data), PIECE))
+            yield from (data[begin : begin + CHUNK_BYTES] for begin in range(0, len(data), CHUNK_BYTES))
             now = time.monotonic()
             if now >= check:
                 if not is_admitted():
                     yield reset(current_position, "access")
                     return
-                check = now + CHECK
+                check = now + ACCESS_CHECK_INTERVAL
             behind = self._feed.behind()
             if now >= pulse or was_behind != (behind > 0):
-                pulse, was_behind = now + PULSE, behind > 0
+                pulse, was_behind = now + PULSE_INTERVAL, behind > 0
                 yield message(current_position, "pulse", encode({"at": time.time(), "behind": behind}))
             elif not data:
                 yield b""
@@ -84,7 +84,7 @@ class Streams:
     def _alarm_messages(self, views: Views, position: str) -> Iterator[tuple[str, bytes]]:
         """Yield (position, message) for each batch of alarm changes. The message is empty if nothing changed."""
         reason = "too old" if position else "begin"
-        if position and folding(views):
+        if position and grouped_views(views):
             # The root causes in the client's list at that position are unknown, so it must reload.
             position, reason = "", "causes"
         while (history := self._history_or_none()) is not None:
@@ -97,7 +97,7 @@ class Streams:
                 yield position, reset(position, reason)
             # Another host may be a little ahead of this one.
             position = min(position, history.position)
-            while (batch := history.after(position, WAKE)).whole and not batch.changes_grouping(views):
+            while (batch := history.after(position, POLL_INTERVAL)).whole and not batch.changes_grouping(views):
                 position = batch.position
                 yield position, batch.message(views)
             position, reason = "", "causes" if batch.whole else "too old"
@@ -118,4 +118,4 @@ class Streams:
 
 def reset(position: str, reason: str) -> bytes:
     """Return the ``reset`` event, which makes the client reload its alarm list."""
-    return b"retry: %d\n" % RETRY + message(position, "reset", encode({"reason": reason}))
+    return b"retry: %d\n" % RECONNECT_DELAY_MS + message(position, "reset", encode({"reason": reason}))

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from urllib.parse import quote
 
-from canopsis.api.auth.permissions import own_roles
+from canopsis.api.auth.permissions import custom_roles
 from canopsis.cli.access.audit_trail import entry, operator
-from canopsis.cli.common import DONE, own_prefix, say, show_json
-from canopsis.core.rules.role import SHIPPED
+from canopsis.cli.common import DONE, own_prefix, print_line, show_json
+from canopsis.core.rules.role import BUILT_IN_ROLES
 from canopsis.errors import InputError
 from canopsis.ops import settings
 from canopsis.store.access import audit, sessions, users
@@ -57,9 +57,9 @@ class Accounts:
             raise InputError("NAME", name, available)
         return user
 
-    def demand_roles(self, roles: Sequence[str]) -> None:
+    def require_roles(self, roles: Sequence[str]) -> None:
         """Raise InputError if any of the roles does not exist. Raises StoreError if the database fails."""
-        available = [*SHIPPED, *sorted(own_roles(self.db))]
+        available = [*BUILT_IN_ROLES, *sorted(custom_roles(self.db))]
         for role in roles:
             if role not in available:
                 raise InputError("--role", role, ", ".join(available))
@@ -74,7 +74,7 @@ class Accounts:
         return True
 
 
-def perform(args: argparse.Namespace) -> int:
+def run_account_command(args: argparse.Namespace) -> int:
     """Open the database, run the selected ``user`` or ``key`` sub-command, and return the exit code.
 
     Raises SiteError if the operating system user is not allowed to manage this site.
@@ -90,9 +90,9 @@ def _path(name: str) -> str:
     return f"/api/v1/users/{quote(name, safe='')}"
 
 
-def tell(args: argparse.Namespace, name: str, *, changed: bool) -> None:
+def report_change(args: argparse.Namespace, name: str, *, changed: bool) -> None:
     """Print whether a user was changed, as text or as JSON."""
     if args.json:
         show_json({"user": name, "changed": changed})
     else:
-        say(f"{name}: {'changed' if changed else 'unchanged'}")
+        print_line(f"{name}: {'changed' if changed else 'unchanged'}")

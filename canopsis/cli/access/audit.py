@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from canopsis.cli.common import DONE, command, parser, say, show_json, table
+from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.cli.daily.alarms import cut
 from canopsis.core.schedules.durations import has_unit
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -70,7 +70,7 @@ def _list(entries: Iterator[Mapping[str, Any]], args: argparse.Namespace) -> Non
         show_json(found)
     else:
         text = table(HEADER, map(_row, found)) if found else "no entries"
-        say("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
+        print_line("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
 
 
 def _row(entry: Mapping[str, Any]) -> tuple[str, ...]:

@@ -7,9 +7,9 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from canopsis.api.auth.providers.authkey import LONGEST, new_key
-from canopsis.cli.access.accounts import Accounts, perform, tell
-from canopsis.cli.common import command, parser, say, show_json, table
+from canopsis.api.auth.providers.authkey import MAX_KEY_LIFETIME, new_key
+from canopsis.cli.access.accounts import Accounts, report_change, run_account_command
+from canopsis.cli.common import command, parser, print_line, show_json, table
 from canopsis.core.schedules.durations import read_duration
 from canopsis.store.access import accounts
 from canopsis.store.access.accounts import KeyQuery
@@ -23,7 +23,7 @@ canopsis key make centreon --state-scale canopsis4      set the meaning of state
 canopsis key revoke alice --name laptop
 """
 
-MAIN = "main"
+DEFAULT_KEY_NAME = "main"
 """The name of an API key that is created without ``--name``."""
 
 _HEADER = ("USER", "KEY", "ROLE", "UNTIL", "CREATED", "LAST USED")
@@ -31,7 +31,7 @@ _HEADER = ("USER", "KEY", "ROLE", "UNTIL", "CREATED", "LAST USED")
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    return perform(_parse(argv))
+    return run_account_command(_parse(argv))
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -48,7 +48,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     revoke = verbs.add_parser("revoke", help="revoke a key")
     for verb in (make, revoke):
         verb.add_argument("user", metavar="NAME", help="name of the user")
-        verb.add_argument("--name", default=MAIN, help="name of the key (%(default)s)")
+        verb.add_argument("--name", default=DEFAULT_KEY_NAME, help="name of the key (%(default)s)")
     for verb, run in ((listing, _list), (make, make_key), (revoke, revoke_key)):
         verb.set_defaults(run=run)
         verb.add_argument("--json", action="store_true", help="print JSON")
@@ -65,7 +65,7 @@ def _list(site: Accounts, args: argparse.Namespace) -> None:
     if args.json:
         show_json([{name: _time(value) if name in _TIMES else value for name, value in each.items()} for each in found])
     else:
-        say(table(_HEADER, map(_row, found)) if found else "no keys")
+        print_line(table(_HEADER, map(_row, found)) if found else "no keys")
 
 
 _TIMES = ("until", "created", "last_used")
@@ -85,17 +85,17 @@ def make_key(site: Accounts, args: argparse.Namespace) -> None:
     """Create an API key for a user and print its secret."""
     user = site.existing(args.user)
     if args.role:
-        site.demand_roles([args.role])
+        site.require_roles([args.role])
     now = time.time()
-    until = now + read_duration(args.lasts, "--for", shortest=60, longest=LONGEST) if args.lasts else None
+    until = now + read_duration(args.lasts, "--for", shortest=60, longest=MAX_KEY_LIFETIME) if args.lasts else None
     key, secret = new_key(args.name, args.role, until, now, args.state_scale)
     site.change(user.name, lambda old: old and old.with_key(key))
     if args.json:
         show_json({"user": user.name, "name": key.id, "authkey": secret, "role": key.role, "until": key.until})
     else:
-        say(secret)
+        print_line(secret)
 
 
 def revoke_key(site: Accounts, args: argparse.Namespace) -> None:
     user = site.existing(args.user)
-    tell(args, user.name, changed=site.change(user.name, lambda old: old and old.without_key(args.name)))
+    report_change(args, user.name, changed=site.change(user.name, lambda old: old and old.without_key(args.name)))

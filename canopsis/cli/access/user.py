@@ -14,13 +14,13 @@ import msgspec
 
 from canopsis.api.auth.passwords import hash_password, verify
 from canopsis.api.auth.providers.authkey import digest
-from canopsis.cli.access.accounts import Accounts, perform, tell
-from canopsis.cli.access.key import MAIN, make_key, revoke_key
-from canopsis.cli.common import command, parser, say, show_json, table
+from canopsis.cli.access.accounts import Accounts, report_change, run_account_command
+from canopsis.cli.access.key import DEFAULT_KEY_NAME, make_key, revoke_key
+from canopsis.cli.common import command, parser, print_line, show_json, table
 from canopsis.errors import InputError
 from canopsis.store.access import users
 from canopsis.store.access.accounts import facts_of
-from canopsis.store.access.users import MOST_NAME, NAME, NAMES, AuthKey, User
+from canopsis.store.access.users import MAX_USER_NAME_LENGTH, NAME, NAMES, AuthKey, User
 
 EXAMPLES = """
 canopsis user list
@@ -38,7 +38,7 @@ MIN_KEY, MAX_KEY = 16, 256
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    return perform(_parse(argv))
+    return run_account_command(_parse(argv))
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -51,13 +51,13 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     ensure.add_argument("--mail", metavar="ADDRESS", help="the mail address")
     ensure.add_argument("--password-file", metavar="FILE", help="a file whose first line is the password")
     ensure.add_argument("--authkey-file", metavar="FILE", help="a file whose first line is the key")
-    ensure.add_argument("--name", dest="key_name", default=MAIN, help="name of the key (%(default)s)")
+    ensure.add_argument("--name", dest="key_name", default=DEFAULT_KEY_NAME, help="name of the key (%(default)s)")
     enable = verbs.add_parser("enable", help="allow a user to log in again")
     disable = verbs.add_parser("disable", help="stop a user from logging in")
     logout = verbs.add_parser("logout", help="end all sessions of a user")
     delete = verbs.add_parser("delete", help="delete a user")
     make = verbs.add_parser("key", help="same as canopsis key make; with --revoke, canopsis key revoke")
-    make.add_argument("--name", default=MAIN, help="name of the key (%(default)s)")
+    make.add_argument("--name", default=DEFAULT_KEY_NAME, help="name of the key (%(default)s)")
     make.add_argument("--revoke", action="store_true", help="revoke the key")
     make.set_defaults(role=None, lasts=None, state_scale=None)
     changes = (
@@ -81,7 +81,7 @@ def _list(site: Accounts, args: argparse.Namespace) -> None:
     if args.json:
         show_json([_shown(user) for user in found])
         return
-    say(table(("NAME", "ROLES", "ENABLED", "PASSWORD", "KEYS"), map(_row, found)))
+    print_line(table(("NAME", "ROLES", "ENABLED", "PASSWORD", "KEYS"), map(_row, found)))
 
 
 def _row(user: User) -> tuple[str, ...]:
@@ -115,7 +115,7 @@ def _limits(key: AuthKey) -> str:
 def _ensure(site: Accounts, args: argparse.Namespace) -> None:
     old = users.get(site.db, _name(args.user))
     if args.roles:
-        site.demand_roles(args.roles)
+        site.require_roles(args.roles)
     user = wanted(
         old or User(name=args.user),
         roles=args.roles,
@@ -125,7 +125,7 @@ def _ensure(site: Accounts, args: argparse.Namespace) -> None:
     )
     profile = {"full_name": args.full_name, "mail": args.mail}
     user = msgspec.structs.replace(user, **{name: value for name, value in profile.items() if value is not None})
-    tell(args, user.name, changed=site.change(user.name, lambda _old: user))
+    report_change(args, user.name, changed=site.change(user.name, lambda _old: user))
 
 
 def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key: str | None, key_name: str) -> User:
@@ -158,19 +158,19 @@ def _disable(site: Accounts, args: argparse.Namespace) -> None:
 def _switch(site: Accounts, args: argparse.Namespace, *, enabled: bool) -> None:
     name = site.existing(args.user).name
     changed = site.change(name, lambda old: old and msgspec.structs.replace(old, enabled=enabled))
-    tell(args, name, changed=changed)
+    report_change(args, name, changed=changed)
 
 
 def _logout(site: Accounts, args: argparse.Namespace) -> None:
-    tell(args, args.user, changed=site.logout(site.existing(args.user).name))
+    report_change(args, args.user, changed=site.logout(site.existing(args.user).name))
 
 
 def _delete(site: Accounts, args: argparse.Namespace) -> None:
-    tell(args, args.user, changed=site.change(args.user, lambda _old: None))
+    report_change(args, args.user, changed=site.change(args.user, lambda _old: None))
 
 
 def _name(name: str) -> str:
-    if len(name) > MOST_NAME or not re.search(NAME, name):
+    if len(name) > MAX_USER_NAME_LENGTH or not re.search(NAME, name):
         raise InputError("NAME", name, NAMES)
     return name
 

@@ -13,14 +13,14 @@ from pathlib import Path
 
 import msgspec
 
-from canopsis.cli.common import DONE, command, own_prefix, parser, say, show_json, table
+from canopsis.cli.common import DONE, command, own_prefix, parser, print_line, show_json, table
 from canopsis.errors import CanopsisError, ConfigError, InputError
 from canopsis.ops.backup import broker, cipher, record, site_files, storage, take
-from canopsis.ops.backup.folder import Written
+from canopsis.ops.backup.folder import WrittenArchive
 from canopsis.ops.backup.manifest import Manifest
-from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.backup.remote.address import is_remote
-from canopsis.ops.backup.storage import Access
+from canopsis.ops.backup.storage import ArchiveAccess
 from canopsis.ops.configuration import files
 
 EXAMPLES = """
@@ -52,7 +52,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("archive", nargs="?", metavar="ARCHIVE", help="a file or URL; for list, a folder or URL")
     parse.add_argument("--to", metavar="DIR", help="a folder, sftp://USER@HOST/FOLDER or s3://BUCKET/PREFIX")
     parse.add_argument("--keep", type=int, metavar="N", help="keep only the site's N newest archives there; 0: all")
-    add_secrets(parse)
+    add_secret_options(parse)
     parse.add_argument("--plain", action="store_true", help="do not encrypt the new archive")
     parse.add_argument("--controller", type=Path, metavar="DIR", help="copy: add the site's folder on the controller")
     parse.add_argument("--json", action="store_true", help="print JSON")
@@ -71,7 +71,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return args
 
 
-def add_secrets(parse: argparse.ArgumentParser) -> None:
+def add_secret_options(parse: argparse.ArgumentParser) -> None:
     parse.add_argument("--passphrase-file", type=Path, metavar="FILE", help="its first line is the passphrase")
     parse.add_argument("--credentials-file", type=Path, metavar="FILE", help="the keys for sftp:// and s3://")
 
@@ -81,19 +81,19 @@ def passphrase(args: argparse.Namespace) -> bytes | None:
     return cipher.read_passphrase(args.passphrase_file) if args.passphrase_file else None
 
 
-def _access_from_options(args: argparse.Namespace) -> Access:
+def _access_from_options(args: argparse.Namespace) -> ArchiveAccess:
     """Build the archive credentials from the command line alone, so that no installation is needed.
 
     Temporary files default to /var/tmp, because /tmp is often small or in memory.
     """
-    return Access(passphrase(args) or b"", args.credentials_file, Path(os.environ.get("TMPDIR") or "/var/tmp"))  # noqa: S108
+    return ArchiveAccess(passphrase(args) or b"", args.credentials_file, Path(os.environ.get("TMPDIR") or "/var/tmp"))  # noqa: S108
 
 
 def _take(args: argparse.Namespace) -> None:
     given = passphrase(args)  # Read it before own_prefix() drops root privileges.
     prefix = own_prefix()
     if args.to:
-        access = take.own_access(prefix, b"" if args.plain else given, args.credentials_file)
+        access = take.configured_access(prefix, b"" if args.plain else given, args.credentials_file)
         written = take.take(prefix, args.to, args.keep or 0, access)
     else:
         written = take.take_as_configured(prefix, args.keep, given, args.credentials_file)
@@ -102,14 +102,16 @@ def _take(args: argparse.Namespace) -> None:
 
 def _list(args: argparse.Namespace) -> None:
     if args.archive:
-        found = storage.listed(args.archive, _access_from_options(args))
+        found = storage.list_archives(args.archive, _access_from_options(args))
     else:
         prefix = own_prefix()
-        found = storage.listed(take.own_address(prefix), take.own_access(prefix, b"", args.credentials_file))
+        found = storage.list_archives(
+            take.configured_address(prefix), take.configured_access(prefix, b"", args.credentials_file)
+        )
     if args.json:
         show_json(found)
     else:
-        say("\n".join(found) or "no archive")
+        print_line("\n".join(found) or "no archive")
 
 
 def _verify(args: argparse.Namespace) -> None:
@@ -118,8 +120,8 @@ def _verify(args: argparse.Namespace) -> None:
     if args.json:
         show_json(_as_dict(args.archive, manifest))
     else:
-        say(table(("COLLECTION", "DOCUMENTS"), sorted(manifest.documents().items())))
-        say(f"\n{args.archive} is whole\n{described(manifest)}")
+        print_line(table(("COLLECTION", "DOCUMENTS"), sorted(manifest.documents().items())))
+        print_line(f"\n{args.archive} is whole\n{describe_backup(manifest)}")
 
 
 def _unpack(args: argparse.Namespace) -> None:
@@ -129,7 +131,7 @@ def _unpack(args: argparse.Namespace) -> None:
     if args.json:
         show_json({"folder": args.to, "files": list(unpacked)})
     else:
-        say(f"unpacked {len(unpacked)} files into {args.to}")
+        print_line(f"unpacked {len(unpacked)} files into {args.to}")
 
 
 def _copy(args: argparse.Namespace) -> None:
@@ -145,36 +147,36 @@ def _schedule(_args: argparse.Namespace) -> None:
     every = files.backup(prefix).every
     if not every:
         raise ConfigError("etc/backup.conf [backup] every: not set; set engines_backup_every and deploy")
-    last_attempt = Record()  # Also kept in memory, because a full disk prevents saving it.
+    last_attempt = BackupRecord()  # Also kept in memory, because a full disk prevents saving it.
     while True:
         if left := max(last.due_in(every, time.time()) for last in (record.read(prefix), last_attempt)):
             pause.wait(min(left, _POLL_SECONDS))
             continue
-        say(f"{datetime.now(UTC):%FT%TZ} backing up")
+        print_line(f"{datetime.now(UTC):%FT%TZ} backing up")
         began = time.time()
         try:
             _show(take.take_as_configured(prefix), as_json=False)
-            last_attempt = Record(at=began)
+            last_attempt = BackupRecord(at=began)
         except CanopsisError as error:
-            say(f"failed: {error}")
-            last_attempt = Record(failure=str(error), failed_at=time.time())
+            print_line(f"failed: {error}")
+            last_attempt = BackupRecord(failure=str(error), failed_at=time.time())
 
 
-def _show(written: Written, *, as_json: bool) -> None:
+def _show(written: WrittenArchive, *, as_json: bool) -> None:
     if as_json:
         show_json(_as_dict(written.address, written.manifest) | {"deleted": written.deleted})
         return
-    say(f"wrote and verified {written.address} ({written.size / 1e6:.1f} MB)")
-    say(described(written.manifest))
+    print_line(f"wrote and verified {written.address} ({written.size / 1e6:.1f} MB)")
+    print_line(describe_backup(written.manifest))
     for address in written.deleted:
-        say(f"deleted {address}")
+        print_line(f"deleted {address}")
 
 
 def _as_dict(address: str, manifest: Manifest) -> dict[str, object]:
     return {"archive": address, **msgspec.to_builtins(manifest.origin), "documents": manifest.documents()}
 
 
-def described(manifest: Manifest) -> str:
+def describe_backup(manifest: Manifest) -> str:
     """Return a summary of a backup for the terminal: its origin, and any data that may be missing."""
     origin = manifest.origin
     lines = [

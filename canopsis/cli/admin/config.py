@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict
 
 from canopsis.cli.admin.config_as_code import add_verbs
-from canopsis.cli.common import DONE, USAGE, command, complain, own_prefix, parser, say, show_json, table
+from canopsis.cli.common import DONE, USAGE, command, own_prefix, parser, print_error, print_line, show_json, table
 from canopsis.errors import SiteError
 from canopsis.ops.configuration import check, explain, files
 from canopsis.ops.configuration.model import FILES
@@ -63,7 +63,7 @@ def _show(args: argparse.Namespace) -> int:
         for section, keys in sections.items()
         for key, found in keys.items()
     )
-    say(table(("KEY", "VALUE", "FROM"), rows))
+    print_line(table(("KEY", "VALUE", "FROM"), rows))
     return DONE
 
 
@@ -72,31 +72,31 @@ def _check(args: argparse.Namespace) -> int:
     if args.json:
         show_json({"good": not problems, "problems": [asdict(problem) for problem in problems]})
     elif problems:
-        complain("\n".join(map(str, problems)))
+        print_error("\n".join(map(str, problems)))
     else:
-        say("the configuration is valid")
+        print_line("the configuration is valid")
     return USAGE if problems else DONE
 
 
 def _explain(args: argparse.Namespace) -> int:
     if args.markdown:
-        say(explain.reference().rstrip())
+        print_line(explain.reference().rstrip())
         return DONE
     entries = explain.find(args.key) if args.key else list(explain.entries())
     if args.json:
         show_json([entry.facts() for entry in entries])
         return DONE
-    say("\n\n".join(explain.explain(entry) + _current_value_line(entry) for entry in entries))
+    print_line("\n\n".join(explain.explain(entry) + _current_value_line(entry) for entry in entries))
     return DONE
 
 
-def _current_value_line(entry: explain.Entry) -> str:
+def _current_value_line(entry: explain.DocumentedKey) -> str:
     """Return a line with the setting's current value on this host, or an empty string if it has none."""
     try:
         prefix = Prefix.find()
     except SiteError:
         return ""
-    values = files.look(prefix, entry.file)
+    values = files.load_unchecked(prefix, entry.file)
     found = explain.effective(values).get(entry.section, {}).get(entry.key.name)
     return f"\n  here:    {found['value']} (from the {found['from']})" if found else ""
 
@@ -106,5 +106,5 @@ def _sample(args: argparse.Namespace) -> int:
     if args.json:
         show_json({"file": args.file, "content": text})
     else:
-        say(text.rstrip())
+        print_line(text.rstrip())
     return DONE

@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.cli.common import DONE, NOT_DONE, complain, murmur, say, show_json, write_export
+from canopsis.cli.common import DONE, NOT_DONE, print_error, print_line, print_progress, show_json, write_export
 from canopsis.core.config.items import kind_names
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client import config
@@ -53,14 +53,14 @@ def _export(args: argparse.Namespace) -> int:
     found = config.export(config.connect(Prefix.find()), query, secrets=args.secrets)
     for each in found:
         if "left_out" in each:
-            murmur(f"{each['kind']} is left out: {each['left_out']}")
+            print_progress(f"{each['kind']} is left out: {each['left_out']}")
     kinds = [each for each in found if "left_out" not in each]
     if args.to == "-":
         # Write bytes: YAML must be UTF-8 regardless of the terminal's encoding.
         write_export(_join_exports(kinds, is_json).encode())
         return DONE
     _save(_by_file(path, kinds) if is_folder else {path: _join_exports(kinds, is_json)}, private=args.secrets)
-    say(f"{sum(each['count'] for each in kinds)} items written to {args.to}")
+    print_line(f"{sum(each['count'] for each in kinds)} items written to {args.to}")
     return DONE
 
 
@@ -105,10 +105,10 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
         show_json(msgspec.to_builtins(plan))
     elif plan.fingerprint:
         footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
-        say("\n".join([*plan.lines(), plan.summary(), *footer]))
+        print_line("\n".join([*plan.lines(), plan.summary(), *footer]))
     for line in config.refusals(plan, found):
-        complain(line)
+        print_error(line)
     if plan.refused:
-        murmur("nothing was written")
+        print_progress("nothing was written")
         return NOT_DONE
     return DRIFT if plan.changes and getattr(args, "exit_code", False) else DONE

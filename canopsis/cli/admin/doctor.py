@@ -8,11 +8,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from canopsis.cli.admin import status
-from canopsis.cli.common import command, own_prefix, parser, say, show_json
+from canopsis.cli.common import command, own_prefix, parser, print_line, show_json
 from canopsis.core.health import Problem, worst
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops import free_disk
-from canopsis.ops.health import EXIT_CODES, Report
+from canopsis.ops.health import EXIT_CODES, HealthReport
 from canopsis.ops.host import advisories
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.support import checks, deliveries, diagnosis
@@ -33,33 +33,33 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found)
     else:
-        say(render(found))
+        print_line(render(found))
     return EXIT_CODES[found["state"]]
 
 
-def examine(prefix: Prefix) -> tuple[dict[str, Any], Report]:
+def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
     """Run all checks, even if components are down. Return the diagnosis as a dict, and the status report."""
-    first, host = [*free_disk.problems(prefix), *checks.of_configuration(prefix)], socket.gethostname()
+    first, host = [*free_disk.problems(prefix), *checks.check_configuration(prefix)], socket.gethostname()
     report = _status(prefix)
-    others = [*checks.of_supervisord(prefix), *(each for each in report.problems if not _is_duplicate(each, first))]
-    servers = checks.of_servers(prefix)
+    others = [*checks.check_supervisord(prefix), *(each for each in report.problems if not _is_duplicate(each, first))]
+    servers = checks.check_servers(prefix)
     if report.api is None:
         # List unreachable servers first, because they explain why the API failed.
         others = [*servers.unreachable, *others]
     if not servers.affect("mongodb") and not servers.unfinished_restore:
         others += deliveries.problems(prefix, time.time())
         others += advisories.problems(prefix, checks.account(prefix)) if checks.account(prefix) else []
-    others += [*report.ahead, *checks.of_forecasts(prefix, time.time())]
+    others += [*report.ahead, *checks.check_forecasts(prefix, time.time())]
     findings = diagnosis.ordered(first=first, servers=servers, others=others, states=report.programs, host=host)
     state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])
     return {"host": host, "state": state, "findings": [each.facts() for each in findings]}, report
 
 
-def _status(prefix: Prefix) -> Report:
+def _status(prefix: Prefix) -> HealthReport:
     try:
-        return status.look(prefix)
+        return status.collect_report(prefix)
     except (ConfigError, SiteError) as error:
-        return Report((), None, [Problem("degraded", "the status", f"is unknown: {error}")])
+        return HealthReport((), None, [Problem("degraded", "the status", f"is unknown: {error}")])
 
 
 def _is_duplicate(problem: Problem, first: Sequence[Problem]) -> bool:
@@ -74,7 +74,7 @@ def render(found: Mapping[str, Any]) -> str:
     if not found["findings"]:
         return "all is well"
     parts = ("\n".join(_lines(number, each)) for number, each in enumerate(found["findings"], 1))
-    return "\n\n".join((status.HEADS[found["state"]], *parts))
+    return "\n\n".join((status.STATE_HEADINGS[found["state"]], *parts))
 
 
 def _lines(number: int, finding: Mapping[str, Any]) -> Iterator[str]:

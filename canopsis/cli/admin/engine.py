@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from canopsis.cli.admin.migrate import catching_up
-from canopsis.cli.common import DONE, command, own_prefix, parser, say
+from canopsis.cli.admin.migrate import background_migration
+from canopsis.cli.common import DONE, command, own_prefix, parser, print_line
 from canopsis.engines import registry
 from canopsis.errors import ConfigError, InputError
 from canopsis.ops import settings
-from canopsis.ops.configuration.ini import nearest
+from canopsis.ops.configuration.ini import suggest_names
 from canopsis.ops.prefix import Prefix
 from canopsis.outbound_proxy import set_site_proxy
 from canopsis.runtime import process
@@ -37,11 +37,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     process_settings = settings.process(own_prefix(), args.name, args.instance)
     known = process_settings.chain.processes()
     if args.name not in known:
-        hint = nearest(args.name, known, what="processes")
+        hint = suggest_names(args.name, known, what="processes")
         raise ConfigError(f"etc/amqp2engines.conf: no engine has process={args.name}; {hint}")
     set_site_proxy(settings.proxy(own_prefix()))
-    found = registry.found()
-    with catching_up(own_prefix()):
+    found = registry.discover_engines()
+    with background_migration(own_prefix()):
         return process.main(process_settings, found.things, found.broken)
 
 
@@ -50,6 +50,6 @@ def _forget(prefix: Prefix, host: str) -> int:
         known = sorted({str(found["host"]) for found in leases.all_instances(db)})
         count = leases.forget_host(db, host)
     if not count:
-        raise InputError("HOST", host, nearest(host, known, what="hosts of engine processes"))
-    say(f"{host}: {count} engine processes forgotten; any that still run will register again")
+        raise InputError("HOST", host, suggest_names(host, known, what="hosts of engine processes"))
+    print_line(f"{host}: {count} engine processes forgotten; any that still run will register again")
     return DONE

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from canopsis.cli.common import DONE, command, own_prefix, parser, say, show_json, table
+from canopsis.cli.common import DONE, command, own_prefix, parser, print_line, show_json, table
 from canopsis.ops.limits import watch
 
 EXAMPLES = """
@@ -26,9 +26,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     prefix = own_prefix()
     if args.record:
         watch.record(prefix, time.time())
-    found = watch.look(prefix, watch.ask(prefix), time.time())
+    found = watch.current_forecasts(prefix, watch.fetch_status(prefix), time.time())
     if args.json:
         show_json(msgspec.to_builtins(found))
     else:
-        say(table(("HOST", "STATE", "FORECAST"), ((each.host or "(all)", each.state, each.what) for each in found)))
+        print_line(
+            table(("HOST", "STATE", "FORECAST"), ((each.host or "(all)", each.state, each.what) for each in found))
+        )
     return DONE

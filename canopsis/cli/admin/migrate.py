@@ -11,7 +11,7 @@ from dataclasses import asdict
 from http import HTTPStatus
 
 from canopsis.cli.access.audit_trail import entry, operator
-from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say, show_json
+from canopsis.cli.common import DONE, own_prefix, parser, print_line, resumable_command, show_json
 from canopsis.errors import StoreError
 from canopsis.ops import settings
 from canopsis.ops.prefix import Prefix
@@ -30,7 +30,7 @@ _RETRY_SECONDS = 2.0
 _HOW_TO_ACCEPT = "to accept that, run: canopsis migrate --shorten-retention"
 
 
-@command_that_goes_on
+@resumable_command
 def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis migrate", "Update the database for this release.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
@@ -42,7 +42,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         cuts = expiry.pending_cuts(db, settings.retention(prefix))
         if not args.json:
             for cut in cuts:
-                say(str(cut) if args.shorten_retention else f"not applied: {cut}; {_HOW_TO_ACCEPT}")
+                print_line(str(cut) if args.shorten_retention else f"not applied: {cut}; {_HOW_TO_ACCEPT}")
         changes = migrate(db, prefix, author, shorten_retention=args.shorten_retention)
         older = leases.hosts_before(db, migrations.VERSION, leases.ALIVE_SECONDS)
     if args.json:
@@ -58,9 +58,11 @@ def main(argv: Sequence[str] | None = None) -> int:
             }
         )
     else:
-        say("\n".join([*changes, "changed"]) if changes else f"unchanged (version {migrations.VERSION})")
+        print_line("\n".join([*changes, "changed"]) if changes else f"unchanged (version {migrations.VERSION})")
         if older:
-            say(f"engines of an earlier release run on {', '.join(older)}: stop them all before you start new ones")
+            print_line(
+                f"engines of an earlier release run on {', '.join(older)}: stop them all before you start new ones"
+            )
     return DONE
 
 
@@ -75,7 +77,7 @@ def migrate(db: client.Store, prefix: Prefix, author: str, *, shorten_retention:
 
 
 @contextmanager
-def catching_up(prefix: Prefix) -> Iterator[None]:
+def background_migration(prefix: Prefix) -> Iterator[None]:
     """Migrate an outdated database in a background thread, as soon as the database is reachable.
 
     An upgrade can be interrupted after installing the new code but before migrating. The engines would then wait

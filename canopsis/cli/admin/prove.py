@@ -10,8 +10,19 @@ from collections.abc import Sequence
 from dataclasses import replace
 from random import SystemRandom
 
-from canopsis.cli.admin.status import look
-from canopsis.cli.common import DONE, NOT_DONE, USAGE, command, complain, murmur, own_prefix, parser, say, show_json
+from canopsis.cli.admin.status import collect_report
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    USAGE,
+    command,
+    own_prefix,
+    parser,
+    print_error,
+    print_line,
+    print_progress,
+    show_json,
+)
 from canopsis.errors import CanopsisError, ConfigError, InputError, SiteError
 from canopsis.ops import settings
 from canopsis.ops.client.apiclient import Api
@@ -32,7 +43,7 @@ canopsis prove --strikes '' --command-strike web2 'ssh web2 hypcontrol stop' 'ss
 canopsis prove --yes --json --seed 7 >proof.json        the same plan each time
 """
 
-EVERYTHING = ",".join((*outages.KINDS, outages.FREEZE))
+ALL_STRIKES = ",".join((*outages.KINDS, outages.FREEZE))
 
 _TIMEOUT = 10.0
 """Request timeout in seconds. It is short so that a request to a frozen server is retried soon."""
@@ -42,19 +53,19 @@ _TIMEOUT = 10.0
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis prove``. Return 0 if all checks passed, 1 if any failed, and 2 if the test could not run."""
     args = _parse(argv)
-    show = murmur if args.json else say
+    show = print_progress if args.json else print_line
     try:
         prefix = Prefix.find() if args.command_strike else own_prefix()
         options, site, found = _options(args), _site(prefix, args), _strikes(prefix, args)
         _require_healthy(site)
-        show(intent(options, found, settings_of(prefix, args.url)))
+        show(describe_plan(options, found, settings_of(prefix, args.url)))
         _confirm(args.yes)
     except CanopsisError as error:
-        complain(str(error))
+        print_error(str(error))
         return USAGE
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    return prove(Proof(site, found, options, murmur if sys.stderr.isatty() else _discard), options, args.json)
+    return prove(Proof(site, found, options, print_progress if sys.stderr.isatty() else _discard), options, args.json)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -69,7 +80,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--rate", type=_seconds, default=50.0, help="events per second (%(default)g)")
     parse.add_argument("--seed", type=int, help="the same seed gives the same plan (default: random)")
     parse.add_argument(
-        "--strikes", default=EVERYTHING, metavar="KIND,…", help="faults to inject on this host (%(default)s)"
+        "--strikes", default=ALL_STRIKES, metavar="KIND,…", help="faults to inject on this host (%(default)s)"
     )
     parse.add_argument(
         "--command-strike",
@@ -107,8 +118,8 @@ def _seconds(text: str) -> float:
 
 
 def _options(args: argparse.Namespace) -> Options:
-    if args.events > args.entities * plan.MOST_TURNS:
-        allowed = f"at most {plan.MOST_TURNS} for each of {args.entities} entities"
+    if args.events > args.entities * plan.MAX_EVENTS_PER_ENTITY:
+        allowed = f"at most {plan.MAX_EVENTS_PER_ENTITY} for each of {args.entities} entities"
         raise InputError("--events", args.events, allowed)
     names = ("rounds", "events", "entities", "rate", "freeze", "patience", "keep")
     seed = SystemRandom().randrange(1_000_000) if args.seed is None else args.seed
@@ -125,7 +136,7 @@ def _site(prefix: Prefix, args: argparse.Namespace) -> Site:
     found = settings_of(prefix, args.url)
     return Site(
         lambda: [Api(each) for each in found],
-        lambda: [each.text() for each in look(prefix).problems if each.is_fault],
+        lambda: [each.text() for each in collect_report(prefix).problems if each.is_fault],
         delays_of(prefix, args.patience),
     )
 
@@ -151,11 +162,11 @@ def _number(value: object) -> float:
 
 def _strikes(prefix: Prefix, args: argparse.Namespace) -> list[Strike]:
     kinds = [kind.strip() for kind in args.strikes.split(",") if kind.strip()]
-    found = outages.of_programs(kinds, Supervisor(prefix.socket)) if kinds else []
+    found = outages.program_strikes(kinds, Supervisor(prefix.socket)) if kinds else []
     found += [outages.Command(*each) for each in args.command_strike]
     if not found:
         raise InputError(
-            "--strikes", args.strikes, f"{EVERYTHING}, or a --command-strike: the proof needs at least one fault"
+            "--strikes", args.strikes, f"{ALL_STRIKES}, or a --command-strike: the proof needs at least one fault"
         )
     return found
 
@@ -166,7 +177,7 @@ def _require_healthy(site: Site) -> None:
         raise SiteError("\n  ".join(("the site is not healthy, nothing was done:", *problems)))
 
 
-def intent(options: Options, found: Sequence[Strike], apis: Sequence[ClientSettings]) -> str:
+def describe_plan(options: Options, found: Sequence[Strike], apis: Sequence[ClientSettings]) -> str:
     """Describe the planned fault-injection run, for the confirmation prompt."""
     left = "left as they are" if options.keep else "brought back to OK: the site resolves them after its delay"
     return "\n".join(
@@ -196,7 +207,7 @@ def _discard(_line: str) -> None:
 
 def prove(proof: Proof, options: Options, as_json: bool) -> int:
     """Run the fault-injection test, print its results and return the exit code."""
-    show = murmur if as_json else say
+    show = print_progress if as_json else print_line
     rounds: list[Round] = []
     show(report.HEADER)
     try:
@@ -205,14 +216,14 @@ def prove(proof: Proof, options: Options, as_json: bool) -> int:
             show(report.row(each))
         again = proof.again()
     except CanopsisError as error:
-        complain(f"the proof was aborted: {error}")
+        print_error(f"the proof was aborted: {error}")
         return USAGE
     finally:
         left = proof.end()
         for text in left:
-            complain(f"after the proof: {text}")
+            print_error(f"after the proof: {text}")
         if not left:
-            murmur("the site is healthy")
+            print_progress("the site is healthy")
     wrong = [*(text for each in rounds for text in each.differences.texts), *again.texts, *left]
     show(report.total(rounds, again))
     show(report.verdict(rounds, wrong))

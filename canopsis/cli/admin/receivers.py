@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json
 from canopsis.cli.daily import rules
 from canopsis.core.rules.notifying.receiver import KIND
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -47,7 +47,7 @@ def _test(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(found)
     else:
-        (say if is_sent else complain)(f"receiver {args.id}: {_result(found, path)}")
+        (print_line if is_sent else print_error)(f"receiver {args.id}: {_result(found, path)}")
     return DONE if is_sent else NOT_DONE
 
 

@@ -11,9 +11,9 @@ from http import HTTPStatus
 import msgspec
 
 from canopsis.cli.access.audit_trail import entry, operator
-from canopsis.cli.admin.backup import add_secrets, described, passphrase
+from canopsis.cli.admin.backup import add_secret_options, describe_backup, passphrase
 from canopsis.cli.admin.migrate import migrate
-from canopsis.cli.common import DONE, command_that_goes_on, own_prefix, parser, say
+from canopsis.cli.common import DONE, own_prefix, parser, print_line, resumable_command
 from canopsis.core.schedules.dates import parse_date
 from canopsis.errors import InputError
 from canopsis.ops import settings
@@ -35,34 +35,34 @@ _DEPLOY_AGAIN = """Next, apply the restored variables, packages and secrets with
   canopsis-deploy local    if you installed with pip"""
 
 
-@command_that_goes_on
+@resumable_command
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
     author, given, until = operator(), passphrase(args), _parse_until(args.until)
     prefix = own_prefix()
-    access = take.own_access(prefix, given, args.credentials_file)
+    access = take.configured_access(prefix, given, args.credentials_file)
     with ExitStack() as stack:
         found = stack.enter_context(storage.opened(args.archive, access))
         db, origin, changes = stack.enter_context(take.database(prefix)), found.manifest.origin, None
-        say(described(found.manifest))
+        print_line(describe_backup(found.manifest))
         restore.check(db, found.manifest, args.consent)
         if until:
             saved = restore.save_changes(prefix, db, origin, until, access.passphrase)
             changes = stack.enter_context(archive.opened(saved, access.passphrase))
-            say(f"the changes up to {until.isoformat()} are in {saved}; delete it after the restore")
+            print_line(f"the changes up to {until.isoformat()} are in {saved}; delete it after the restore")
         restore.check_can_finish(db, found)
         if args.check:
-            say("it can be restored; nothing was changed")
+            print_line("it can be restored; nothing was changed")
             return DONE
-        changed = restore.restore(prefix, db, found, changes, say)
-        say(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
+        changed = restore.restore(prefix, db, found, changes, print_line)
+        print_line(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
         _audit(db, author, (changes or found).manifest.origin)
-        restore.start(prefix, say)
+        restore.start(prefix, print_line)
         for cut in expiry.pending_cuts(db, settings.retention(prefix)):
-            say(_describe_kept_retention(cut))
-    say("\n".join([*(f"put back: {name}" for name in changed), "restored"]))
+            print_line(_describe_kept_retention(cut))
+    print_line("\n".join([*(f"put back: {name}" for name in changed), "restored"]))
     if site_files.is_local(prefix) and (changed or restore.OTHER_SITE in args.consent):
-        say(_DEPLOY_AGAIN)
+        print_line(_DEPLOY_AGAIN)
     return DONE
 
 
@@ -75,7 +75,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
         (restore.OTHER_SITE, "accept a backup of another site"),
     ):
         parse.add_argument(option, dest="consent", action="append_const", const=option, default=[], help=meaning)
-    add_secrets(parse)
+    add_secret_options(parse)
     parse.add_argument("--until", metavar="TIME", help="also replay the changes up to this time, from the oplog")
     parse.add_argument("--check", action="store_true", help="only check the archive and the site")
     return parse.parse_args(argv)

@@ -9,14 +9,14 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from canopsis.cli.common import command, own_prefix, parser, say, show_json, table
+from canopsis.cli.common import command, own_prefix, parser, print_line, show_json, table
 from canopsis.core.health import Problem
 from canopsis.errors import CanopsisError, KeyRejectedError, SiteError
 from canopsis.ops import free_disk, health
 from canopsis.ops.backup import record
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.configuration.files import backup, client
-from canopsis.ops.health import Facts, Report
+from canopsis.ops.health import Facts, HealthReport
 from canopsis.ops.host import daemon, hypcontrol, programs, services
 from canopsis.ops.limits import watch
 from canopsis.ops.prefix import Prefix
@@ -37,30 +37,30 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis status", "Show the services of this host, the state of the site, and problems.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    report = look(own_prefix())
+    report = collect_report(own_prefix())
     if args.json:
         show_json(report.facts())
     else:
-        say(render(report))
+        print_line(render(report))
     return report.exit_code
 
 
-def look(prefix: Prefix) -> Report:
+def collect_report(prefix: Prefix) -> HealthReport:
     """Collect the site's health as seen from this host. Raises ConfigError if hypcontrol.conf is invalid."""
     wanted = [service for _, names in hypcontrol.sections_of_host(prefix) for service in names]
     found = services.status(prefix)
-    problems = [*free_disk.problems(prefix), *_unkept(prefix), *health.of_programs(found, wanted)]
+    problems = [*free_disk.problems(prefix), *_keeper_problems(prefix), *health.program_problems(found, wanted)]
     status, api_problems = _fetch_api_status(prefix)
     problems += api_problems
     if status is not None:
-        problems += health.of_site(status)
+        problems += health.site_problems(status)
     if any(each.program == "rabbitmq-server" and each.ok for each in found):
         problems += _stuck_queues(prefix)
     if any(each.is_fault for each in problems):
         problems += _log_problems(prefix, found, status)
     last = record.read(prefix)
     problems += last.problems(backup(prefix).every, time.time())
-    return Report(found, status, problems, last, watch.look(prefix, status, time.time()))
+    return HealthReport(found, status, problems, last, watch.current_forecasts(prefix, status, time.time()))
 
 
 def _fetch_api_status(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
@@ -93,7 +93,7 @@ def _rejected_key_problems(prefix: Prefix, error: KeyRejectedError) -> list[Prob
     return problems
 
 
-def _unkept(prefix: Prefix) -> Iterator[Problem]:
+def _keeper_problems(prefix: Prefix) -> Iterator[Problem]:
     if daemon.answers(prefix) and not daemon.keepers(prefix):
         what = "the keeper is not running: nothing will restart supervisord if it is killed"
         yield Problem("degraded", "this host", what, "do: hypcontrol start")
@@ -101,22 +101,22 @@ def _unkept(prefix: Prefix) -> Iterator[Problem]:
 
 def _stuck_queues(prefix: Prefix) -> list[Problem]:
     try:
-        return list(health.of_stuck(list_queues(prefix)))
+        return list(health.stuck_queue_problems(list_queues(prefix)))
     except SiteError as error:
         return [Problem("degraded", "rabbitmq-server", str(error))]
 
 
-def _log_problems(prefix: Prefix, found: Sequence[services.State], status: Facts | None) -> Iterator[Problem]:
+def _log_problems(prefix: Prefix, found: Sequence[services.ProgramState], status: Facts | None) -> Iterator[Problem]:
     """Yield the last log line of each failing program, which often names the cause. Skip INFO and DEBUG lines."""
     files = programs.read_all(prefix)
-    for name in health.programs_in_doubt(found, status, socket.gethostname()):
+    for name in health.failing_programs(found, status, socket.gethostname()):
         log = Path(files[name].log) if name in files and files[name].log else None
         lines = services.tail(log, 1) if log is not None and log.is_file() else []
         if lines and not _ROUTINE_LOG_LINE.search(lines[-1]):
             yield Problem("degraded", name, f"its log ends with: {lines[-1].strip()}", f"see {log}")
 
 
-HEADS = {
+STATE_HEADINGS = {
     "well": "it works, with warnings:",
     "starting": "the site is starting:",
     "degraded": "what is wrong:",
@@ -124,7 +124,7 @@ HEADS = {
 }
 
 
-def render(report: Report) -> str:
+def render(report: HealthReport) -> str:
     parts = [table(("PROGRAM", "STATE", ""), ((p.program, p.state, p.description) for p in report.programs))]
     if report.api is not None:
         parts.append(_render_site(report.api))
@@ -133,7 +133,7 @@ def render(report: Report) -> str:
     if report.ahead:
         parts.append("\n".join(("limits ahead:", *(f"  {each.text()}" for each in report.ahead))))
     parts.append(
-        "\n".join((HEADS[report.state], *(f"  {problem.text()}" for problem in report.problems)))
+        "\n".join((STATE_HEADINGS[report.state], *(f"  {problem.text()}" for problem in report.problems)))
         if report.problems
         else "all is well"
     )

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from canopsis.cli.admin import doctor, version
-from canopsis.cli.common import DONE, command, own_prefix, parser, say, show_json
+from canopsis.cli.common import DONE, command, own_prefix, parser, print_line, show_json
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.support import bundle
@@ -36,8 +36,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json({"file": str(path), "files": sorted(found.parts), "missing": found.missing})
     else:
-        say("\n".join([*(f"missing: {each}" for each in found.missing), f"wrote {path}"]))
-        say("Secrets are masked. Names of hosts and users, and texts of events, are not: read it before you send it.")
+        print_line("\n".join([*(f"missing: {each}" for each in found.missing), f"wrote {path}"]))
+        print_line(
+            "Secrets are masked. Names of hosts and users, and texts of events, are not: read it before you send it."
+        )
     return DONE
 
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from importlib import metadata
 
 from canopsis import __version__
-from canopsis.cli.common import DONE, command, parser, say, show_json
+from canopsis.cli.common import DONE, command, parser, print_line, show_json
 
 EXAMPLES = """
 canopsis version
@@ -25,7 +25,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(versions())
     else:
-        say("\n".join(f"{name:<12}{version}" for name, version in versions().items()))
+        print_line("\n".join(f"{name:<12}{version}" for name, version in versions().items()))
     return DONE
 
 

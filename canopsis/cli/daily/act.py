@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import quote
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.daily.alarms import FILTERS, add_filters, filters, id_of, states
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
@@ -105,7 +105,7 @@ def _lead(api: Api, args: argparse.Namespace) -> int:
     """Make an alarm the root cause of its group, in place of the current cause. Raises SiteError."""
     body = {name: getattr(args, name) for name in ("message", "author") if getattr(args, name) is not None}
     api.data("POST", f"{PREFIX}/alarms/{quote(args.ids[0], safe='')}/{_LEAD}", json.dumps(body).encode())
-    say(f"{_LEAD}: accepted; the group follows this alarm within seconds")
+    print_line(f"{_LEAD}: accepted; the group follows this alarm within seconds")
     return DONE
 
 
@@ -147,7 +147,7 @@ def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> No
     question += " and those behind" if args.with_followers else ""
     if not sys.stdin.isatty():
         raise SiteError(f"{question}; use --yes to confirm")
-    murmur(f"{question}; continue? [y/N]")
+    print_progress(f"{question}; continue? [y/N]")
     if sys.stdin.readline().strip().lower() not in ("y", "yes"):
         raise SiteError("nothing was done")
 
@@ -163,7 +163,7 @@ def _wait_for_task(api: Api, task: dict[str, Any], args: argparse.Namespace) -> 
 
     def tick(_waited: float) -> None:
         if sys.stderr.isatty():
-            murmur(f"{latest['total'] - latest['pending']} of {latest['total']}")
+            print_progress(f"{latest['total'] - latest['pending']} of {latest['total']}")
 
     if task["pending"] and args.wait > 0:
         wait.until(is_finished, args.wait, tick=tick)
@@ -176,7 +176,7 @@ def _print_result(task: Mapping[str, Any], args: argparse.Namespace) -> int:
     else:
         pending = f", {task['pending']} pending (task {task['task_id']})" if task["pending"] else ""
         total = counted(task["total"], "alarm")
-        say(f"{args.action}: {total}, {task['applied']} changed, {task['failed']} failed{pending}")
+        print_line(f"{args.action}: {total}, {task['applied']} changed, {task['failed']} failed{pending}")
         for each in task["failures"][:_MAX_FAILURES_SHOWN]:
-            complain(f"{each['alarm_id']}: {each['reason']}")
+            print_error(f"{each['alarm_id']}: {each['reason']}")
     return DONE if task["applied"] == task["total"] else NOT_DONE

@@ -15,7 +15,7 @@ from itertools import islice
 from typing import Any
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, clear_screen, command, parser, say, show_json, table
+from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.status import NAMES as STATUSES
 from canopsis.core.alarms.status import OFF, STATES, WEIGHTS
@@ -45,7 +45,7 @@ canopsis alarms --component web1 --resource disk --steps
 canopsis alarms --json | jq '.[].output'
 """
 
-USUAL = ("state", "status", "age", "ack", "name", "what", "output")
+DEFAULT_COLUMNS = ("state", "status", "age", "ack", "name", "what", "output")
 """The default columns, in the order in which ``row`` returns them."""
 
 FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags", "group")
@@ -54,14 +54,14 @@ FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner
 MARKS = {"maintenance": "window", "assignee": "name", "ticket": "number", "unnotified": "reason"}
 """Optional columns that show one key of a nested alarm field."""
 
-FOLDED = (*USUAL[:-1], "group", "output")
+FOLDED_COLUMNS = (*DEFAULT_COLUMNS[:-1], "group", "output")
 """The default columns with ``--fold``, which shows one line per root cause."""
 
 STEPS_HEADER = ("TIME", "STEP", "VALUE", "AUTHOR", "MESSAGE")
 
 NONE = "no alarms"
 
-_COLUMNS = ", ".join((*USUAL, *FIELDS, *MARKS, f"{INFOS}.NAME"))
+_COLUMNS = ", ".join((*DEFAULT_COLUMNS, *FIELDS, *MARKS, f"{INFOS}.NAME"))
 _EXCLUDED = re.compile("-(?!-|h$)")
 _HELD = {"maintenance": "maintenance", "pending_until": "pending"}
 LINKS = {
@@ -88,7 +88,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found["data"])
     else:
-        say(_rendered(found, args) + _fold_hint(api, query, found))
+        print_line(_rendered(found, args) + _fold_hint(api, query, found))
     return DONE
 
 
@@ -121,7 +121,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     args.words, args.sort = [each.strip() for each in args.words], args.sort and args.sort.strip()
     if sum(map(bool, (args.columns, args.group_by, args.steps))) > 1:
         parse.error("give only one of --columns, --group-by and --steps")
-    args.columns = _columns(args.columns) if args.columns else FOLDED if args.fold else USUAL
+    args.columns = _columns(args.columns) if args.columns else FOLDED_COLUMNS if args.fold else DEFAULT_COLUMNS
     return args
 
 
@@ -129,7 +129,7 @@ def _columns(text: str) -> list[str]:
     """Parse and validate the value of ``--columns``. Raises InputError."""
     names = [each.strip() for each in text.split(",")]
     for name in names:
-        if name not in (*USUAL, *FIELDS, *MARKS) and not re.fullmatch(rf"{INFOS}\..+", name):
+        if name not in (*DEFAULT_COLUMNS, *FIELDS, *MARKS) and not re.fullmatch(rf"{INFOS}\..+", name):
             raise InputError("--columns", name, _COLUMNS)
     return names
 
@@ -211,7 +211,7 @@ def _show_steps(api: Api, found: Sequence[Mapping[str, Any]], args: argparse.Nam
         f"{_cut_lines(table(STEPS_HEADER, map(step_row, own)), width)}"
         for alarm, own in zip(found, steps, strict=True)
     ]
-    say("\n\n".join(shown) or NONE)
+    print_line("\n\n".join(shown) or NONE)
     return DONE
 
 
@@ -243,7 +243,7 @@ def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace) 
         show_json(found, lines=True)
     else:
         clear_screen()
-        say(text)
+        print_line(text)
 
 
 def _pause(seconds: float) -> None:
@@ -282,7 +282,7 @@ def render_groups(found: Mapping[str, Any], field: str) -> str:
     return f"{table(('WORST', 'ALARMS', 'UNHANDLED', field.upper()), rows)}\n{_count_text(found, 'group')}"
 
 
-def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = USUAL) -> str:
+def render(found: Mapping[str, Any], now: float, width: int, columns: Sequence[str] = DEFAULT_COLUMNS) -> str:
     """Return a page of alarms as a table at most ``width`` wide."""
     alarms = found["data"]
     if not alarms:
@@ -321,7 +321,7 @@ def _cut_lines(text: str, width: int) -> str:
 def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list[str]:
     infos = {f"{INFOS}.{name}": value for name, value in alarm.get(INFOS, {}).items()}
     marks = {name: (alarm.get(name) or {}).get(field) for name, field in MARKS.items()}
-    defaults = dict(zip(USUAL, row(alarm, now), strict=True))
+    defaults = dict(zip(DEFAULT_COLUMNS, row(alarm, now), strict=True))
     known = {**alarm, **infos, **marks, **defaults, "group": _group(alarm)}
     return [_cell(known.get(name)) for name in columns]
 

@@ -7,9 +7,9 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line
 from canopsis.errors import InputError
-from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
 
@@ -52,11 +52,11 @@ def read_data(given: str) -> bytes:
         raise InputError("--data", given, f"@ followed by a readable file ({error.strerror})") from error
 
 
-def show(response: Answer) -> None:
+def show(response: ApiResponse) -> None:
     """Print an API response's body. For an error response, also print the error to stderr."""
     if response.content_type.endswith("json"):
-        say(json.dumps(response.json(), indent=2, ensure_ascii=False))
+        print_line(json.dumps(response.json(), indent=2, ensure_ascii=False))
     elif response.content:
-        say(response.content.decode(errors="replace"))
+        print_line(response.content.decode(errors="replace"))
     if not response.good:
-        complain(response.problem())
+        print_error(response.problem())

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from canopsis.cli.common import DONE, command, murmur, parser, say, show_json, table
+from canopsis.cli.common import DONE, command, parser, print_line, print_progress, show_json, table
 from canopsis.cli.daily.alarms import states
 from canopsis.cli.daily.maintenance import times
 from canopsis.core.alarms.status import STATES
@@ -43,9 +43,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found)
     else:
-        say(table(_HEADER, [(name, *_cells(each, zone)) for name, each in zip(args.names, found, strict=True)]))
+        print_line(table(_HEADER, [(name, *_cells(each, zone)) for name, each in zip(args.names, found, strict=True)]))
     if not all(each["exact"] for each in found):
-        murmur("warning: there is too much history, so a shorter time is measured; ask for the rest separately")
+        print_progress("warning: there is too much history, so a shorter time is measured; ask for the rest separately")
     return DONE
 
 

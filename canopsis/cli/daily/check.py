@@ -10,15 +10,15 @@ from pathlib import Path
 from typing import Any
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, murmur, parser, say, show_json
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.send_options import add_options, sender_of
 from canopsis.core.alarms.status import STATES
 from canopsis.core.events import plugin_output
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import InvalidEvent
 from canopsis.ops import plugin_runner
-from canopsis.ops.client.sending import Result
-from canopsis.ops.plugin_runner import Ran
+from canopsis.ops.client.sending import SendResult
+from canopsis.ops.plugin_runner import PluginResult
 
 EXAMPLES = """
 canopsis check -- /usr/lib/nagios/plugins/check_load -w 5 -c 10
@@ -63,7 +63,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return parse.parse_args(argv)
 
 
-def event_of(ran: Ran, args: argparse.Namespace) -> dict[str, Any]:
+def event_of(ran: PluginResult, args: argparse.Namespace) -> dict[str, Any]:
     """Build the event for a plugin run. Performance data is passed on unparsed, so bad data cannot lose the state."""
     printed = plugin_output.parse_output(ran.output)
     notes = [printed.long_output, ran.note if printed.output else ""]
@@ -91,7 +91,7 @@ def expected_warnings(event: dict[str, Any]) -> list[str]:
         return [str(error)]
 
 
-def _show(event: dict[str, Any], result: Result | None, args: argparse.Namespace) -> None:
+def _show(event: dict[str, Any], result: SendResult | None, args: argparse.Namespace) -> None:
     error = result.error if result else ""
     warnings = list(result.warnings) if result else expected_warnings(event)
     spooled = bool(result and result.spooled)
@@ -101,13 +101,13 @@ def _show(event: dict[str, Any], result: Result | None, args: argparse.Namespace
         show_json({"event": event, "sent": sent, "spooled": spooled} | report)
         return
     what = f"{event['component']}/{event['resource']}"
-    say(f"{what}: {STATES[event['state']].upper()} - {event['output']}")
+    print_line(f"{what}: {STATES[event['state']].upper()} - {event['output']}")
     for name in ("perf_data", "long_output"):
         if name in event:
-            say(f"  {name.replace('_', ' ')}: {event[name]}")
+            print_line(f"  {name.replace('_', ' ')}: {event[name]}")
     for text in warnings:
-        murmur(f"warning: {text}")
+        print_progress(f"warning: {text}")
     if error:
-        complain(f"{'spooled' if spooled else 'refused'}: {error}")
+        print_error(f"{'spooled' if spooled else 'refused'}: {error}")
     else:
-        say(f"  {'spooled' if spooled else 'sent'}: {result.event_id}" if result else "  not sent (--dry-run)")
+        print_line(f"  {'spooled' if spooled else 'sent'}: {result.event_id}" if result else "  not sent (--dry-run)")

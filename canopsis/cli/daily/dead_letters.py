@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json, table
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.cli.daily.alarms import cut
 from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -73,7 +73,7 @@ def _list(api: Api, args: argparse.Namespace) -> int:
         show_json(letters)
     else:
         text = table(HEADER, map(_row, letters)) if letters else "no dead letters"
-        say("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
+        print_line("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
     return DONE
 
 
@@ -87,8 +87,8 @@ def _show(api: Api, args: argparse.Namespace) -> int:
         show_json(letter)
         return DONE
     facts = {name: value for name, value in letter.items() if name != "body" and value not in ("", None, {})}
-    say(table(("FIELD", "VALUE"), facts.items()))
-    say(f"\n{letter['body']}")
+    print_line(table(("FIELD", "VALUE"), facts.items()))
+    print_line(f"\n{letter['body']}")
     return DONE
 
 
@@ -108,7 +108,7 @@ def _report(args: argparse.Namespace, results: Mapping[str, str], done: str) -> 
     if args.json:
         show_json([{"id": letter_id, "error": error} for letter_id, error in results.items()])
     for letter_id, error in results.items() if not args.json else ():
-        (complain if error else say)(f"{letter_id}: {error or done}")
+        (print_error if error else print_line)(f"{letter_id}: {error or done}")
     return NOT_DONE if any(results.values()) else DONE
 
 

@@ -13,15 +13,25 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, murmur, parser, say, show_json, table, write_export
-from canopsis.core.entities.edits import GIVEN, INFO, KINDS
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    command,
+    parser,
+    print_line,
+    print_progress,
+    show_json,
+    table,
+    write_export,
+)
+from canopsis.core.entities.edits import EDITABLE_FIELDS, INFO, KINDS
 from canopsis.core.entities.entity import id_of, names_in
-from canopsis.core.entities.facts import INFOS, hosts_above
+from canopsis.core.entities.facts import INFOS, parent_host_names
 from canopsis.core.matching import search
 from canopsis.errors import InputError, SiteError
 from canopsis.formats.entities import cells, sheets
 from canopsis.ops.client import entity_imports
-from canopsis.ops.client.apiclient import PREFIX, Answer, Api
+from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
 
@@ -117,7 +127,7 @@ def _path(entity_id: str) -> str:
     return f"{_PATH}/{quote(entity_id, safe='')}"
 
 
-def _checked(response: Answer) -> Answer:
+def _checked(response: ApiResponse) -> ApiResponse:
     if not response.good:
         raise SiteError(response.problem())
     return response
@@ -128,9 +138,9 @@ def _list(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(page["data"])
         return DONE
-    say(table(HEADER, map(_row, page["data"])) if page["data"] else "no entities")
+    print_line(table(HEADER, map(_row, page["data"])) if page["data"] else "no entities")
     if "next" in page:
-        murmur(
+        print_progress(
             f"{len(page['data'])} of {page['total']}{'' if page.get('exact', True) else '+'}; raise --limit for more"
         )
     return DONE
@@ -151,7 +161,7 @@ def _row(entity: Found) -> tuple[str, ...]:
 def _facts(entity_id: str, shown: Found) -> dict[str, Any]:
     """Return an entity's non-empty fields as a flat dict, with each info as ``infos.NAME``."""
     named = {name: shown.get(name) for name in ("team", "owner", "tags")}
-    named["parents"] = list(hosts_above(entity_id, shown.get("parents", ())))
+    named["parents"] = list(parent_host_names(entity_id, shown.get("parents", ())))
     found = ({} if shown.get("enabled", True) else {"enabled": False}) | {name: v for name, v in named.items() if v}
     return found | {INFO + name: value for name, value in sorted(shown.get(INFOS, {}).items())}
 
@@ -174,9 +184,9 @@ def _show(api: Api, args: argparse.Namespace) -> int:
     rows += [(name, _text(each), "from its host") for name, each in _facts("", entity.get("inherited", {})).items()]
     rows += [(name, _text(entity[name]), "") for name in ("connectors", "origins") if entity.get(name)]
     rows += [(name, _time(entity[name]), "") for name in ("created", "heard", "silent_since") if entity.get(name)]
-    say(table((entity_id, "", ""), rows))
+    print_line(table((entity_id, "", ""), rows))
     for each in comments:
-        say(f"\n{_time(each['t'])} {each['author']}: {_text(each['message'])}")
+        print_line(f"\n{_time(each['t'])} {each['author']}: {_text(each['message'])}")
     return DONE
 
 
@@ -193,7 +203,7 @@ def _set(api: Api, args: argparse.Namespace) -> int:
     if is_new:
         response = api.call("POST", _PATH, json.dumps({"component": host, "resource": service} | facts).encode())
     _checked(response)
-    say(f"{entity_id}: {'created' if is_new else 'saved'}")
+    print_line(f"{entity_id}: {'created' if is_new else 'saved'}")
     return DONE
 
 
@@ -205,31 +215,31 @@ def _parse_assignments(pairs: Sequence[str]) -> dict[str, object]:
         name, sign, value = pair.partition("=")
         if not sign or name == INFOS:
             raise InputError("NAME=VALUE", pair, "a name and a value such as site=paris; site= removes the value")
-        if name in GIVEN:
-            found[name] = sheets.field_in(name, value)
+        if name in EDITABLE_FIELDS:
+            found[name] = sheets.decode_field(name, value)
         else:
-            infos[name.removeprefix(INFO)] = cells.value_in(value) if value else None
+            infos[name.removeprefix(INFO)] = cells.decode_value(value) if value else None
     return found
 
 
 def _switch(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
         _checked(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
-        say(f"{entity_id}: {args.verb}d")
+        print_line(f"{entity_id}: {args.verb}d")
     return DONE
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
         _checked(api.call("DELETE", _path(entity_id)))
-        say(f"{entity_id}: deleted")
+        print_line(f"{entity_id}: deleted")
     return DONE
 
 
 def _comment(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
     _checked(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
-    say(f"{entity_id}: comment added")
+    print_line(f"{entity_id}: comment added")
     return DONE
 
 
@@ -243,21 +253,21 @@ def _import(api: Api, args: argparse.Namespace) -> int:
         for report in entity_imports.reports(api, args.file, terms):
             counts.update(report["counts"])
             for warning in report["warnings"]:
-                murmur(f"warning: {warning}")
+                print_progress(f"warning: {warning}")
             # An API of the previous release does not send these fields.
             skipped_count += report.get("skipped_count", 0)
             for error in report.get("skipped", ()):
-                murmur(f"skipped: {error}")
+                print_progress(f"skipped: {error}")
             if args.json:
                 outcomes += report["entities"]
             elif lines := [_outcome(each) for each in report["entities"] if args.dry_run or each.get("reason")]:
-                say("\n".join(lines))
+                print_line("\n".join(lines))
     if args.json:
         show_json({"dry_run": args.dry_run, "counts": counts, "entities": outcomes, "skipped_count": skipped_count})
     else:
         counts["skipped"] = skipped_count
         summary = ", ".join(f"{count} {name.replace('made', 'new')}" for name, count in counts.items() if count)
-        say(f"{'dry run, nothing is written: ' if args.dry_run else ''}{summary or 'no entities'}")
+        print_line(f"{'dry run, nothing is written: ' if args.dry_run else ''}{summary or 'no entities'}")
     return NOT_DONE if counts["refused"] else DONE
 
 

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from urllib.parse import quote
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error
 from canopsis.cli.send_options import add_retry, direct_sender_of
 from canopsis.core.alarms.status import STATES
 from canopsis.core.schedules.durations import text_of
@@ -37,7 +37,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         _report(args, code, args.message or summary)
     except CanopsisError as error:
-        complain(str(error))
+        print_error(str(error))
         return code or NOT_DONE
     return code
 
@@ -63,7 +63,7 @@ def _run(job: Sequence[str]) -> tuple[int, str]:
         code = subprocess.run(job, check=False).returncode
     except OSError as error:
         summary = f"cannot run {job[0]}: {error.strerror}"
-        complain(summary)
+        print_error(summary)
         return _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_RUNNABLE, summary
     # Omit the arguments, which may contain secrets.
     summary = f"{Path(job[0]).name} {'failed after' if code else 'ran for'} {text_of(time.monotonic() - begun)}"

@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
-from canopsis.cli.common import DONE, NOT_DONE, command, parser, read_text, say, show_json, table, write_export
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, read_text, show_json, table, write_export
 from canopsis.cli.daily.maintenance import times
 from canopsis.core.schedules.zones import earliest, latest, local
 from canopsis.errors import InputError, SiteError
@@ -142,7 +142,7 @@ def _show_overrides(args: argparse.Namespace, found: Sequence[Found], zone: Zone
 
 def _remove(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     _request(api, "DELETE", _path(args, f"overrides/{quote(args.id, safe='')}"))
-    say(f"{args.id}: removed")
+    print_line(f"{args.id}: removed")
     return DONE
 
 
@@ -155,7 +155,7 @@ def _import(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     _show(args, found, ("EVENT", "OUTCOME", "CONTACT", "SHIFTS", "NOTE"), rows, "the file has no shifts")
     shifts = sum(each.get("shifts", 0) for each in found)
     if not args.json:
-        say(f"shifts saved: {shifts}" if shifts and not args.dry_run else "nothing is saved")
+        print_line(f"shifts saved: {shifts}" if shifts and not args.dry_run else "nothing is saved")
     return DONE if shifts and all(each["outcome"] != "refused" for each in found) else NOT_DONE
 
 
@@ -204,7 +204,7 @@ def _show(
     else:
         # Names and titles are untrusted, so remove terminal control characters.
         plain = [["".join(each if each.isprintable() else " " for each in str(cell)) for cell in row] for row in rows]
-        say(table(header, plain) if rows else empty)
+        print_line(table(header, plain) if rows else empty)
     return DONE
 
 

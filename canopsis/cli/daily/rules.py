@@ -12,17 +12,17 @@ from urllib.parse import quote
 
 import msgspec
 
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json, table
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.cli.daily.alarms import cut
 from canopsis.cli.daily.maintenance import times
 from canopsis.cli.daily.why.command import ALARM, alarm_named
-from canopsis.cli.daily.why.texts import Wording
-from canopsis.core.config.items import USUAL_KIND, item_of, kind_names
+from canopsis.cli.daily.why.texts import ExplanationFormatter
+from canopsis.core.config.items import DEFAULT_KIND, item_of, kind_names
 from canopsis.core.config.yaml_text import yaml_of
 from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
-from canopsis.core.rules.rule import ADDED, DeclaredKind, Rule
-from canopsis.core.why.trial import Told
+from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
+from canopsis.core.why.trial import RuleDryRun
 from canopsis.ops.client import config
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import pages
@@ -46,7 +46,7 @@ canopsis rules try mapper.yml --payload payload.json   dry run of a mapper on a 
 """
 
 KINDS = kinds()
-FIRST = USUAL_KIND
+DEFAULT_RULE_KIND = DEFAULT_KIND
 """The kind that is assumed for a rule that does not specify one."""
 
 _DONE = {"create": "made", "change": "replaced"}
@@ -57,7 +57,7 @@ _WIDTH = 140
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    return run("canopsis rules", "List, test and apply rules.", EXAMPLES, FIRST, argv)
+    return run("canopsis rules", "List, test and apply rules.", EXAMPLES, DEFAULT_RULE_KIND, argv)
 
 
 def run(prog: str, description: str, examples: str, first: str, argv: Sequence[str] | None) -> int:
@@ -73,7 +73,7 @@ def run_verb(args: argparse.Namespace) -> int:
 
 def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParsersAction[argparse.ArgumentParser]:
     """Add the list, show, apply and delete subcommands. Return the subparsers, so that the caller can add more."""
-    noun = "rule" if first == FIRST else first
+    noun = "rule" if first == DEFAULT_RULE_KIND else first
     verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
     listing = verbs.add_parser("list", help=f"list {noun}s")
     show = verbs.add_parser("show", help=f"print one {noun} as YAML")
@@ -85,7 +85,7 @@ def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParser
     for verb, run in ((listing, _list), (show, _show), (apply, _apply), (delete, _delete)):
         verb.set_defaults(run=run, kind=first)
         verb.add_argument("--json", action="store_true", help="print JSON")
-    kinds_help = "kind of rule (%(default)s)" if first == FIRST else argparse.SUPPRESS
+    kinds_help = "kind of rule (%(default)s)" if first == DEFAULT_RULE_KIND else argparse.SUPPRESS
     for verb in (listing, show, delete):
         verb.add_argument("--kind", choices=KINDS, default=first, help=kinds_help)
     return verbs
@@ -93,7 +93,7 @@ def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParser
 
 def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:
     verbs = add_verbs(parse, first)
-    if first == FIRST:
+    if first == DEFAULT_RULE_KIND:
         _add_try(
             verbs.add_parser("try", help="show what rules would do to events or alarms, without changing anything")
         )
@@ -128,20 +128,20 @@ def _list(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(found)
     elif not found:
-        say(f"no {KINDS[args.kind].noun or args.kind}")
+        print_line(f"no {KINDS[args.kind].noun or args.kind}")
     else:
         rows = [_row(KINDS[args.kind], each) for each in found]
         lines = table([*rows[0]], [[*row.values()] for row in rows]).splitlines()
-        say("\n".join(cut(line, _WIDTH) for line in lines))
+        print_line("\n".join(cut(line, _WIDTH) for line in lines))
         for each in found:
             if "unusable" in each:
-                say(f"{each['id']} cannot be used: {each['unusable']}")
+                print_line(f"{each['id']} cannot be used: {each['unusable']}")
             if "ambiguous" in each:
-                say(f"{each['id']} stays in force, but check {each['ambiguous']}")
+                print_line(f"{each['id']} stays in force, but check {each['ambiguous']}")
     return DONE
 
 
-def _row(kind: DeclaredKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
+def _row(kind: ConfigKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
     """Return a rule's row in ``rules list``, keyed by column heading."""
     own = {name: _cell(rule.get(name)) for name in kind.columns}
     shown = {"id": rule["id"]} | own
@@ -167,10 +167,10 @@ def _show(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(rule)
         return DONE
-    say(yaml_of([item_of(rule, args.id, args.kind).document]).removeprefix("---\n").removesuffix("\n"))
-    facts = {name: rule[name] for name in ADDED if name in rule and name != "counts"} | rule["counts"]
+    print_line(yaml_of([item_of(rule, args.id, args.kind).document]).removeprefix("---\n").removesuffix("\n"))
+    facts = {name: rule[name] for name in SERVER_FIELDS if name in rule and name != "counts"} | rule["counts"]
     for name, value in facts.items():
-        say(f"# {name}: {_failure(value) if name == 'failure' else value}")
+        print_line(f"# {name}: {_failure(value) if name == 'failure' else value}")
     return DONE
 
 
@@ -218,14 +218,16 @@ def _print_results(args: argparse.Namespace, results: Mapping[str, tuple[bool, s
     if args.json:
         show_json([{"rule": name, "done": good, "result": text} for name, (good, text) in results.items()])
     for name, (good, text) in results.items() if not args.json else ():
-        (say if good else complain)(f"{name}: {text}")
+        (print_line if good else print_error)(f"{name}: {text}")
     return DONE if all(good for good, _ in results.values()) else NOT_DONE
 
 
 def _kinds_to_try(args: argparse.Namespace) -> set[str]:
     """Return the kinds of rules that ``rules try`` should test, inferred from the input options."""
     given = {kind.name for kind in KINDS.values() if kind.tried_on and getattr(args, kind.tried_on)}
-    return given | {name for name, ids in ((FIRST, args.stored), (notification.KIND.name, args.alarm)) if ids}
+    return given | {
+        name for name, ids in ((DEFAULT_RULE_KIND, args.stored), (notification.KIND.name, args.alarm)) if ids
+    }
 
 
 def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
@@ -240,9 +242,9 @@ def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(found)
         return DONE
-    told = msgspec.convert(found, list[Told])
+    told = msgspec.convert(found, list[RuleDryRun])
     for alarm_id, given in named.items():
-        say(Wording(now).trial(given, [each for each in told if each.alarm_id == alarm_id]))
+        print_line(ExplanationFormatter(now).trial(given, [each for each in told if each.alarm_id == alarm_id]))
     return DONE
 
 
@@ -264,7 +266,7 @@ def _try(api: Api, args: argparse.Namespace) -> int:
         show_json(found)
         return DONE
     for each in found:
-        say("\n".join(_dry_run_lines(each)))
+        print_line("\n".join(_dry_run_lines(each)))
     return DONE
 
 
@@ -282,7 +284,7 @@ def _dry_run_lines(found: Mapping[str, Any]) -> Iterator[str]:
             yield f"    {name}: {before} → {after}"
 
 
-def rules_in(name: str, first: str = FIRST) -> Iterator[tuple[str, dict[str, Any]]]:
+def rules_in(name: str, first: str = DEFAULT_RULE_KIND) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield (kind, document) for each rule in a file or folder. Raises InputError, SiteError.
 
     ``first`` is the kind for rules that do not specify one.

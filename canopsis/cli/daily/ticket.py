@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import quote
 
 from canopsis.cli.arguments import seconds_argument
-from canopsis.cli.common import DONE, NOT_DONE, command, complain, parser, say, show_json
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json
 from canopsis.cli.daily.alarms import id_of
 from canopsis.ops import wait
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -34,7 +34,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found or accepted)
     else:
-        (say if is_done else complain)(f"{args.receiver}: {_result(found)}")
+        (print_line if is_done else print_error)(f"{args.receiver}: {_result(found)}")
     return DONE if is_done else NOT_DONE
 
 

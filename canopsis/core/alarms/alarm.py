@@ -12,7 +12,7 @@ SYSTEM = "canopsis"
 """The author name for changes that Canopsis makes itself."""
 
 
-TEST = "canopsis:test"
+TEST_TAG = "canopsis:test"
 """The tag of test alarms, such as those sent after a deployment. They notify nobody and are resolved immediately."""
 
 
@@ -41,7 +41,7 @@ class Mark(msgspec.Struct, frozen=True):
     t: float
 
 
-class Snoozed(Mark, frozen=True):
+class SnoozeMark(Mark, frozen=True):
     """A snooze on an alarm: who set it, and when it ends."""
 
     until: float
@@ -87,7 +87,7 @@ class Silence(msgspec.Struct, frozen=True):
     output: str
 
 
-class Unstable(msgspec.Struct, frozen=True):
+class UnstableMark(msgspec.Struct, frozen=True):
     """Marks an alarm as flapping or stealthy (very short-lived). The mark expires unless the state changes again."""
 
     status: int
@@ -95,7 +95,7 @@ class Unstable(msgspec.Struct, frozen=True):
     until: float
 
 
-class Swings(msgspec.Struct, frozen=True):
+class FlapHistory(msgspec.Struct, frozen=True):
     """Recent state changes of an alarm, for flap detection.
 
     Attributes:
@@ -109,7 +109,7 @@ class Swings(msgspec.Struct, frozen=True):
     began: float | None
 
 
-class Muted(msgspec.Struct, frozen=True):
+class MuteState(msgspec.Struct, frozen=True):
     """Marks an alarm as muted. It holds the state (null if none) and the unstable status that were last notified."""
 
     state: int | None
@@ -162,13 +162,13 @@ class Followers(msgspec.Struct, frozen=True):
     detail: str
 
 
-class Placed(Mark, frozen=True):
+class ManualGrouping(Mark, frozen=True):
     """An operator's manual grouping of an alarm. ``cause`` is an alarm id, or empty to keep it out of all groups."""
 
     cause: str
 
 
-class Unnotified(msgspec.Struct, frozen=True):
+class UnnotifiedMark(msgspec.Struct, frozen=True):
     """The mark "nobody notified": a notification rule is due for the alarm, and no message has reached anybody.
 
     The notification sender writes this field directly, so the copy in a worker's memory can be out of date.
@@ -237,7 +237,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     wake_at: float | None = None
     ack: Mark | None = None
     cancel: Mark | None = None
-    snooze: Snoozed | None = None
+    snooze: SnoozeMark | None = None
     mark_states: dict[str, int] = msgspec.field(default_factory=dict)
     ack_until_ok: bool = False
     state_lock: Mark | None = None
@@ -256,16 +256,16 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     assignee: Assignee | None = None
     cause: Cause | None = None
     followers: Followers | None = None
-    placed: Placed | None = None
+    placed: ManualGrouping | None = None
     with_cause: list[str] = msgspec.field(default_factory=list)
     maintenance: Maintenance | None = None
-    unnotified: Unnotified | None = None
+    unnotified: UnnotifiedMark | None = None
     silence: Silence | None = None
-    unstable: Unstable | None = None
+    unstable: UnstableMark | None = None
     pending_until: float | None = None
-    muted: Muted | None = None
+    muted: MuteState | None = None
     resolve_delay: float | None = None
-    swings: Swings | None = None
+    swings: FlapHistory | None = None
     steps: list[Step] = msgspec.field(default_factory=list)
     older: str = ""
     written_by: list[str] = msgspec.field(default_factory=list)

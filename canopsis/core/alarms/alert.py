@@ -7,7 +7,7 @@ from typing import Any
 from msgspec import to_builtins
 
 from canopsis.core.alarms.alarm import Alarm, builtins_of
-from canopsis.core.alarms.change import MOVES, Change
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change
 from canopsis.core.alarms.lifecycle import kind_of
 from canopsis.core.events.event import Event, event_type, routing_key
 
@@ -15,7 +15,7 @@ _OMITTED = {"id", "rev", "last_event", "events_count", "initial_output", "steps"
 _OMITTED |= {"entity_tags", "resolve_delay", "swings", "needs", "placed", "with_cause", "unnotified"}
 _OMITTED |= {"mark_states", "ack_until_ok", "alert_labels"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)
-_FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in MOVES.items()}
+_FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.items()}
 
 
 def alert_body(change: Change, event: Event) -> dict[str, Any]:
@@ -29,7 +29,7 @@ def alert_body(change: Change, event: Event) -> dict[str, Any]:
     body: dict[str, Any] = {"kind": kind, "alarm_id": alarm.id, "event_id": event.event_id}
     body["event_type"] = event_type(event)
     body["timestamp"] = event.timestamp
-    body |= facts_of(alarm)
+    body |= published_fields(alarm)
     if change.kind == "repeat":
         body |= _values_set_by_steps(change)
     body["steps"] = to_builtins(list(change.steps))
@@ -45,14 +45,14 @@ def _values_set_by_steps(change: Change) -> dict[str, Any]:
     return found
 
 
-def facts_of(alarm: Alarm) -> dict[str, Any]:
+def published_fields(alarm: Alarm) -> dict[str, Any]:
     return builtins_of(alarm, _PUBLISHED_FIELDS)
 
 
-def standing_alert(alarm: Alarm) -> dict[str, Any]:
+def snapshot_alert(alarm: Alarm) -> dict[str, Any]:
     """Build an alert message that describes an alarm's current state, without any change."""
     event = {"event_id": "", "event_type": "check", "timestamp": alarm.last_event}
-    return {"kind": "changed", "alarm_id": alarm.id, **event, "steps": []} | facts_of(alarm)
+    return {"kind": "changed", "alarm_id": alarm.id, **event, "steps": []} | published_fields(alarm)
 
 
 def alert_routing_key(change: Change, event: Event) -> str:  # noqa: ARG001 - the key may later depend on the change

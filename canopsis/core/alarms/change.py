@@ -70,7 +70,7 @@ def display_name(alarm_id: str) -> str:
     return f"{digits[:4]}-{digits[4:]}"
 
 
-def is_ahead(alarm: Alarm, now: float) -> bool:
+def has_future_timestamps(alarm: Alarm, now: float) -> bool:
     """Return whether the alarm has a timestamp in the future, which would postpone its timers."""
     return alarm.updated > now or any(mark is not None and mark.t > now for mark in (alarm.cancel, alarm.snooze))
 
@@ -133,7 +133,7 @@ class Draft:
     def put_right(self) -> None:
         """Reset the alarm's future timestamps to the present, because its timers count from them."""
         alarm, t = self.alarm, self.t
-        if is_ahead(alarm, self.now):
+        if has_future_timestamps(alarm, self.now):
             cancel = alarm.cancel and Mark(alarm.cancel.author, alarm.cancel.message, min(alarm.cancel.t, t))
             snooze = alarm.snooze
             if snooze is not None and snooze.t > t:
@@ -151,8 +151,8 @@ class Draft:
         if value == old:
             return
         self.set(updated=self.t, **{name: value})
-        kind, event = MOVES[name, value > old], self.event
-        self.steps.append(Step(kind, self.t, speaker(event), shortened(event.output), value, event.event_id))
+        kind, event = TRANSITION_STEP_TYPES[name, value > old], self.event
+        self.steps.append(Step(kind, self.t, speaker(event), truncate_message(event.output), value, event.event_id))
 
     def follow_status(self) -> None:
         """Recompute the alarm's status, such as ongoing or cancelled, from the draft's pending changes."""
@@ -187,7 +187,7 @@ class Draft:
         return Change(kind, alarm, tuple(self.steps), changed.union(fields))
 
 
-def unmarking(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+def remove_mark(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     """Return the change that removes a mark, such as an acknowledgement, or None if the alarm does not have it."""
     if getattr(alarm, name) is None:
         return None
@@ -198,11 +198,11 @@ def unmarking(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules
     return draft.change()
 
 
-def opening(event: Event, state: int, now: float, **more: Any) -> Change:  # noqa: ANN401 - fields of Alarm
+def open_new_alarm(event: Event, state: int, now: float, **more: Any) -> Change:  # noqa: ANN401 - fields of Alarm
     """Return the change that opens a new alarm. Keyword arguments set further alarm fields."""
     author, output, t = speaker(event), event.output, min(event.timestamp, now)
     status = status_of(state, cancelled=False, silent="silence" in more)
-    message = shortened(output)
+    message = truncate_message(output)
     steps = [
         Step("stateinc", t, author, message, state, event.event_id),
         Step("statusinc", t, author, message, status, event.event_id),
@@ -235,7 +235,7 @@ _ALL_FIELDS = frozenset(Alarm.__struct_fields__) - {"steps"}
 _NO_FIELDS: frozenset[str] = frozenset()
 
 
-MOVES: dict[tuple[str, bool], str] = {
+TRANSITION_STEP_TYPES: dict[tuple[str, bool], str] = {
     ("state", True): "stateinc",
     ("state", False): "statedec",
     ("status", True): "statusinc",
@@ -248,7 +248,7 @@ def speaker(event: Event) -> str:
     return event.author or f"{event.connector}.{event.connector_name}"
 
 
-def shortened(text: str) -> str:
+def truncate_message(text: str) -> str:
     if 4 * len(text) <= MAX_MESSAGE:
         return text
     encoded = text.encode()

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from canopsis.core.alarms import flapping
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Maintenance, Swings
-from canopsis.core.alarms.change import MOVES, Change, Draft, shortened
-from canopsis.core.alarms.flapping import Limits
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, FlapHistory, Maintenance
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change, Draft, truncate_message
+from canopsis.core.alarms.flapping import FlapThresholds
 from canopsis.core.alarms.muting import ENTER, LEAVE, mute
 from canopsis.core.alarms.status import status_of
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity, fields_of
@@ -19,9 +19,9 @@ from canopsis.core.events.event import Action, Event
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.core.rules.timing.delay import DelayRule, Delays, delays_of
 from canopsis.core.rules.timing.flapping import FlappingRule
-from canopsis.core.rules.timing.maintenance_window import Windows, covering
+from canopsis.core.rules.timing.maintenance_window import Windows, find_covering_window
 
-_STATUS_STEPS = (MOVES["status", True], MOVES["status", False])
+_STATUS_STEPS = (TRANSITION_STEP_TYPES["status", True], TRANSITION_STEP_TYPES["status", False])
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,22 +29,22 @@ class TimingRules:
     """The maintenance windows, flapping rules and delay rules that are evaluated when an alarm changes."""
 
     windows: Windows = field(default_factory=RuleSet)
-    flapping: RuleSet[FlappingRule, Limits] = field(default_factory=RuleSet)
+    flapping: RuleSet[FlappingRule, FlapThresholds] = field(default_factory=RuleSet)
     delays: RuleSet[DelayRule, Delays] = field(default_factory=RuleSet)
 
 
-class Circumstances(NamedTuple):
+class AlarmContext(NamedTuple):
     """The context of an entity's alarm. ``swings`` comes from its previous alarm, because flapping spans alarms."""
 
     rules: TimingRules = TimingRules()
     known: KnownEntity = UNKNOWN
-    swings: Swings | None = None
+    swings: FlapHistory | None = None
 
 
-NONE = Circumstances()
+EMPTY_CONTEXT = AlarmContext()
 
 
-def adjusted(change: Change, before: Alarm | None, event: Event, around: Circumstances, now: float) -> Change:
+def apply_context(change: Change, before: Alarm | None, event: Event, around: AlarmContext, now: float) -> Change:
     """Extend an alarm change with entity attributes, maintenance, delays, flapping and muting.
 
     ``before`` is the alarm before the change, or None for a new alarm.
@@ -58,12 +58,12 @@ def adjusted(change: Change, before: Alarm | None, event: Event, around: Circums
         subject = draft.current()
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
         _update_unstable_status(draft, 0 if before is None else before.status)
-        _apply_maintenance(draft, covering(around.rules.windows, subject, now))
+        _apply_maintenance(draft, find_covering_window(around.rules.windows, subject, now))
     mute(draft, draft.current(), before)
     return draft.change(change.kind)
 
 
-def _has_no_context(alarm: Alarm, around: Circumstances) -> bool:
+def _has_no_context(alarm: Alarm, around: AlarmContext) -> bool:
     """Return whether no rule or entity attribute applies to the alarm, or did before. This is the fast path."""
     rules = around.rules
     if around.known is not UNKNOWN or rules.windows.rules or rules.flapping.rules or rules.delays.rules:
@@ -79,7 +79,7 @@ def _copy_entity_facts(draft: Draft, known: KnownEntity) -> None:
     draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added, "needs": [*known.needs]})
 
 
-def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: Circumstances) -> None:
+def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: AlarmContext) -> None:
     """Apply the delay and flapping rules. They use event time, so a backlog gives the same alarms as a live stream."""
     t = draft.t
     mark = alarm.unstable if alarm.unstable is not None and t < alarm.unstable.until else None
@@ -92,8 +92,8 @@ def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: C
     if alarm.state != state_before and not isinstance(draft.event, Action):
         rule, swings = next(around.rules.flapping.matching(alarm, draft.now), None), None
         if rule is not None:
-            swings = flapping.swung(alarm.swings or around.swings, state_before, alarm.state, t, rule.act)
-            mark = flapping.mark_of(mark, swings, alarm.state, t, rule.act)
+            swings = flapping.record_transition(alarm.swings or around.swings, state_before, alarm.state, t, rule.act)
+            mark = flapping.unstable_mark(mark, swings, alarm.state, t, rule.act)
         draft.set(swings=swings)
     draft.set(unstable=mark, pending_until=pending)
 
@@ -108,7 +108,12 @@ def _update_unstable_status(draft: Draft, status_before: int) -> None:
         draft.steps = [step for step in draft.steps if step.type not in _STATUS_STEPS]
         draft.set(status=status, updated=draft.t)
         if status != status_before:
-            draft.step(MOVES["status", status > status_before], SYSTEM, status, shortened(draft.event.output))
+            draft.step(
+                TRANSITION_STEP_TYPES["status", status > status_before],
+                SYSTEM,
+                status,
+                truncate_message(draft.event.output),
+            )
 
 
 def _apply_maintenance(draft: Draft, mark: Maintenance | None) -> None:
@@ -119,4 +124,4 @@ def _apply_maintenance(draft: Draft, mark: Maintenance | None) -> None:
     for kind, each in ((LEAVE, old), (ENTER, mark)):
         if each is not None:
             message = ": ".join(filter(None, (each.window, each.reason)))
-            draft.step(kind, each.author or SYSTEM, draft.alarm.state, shortened(message))
+            draft.step(kind, each.author or SYSTEM, draft.alarm.state, truncate_message(message))

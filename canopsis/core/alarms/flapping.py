@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from canopsis.core.alarms.alarm import Swings, Unstable
+from canopsis.core.alarms.alarm import FlapHistory, UnstableMark
 from canopsis.core.alarms.status import FLAPPING, STEALTHY
 
-MOST_CHANGES = 100
+MAX_CHANGES = 100
 
 
-class Limits(NamedTuple):
+class FlapThresholds(NamedTuple):
     """The thresholds of a flapping rule. Times are in seconds."""
 
     rule: str
@@ -21,7 +21,9 @@ class Limits(NamedTuple):
     shown_for: float
 
 
-def swung(swings: Swings | None, before: int, after: int, t: float, limits: Limits) -> Swings:
+def record_transition(
+    swings: FlapHistory | None, before: int, after: int, t: float, limits: FlapThresholds
+) -> FlapHistory:
     """Add a state change at time ``t`` to the flap history. Consecutive changes in one direction count once."""
     rises = after > before
     turns: Sequence[float] = () if swings is None else swings.turns
@@ -29,14 +31,16 @@ def swung(swings: Swings | None, before: int, after: int, t: float, limits: Limi
         turns = (*turns, t)
     earlier_start = None if swings is None else swings.began
     recent_turns = tuple(each for each in turns if each > t - limits.within)
-    return Swings(recent_turns[-limits.changes - 1 :], rises, began=earlier_start if before else t)
+    return FlapHistory(recent_turns[-limits.changes - 1 :], rises, began=earlier_start if before else t)
 
 
-def mark_of(mark: Unstable | None, swings: Swings, state: int, t: float, limits: Limits) -> Unstable | None:
+def unstable_mark(
+    mark: UnstableMark | None, swings: FlapHistory, state: int, t: float, limits: FlapThresholds
+) -> UnstableMark | None:
     """Return the alarm's flapping or stealthy mark after a state change, or None if the alarm is stable."""
     already_flapping = mark is not None and mark.status == FLAPPING
     if len(swings.turns) > limits.changes or already_flapping:
-        return Unstable(FLAPPING, limits.rule, t + limits.within)
+        return UnstableMark(FLAPPING, limits.rule, t + limits.within)
     if not state and swings.began is not None and t - swings.began < limits.shorter_than:
-        return Unstable(STEALTHY, limits.rule, t + limits.shown_for)
+        return UnstableMark(STEALTHY, limits.rule, t + limits.shown_for)
     return mark

@@ -10,8 +10,8 @@ from __future__ import annotations
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
-from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, is_ahead
-from canopsis.core.alarms.circumstances import NONE, Circumstances, adjusted
+from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, has_future_timestamps
+from canopsis.core.alarms.circumstances import EMPTY_CONTEXT, AlarmContext, apply_context
 from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.alarms.timers import next_wake
 from canopsis.core.event_types import EVENT_TYPES
@@ -38,7 +38,7 @@ def apply(
     now: float,
     newest: float | None = None,
     *,
-    around: Circumstances = NONE,
+    around: AlarmContext = EMPTY_CONTEXT,
 ) -> Change | None:
     """Return the change that an event makes to the open alarm of its entity, or None if it has no effect.
 
@@ -47,7 +47,7 @@ def apply(
     act = _ACTS.get(type(event))
     if act is None:
         return None
-    earlier_steps = made_by(event.event_id, alarm)
+    earlier_steps = steps_of_event(event.event_id, alarm)
     if alarm is not None and earlier_steps:
         return Change("repeat", alarm, earlier_steps, frozenset())
     if type(event) is Check and (is_late(event.timestamp, newest, now, alarm) or is_soft(event, rules)):
@@ -64,7 +64,7 @@ def apply(
         change = None if opens is None else opens(event, now)
     if change is None or change.kind == "seen":
         return change
-    return _with_next_wake(adjusted(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
+    return _with_next_wake(apply_context(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
 
 
 def _with_next_wake(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:
@@ -82,7 +82,16 @@ def _with_next_wake(change: Change, rules: LifecycleRules, *, exactly: bool = Fa
 
 
 WAKE_AT = frozenset({"wake_at"})
-UNTOLD = WAKE_AT | {"alerts", "last_event", "events_count", "muted", "swings", "resolve_delay", "followers", "needs"}
+UNPUBLISHED_FIELDS = WAKE_AT | {
+    "alerts",
+    "last_event",
+    "events_count",
+    "muted",
+    "swings",
+    "resolve_delay",
+    "followers",
+    "needs",
+}
 """Bookkeeping fields of an alarm. A change to only these fields is not published."""
 
 
@@ -98,7 +107,7 @@ def outcome_of(event: Action, alarm: Alarm | None, change: Change | None) -> str
     return (objection(alarm) if objection is not None else "") or "the alarm says so already"
 
 
-def made_by(event_id: str, alarm: Alarm | None) -> tuple[Step, ...]:
+def steps_of_event(event_id: str, alarm: Alarm | None) -> tuple[Step, ...]:
     return tuple([step for step in alarm.steps if step.e == event_id]) if alarm is not None and event_id else ()
 
 
@@ -107,7 +116,7 @@ def is_soft(event: Check, rules: LifecycleRules) -> bool:
     return not event.state_type and not rules.soft_states
 
 
-def is_quiet(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float) -> bool:
+def can_skip_lifecycle(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float) -> bool:
     """Return whether an event can skip the life cycle: it is no redelivery, and changes at most ``last_event``."""
     if type(event) is not Check:
         return alarm is None and type(event) is not Resolve and type(event) not in OPENING
@@ -115,7 +124,7 @@ def is_quiet(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: floa
         return True
     if alarm is None:
         return event.state == 0
-    return is_same(event, alarm) and not is_ahead(alarm, now) and event.event_id not in alarm.written_by
+    return is_same(event, alarm) and not has_future_timestamps(alarm, now) and event.event_id not in alarm.written_by
 
 
 def kind_of(steps: tuple[Step, ...], alarm: Alarm) -> ChangeType:

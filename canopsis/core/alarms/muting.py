@@ -11,20 +11,20 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Muted, Step
-from canopsis.core.alarms.change import MOVES, Draft
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, MuteState, Step
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Draft
 from canopsis.core.alarms.status import FLAPPING
 
 OPENED, ACTIVATE, RESUME, FLAPS = "opened", "activate", "resume", "flapping"
 ENTER, LEAVE = "pbhenter", "pbhleave"
 
-_MOVES = frozenset(MOVES.values())
+_MOVES = frozenset(TRANSITION_STEP_TYPES.values())
 
 
 def mute(draft: Draft, alarm: Alarm, before: Alarm | None) -> None:
     """Flag the draft's steps that must not notify, and add catch-up steps. ``alarm`` is the draft's current alarm."""
     previous_mute = None if before is None else before.muted
-    last_notified = previous_mute or Muted(None if before is None else before.state)
+    last_notified = previous_mute or MuteState(None if before is None else before.state)
     was_notified = last_notified.state is not None
     if not alarm.open and was_notified:
         # Always notify the resolution of a notified alarm, or an incident stays open in an external system.
@@ -40,12 +40,12 @@ def mute(draft: Draft, alarm: Alarm, before: Alarm | None) -> None:
     mark = 0 if alarm.unstable is None else alarm.unstable.status
     # Notification rules usually match only non-OK states, so the single flapping notification waits for one.
     notifies_unstable = bool(alarm.state) if mark == FLAPPING else bool(mark)
-    draft.set(muted=Muted(alarm.state, mark) if notifies_unstable else None)
+    draft.set(muted=MuteState(alarm.state, mark) if notifies_unstable else None)
     if notifies_unstable and mark == FLAPPING:
         draft.step(FLAPS, SYSTEM, alarm.state, "")
 
 
-def _stays_muted(alarm: Alarm, last_notified: Muted) -> bool:
+def _stays_muted(alarm: Alarm, last_notified: MuteState) -> bool:
     if alarm.maintenance is not None or alarm.pending_until is not None or not alarm.open:
         return True
     if last_notified.state is None:
@@ -53,7 +53,7 @@ def _stays_muted(alarm: Alarm, last_notified: Muted) -> bool:
     return alarm.unstable is not None and alarm.unstable.status == last_notified.status
 
 
-def _is_muted(step: Step, alarm: Alarm, last_notified: Muted) -> bool:
+def _is_muted(step: Step, alarm: Alarm, last_notified: MuteState) -> bool:
     if last_notified.state is None:
         return True
     return step.type != ENTER if alarm.maintenance is not None else step.type in _MOVES
@@ -63,13 +63,13 @@ def _muted(step: Step) -> Step:
     return structs.replace(step, muted=True)
 
 
-def _catch_up_steps(draft: Draft, alarm: Alarm, last_notified: Muted) -> Iterator[Step]:
+def _catch_up_steps(draft: Draft, alarm: Alarm, last_notified: MuteState) -> Iterator[Step]:
     if last_notified.state == alarm.state:
         return
     rises = alarm.state > (last_notified.state or 0)
     replaced_types = [OPENED] if last_notified.state is None else []
-    replaced_types += [MOVES["state", rises]] + (
-        [] if last_notified.state and alarm.state else [MOVES["status", rises]]
+    replaced_types += [TRANSITION_STEP_TYPES["state", rises]] + (
+        [] if last_notified.state and alarm.state else [TRANSITION_STEP_TYPES["status", rises]]
     )
     kind = ACTIVATE if last_notified.state is None else RESUME
     yield Step(kind, draft.t, SYSTEM, "", alarm.state, draft.event.event_id, dict.fromkeys(replaced_types, 1))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarms.alarm import Unstable
+from canopsis.core.alarms.alarm import UnstableMark
 
 STATES = ("ok", "warning", "critical", "unknown")
 
@@ -23,7 +23,7 @@ NAMES = {OFF: "off", ONGOING: "ongoing", STEALTHY: "stealthy", FLAPPING: "flappi
 }
 
 
-def status_of(state: int, cancelled: bool, silent: bool = False, unstable: Unstable | None = None) -> int:
+def status_of(state: int, cancelled: bool, silent: bool = False, unstable: UnstableMark | None = None) -> int:
     if cancelled:
         return CANCELLED
     if silent:

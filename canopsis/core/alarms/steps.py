@@ -12,14 +12,14 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 
-KEPT = 10
+MAX_INLINE_STEPS = 10
 """Maximum number of history steps that stay in the alarm document. They are those of its last write."""
 
-MOST = 100
+MAX_SEGMENT_STEPS = 100
 
 _MOVES = frozenset({"stateinc", "statedec"})
 
-Name = Callable[[int], str]
+SegmentIdFactory = Callable[[int], str]
 """A function that returns the id for a new history segment, given its number of steps."""
 
 
@@ -32,13 +32,13 @@ class Segment(msgspec.Struct, kw_only=True):
     steps: list[Step]
 
 
-def folded(alarm: Alarm, fresh: int, name: Name) -> tuple[Alarm, list[Segment]]:
+def archive_old_steps(alarm: Alarm, fresh: int, name: SegmentIdFactory) -> tuple[Alarm, list[Segment]]:
     """Move an alarm's older history steps into segments. Return the trimmed alarm and the segments, oldest first.
 
     ``fresh`` is the number of new steps. If it is zero, nothing is moved.
     """
-    counter, own = parts(alarm.steps)
-    cut = _count_to_archive(own, min(fresh, KEPT)) if fresh else 0
+    counter, own = split_counter(alarm.steps)
+    cut = _count_to_archive(own, min(fresh, MAX_INLINE_STEPS)) if fresh else 0
     if not cut:
         return alarm, []
     old, kept = own[:cut], own[cut:]
@@ -55,15 +55,15 @@ def _count_to_archive(steps: Sequence[Step], kept: int) -> int:
     return cut
 
 
-def parts(steps: list[Step]) -> tuple[Step | None, list[Step]]:
+def split_counter(steps: list[Step]) -> tuple[Step | None, list[Step]]:
     """Split an alarm's history into the counter step that summarises archived steps (or None) and the other steps."""
     return (steps[0], steps[1:]) if steps and steps[0].type == "statecounter" else (None, steps)
 
 
-def _segments(alarm: Alarm, old: Sequence[Step], name: Name) -> Iterator[Segment]:
+def _segments(alarm: Alarm, old: Sequence[Step], name: SegmentIdFactory) -> Iterator[Segment]:
     older = alarm.older
-    for at in range(0, len(old), MOST):
-        steps = list(old[at : at + MOST])
+    for at in range(0, len(old), MAX_SEGMENT_STEPS):
+        steps = list(old[at : at + MAX_SEGMENT_STEPS])
         segment = Segment(id=name(len(steps)), alarm_id=alarm.id, older=older, steps=steps)
         older = segment.id
         yield segment
@@ -80,9 +80,9 @@ def _add_to_counter(counter: Step | None, old: Sequence[Step]) -> Step:
     return Step("statecounter", old[-1].t, SYSTEM, "", value, "", dict(sorted(counts.items())))
 
 
-def unfolded(steps: list[Step], older: Sequence[Step]) -> list[Step]:
+def restore_steps(steps: list[Step], older: Sequence[Step]) -> list[Step]:
     """Prepend archived steps to an alarm's history, and subtract them from the counter of archived steps."""
-    counter, own = parts(steps)
+    counter, own = split_counter(steps)
     if counter is None or counter.value <= len(older):
         return [*older, *own]
     restored = _add_to_counter(None, older).counts if older else {}

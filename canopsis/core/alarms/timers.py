@@ -36,19 +36,19 @@ def due_events(alarm: Alarm, rules: LifecycleRules, now: float) -> Iterator[Even
             yield _event(struct, alarm, now)
 
 
-def woken(alarm: Alarm, rules: LifecycleRules, now: float) -> list[Event]:
+def wake_events(alarm: Alarm, rules: LifecycleRules, now: float) -> list[Event]:
     """Return the events of the alarm's due timers. If none is due, return a ``Wake`` event to recompute its timers."""
     return [*due_events(alarm, rules, now)] or [_event(Wake, alarm, now)]
 
 
-def own_event(struct: type[E], names: Mapping[str, Any], now: float) -> E:
+def internal_event(struct: type[E], names: Mapping[str, Any], now: float) -> E:
     """Build an event that Canopsis sends itself. ``names`` holds the connector, component and resource fields."""
     given: dict[str, Any] = {name: names.get(name) for name in NAMES}
     return struct(**given, source_type=source_type_of(given["resource"]), timestamp=now, author=SYSTEM)
 
 
 def _event(struct: type[Event], alarm: Alarm, now: float) -> Event:
-    event = own_event(struct, names_of(alarm), now)
+    event = internal_event(struct, names_of(alarm), now)
     if isinstance(event, Action):
         event.alarm_id = alarm.id
     return event

@@ -31,7 +31,7 @@ _MAX_TITLE = 200
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class ImportHooks:
     """Callbacks and options that adapt calendar parsing to one importer, for maintenance windows or for rotas.
 
     Attributes:
@@ -48,7 +48,7 @@ class Reading:
 
 
 @dataclass(slots=True)
-class Entry:
+class CalendarEntry:
     """An imported calendar event or series, or one *part* (an extra or moved occurrence) split off from a series.
 
     Attributes:
@@ -72,12 +72,12 @@ class Entry:
     parts: list[str] = field(default_factory=list)
 
 
-def read(content: str, timezone: str, reading: Reading) -> dict[str, Entry]:
+def read(content: str, timezone: str, reading: ImportHooks) -> dict[str, CalendarEntry]:
     """Parse an iCalendar file into entries by id. ``timezone`` applies to times without one. Raises InputError."""
     by_series: dict[str, list[RawEvent]] = {}
     for raw in files.read(content, timezone, reading.more):
         by_series.setdefault(reading.id_of(raw.text), []).append(raw)
-    entries: dict[str, Entry] = {}
+    entries: dict[str, CalendarEntry] = {}
     for series_id, events in by_series.items():
         entries |= _SeriesReader(series_id, reading).read(events)
     return entries
@@ -123,15 +123,15 @@ class _Segment:
 class _SeriesReader:
     """Builds the import entries for the calendar events that share one UID."""
 
-    def __init__(self, series_id: str, reading: Reading) -> None:
+    def __init__(self, series_id: str, reading: ImportHooks) -> None:
         self._id = series_id
         self._reading = reading
         self._segments: dict[str, _Segment] = {}
-        self._entries: dict[str, Entry] = {series_id: Entry()}
+        self._entries: dict[str, CalendarEntry] = {series_id: CalendarEntry()}
         # The event that is being read, so that an error can name it.
         self._current: RawEvent | None = None
 
-    def read(self, raw_events: Sequence[RawEvent]) -> dict[str, Entry]:
+    def read(self, raw_events: Sequence[RawEvent]) -> dict[str, CalendarEntry]:
         """Return the entries by id. One invalid event rejects the series, because it could affect any occurrence."""
         try:
             return self._read(raw_events)
@@ -142,9 +142,9 @@ class _SeriesReader:
         culprit = self._current or raw_events[0]
         title = _title_of(culprit)
         problem = f"{title or 'an event'}: {reason} (the event begins in line {culprit.lines[0].number})"
-        return {self._id: Entry(problem=problem, title=title)}
+        return {self._id: CalendarEntry(problem=problem, title=title)}
 
-    def _read(self, raw_events: Sequence[RawEvent]) -> dict[str, Entry]:
+    def _read(self, raw_events: Sequence[RawEvent]) -> dict[str, CalendarEntry]:
         events = []
         for raw in raw_events:
             self._current = raw
@@ -235,7 +235,7 @@ class _SeriesReader:
         """Add the import entry for a segment of the series, and one more for each of its extra dates (RDATE)."""
         spend(_STEPS_PER_ENTRY)
         event, timing = segment.event, segment.timing
-        entry = self._entries[entry_id] = Entry(
+        entry = self._entries[entry_id] = CalendarEntry(
             {"enabled": False},
             is_ours=event.is_ours,
             title=_title_of(event.raw),
@@ -258,7 +258,7 @@ class _SeriesReader:
             if start != stop and not is_duplicate and not series.is_skipped(timing, start, skipped):
                 zone = {} if event.is_ours else {"timezone": str(timing.start.tzinfo)}
                 fields = texts | zone | {"start": start.astimezone(UTC), "stop": stop.astimezone(UTC)}
-                part = Entry(fields, title=entry.title, version=event.version, series=self._id)
+                part = CalendarEntry(fields, title=entry.title, version=event.version, series=self._id)
                 self._entries.setdefault(self._part_id(start), part)
 
     def _part_id(self, start: datetime) -> str:

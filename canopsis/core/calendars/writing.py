@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from icalendar import Event
 
-OURS = "@canopsis"
+UID_SUFFIX = "@canopsis"
 """The suffix of the UID of every event that Canopsis exports."""
 
 NO_END = datetime(2199, 12, 31, tzinfo=UTC)

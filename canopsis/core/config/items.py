@@ -11,18 +11,18 @@ import msgspec
 
 from canopsis.core.config.differences import is_same
 from canopsis.core.rules.kinds import kinds
-from canopsis.core.rules.rule import ADDED, Rule
+from canopsis.core.rules.rule import SERVER_FIELDS, Rule
 from canopsis.core.schedules.schedule import with_zone
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
 VIEW = "view"
-USUAL_KIND = "event-filter"
+DEFAULT_KIND = "event-filter"
 
 _REFERRING_KINDS = ("receiver", "contact", "rota", "notification-settings")
 """The kinds that are not rules but refer to other items. Each is listed after the kinds that it usually refers to."""
 
-NAME_EACH_OTHER = ("contact", "rota")
+MUTUALLY_REFERRING_KINDS = ("contact", "rota")
 """These kinds can refer to each other, so no write order always works: a team contact names a rota of contacts."""
 
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
@@ -58,7 +58,7 @@ def _write_order(kind: str) -> tuple[bool, int, str]:
     )
 
 
-def item_of(document: object, where: str, default: str = USUAL_KIND) -> Item:
+def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
     """Parse a document into a configuration item, without server-generated fields. Raises InputError."""
     if not isinstance(document, dict):
         raise InputError(where, document, _ITEMS)
@@ -70,7 +70,7 @@ def item_of(document: object, where: str, default: str = USUAL_KIND) -> Item:
         raise InputError(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
     # A null field counts as omitted.
     given = {name: value for name, value in document.items() if value is not None}
-    return Item(kind, {name: value for name, value in given.items() if name != "kind" and name not in ADDED})
+    return Item(kind, {name: value for name, value in given.items() if name != "kind" and name not in SERVER_FIELDS})
 
 
 @cache
@@ -87,7 +87,7 @@ def without_defaults(fields: Mapping[str, Any], struct: type[msgspec.Struct]) ->
     return {name: value for name, value in fields.items() if name not in defaults or not is_same(value, defaults[name])}
 
 
-def form_of(parsed: msgspec.Struct) -> dict[str, Any]:
+def canonical_form(parsed: msgspec.Struct) -> dict[str, Any]:
     """Return the canonical JSON form of a configuration item: no default values, and times in its own time zone."""
     return _fields(parsed, getattr(parsed, "timezone", "UTC"))
 

@@ -34,7 +34,7 @@ def _resolved(value: object, field: str, lookup: Lookup) -> object:
     return {name: _resolved(inner, f"{field}.{name}", lookup) for name, inner in value.items()}
 
 
-def demand_resolved(item: Item) -> None:
+def reject_references(item: Item) -> None:
     """Raise InputError if an item has a secret reference. The server never reads its own files or variables for one."""
     resolved(item, _refuse)
 

@@ -14,7 +14,7 @@ _MAX_JOINED_PERIODS = 100
 """Limits the merging of adjacent periods, which would never end for windows that cover all the time."""
 
 
-class Excuse(msgspec.Struct, frozen=True):
+class DeadlineExtension(msgspec.Struct, frozen=True):
     """Records that an expected event was due in closed hours: the time of the last event, and when those hours end."""
 
     last: float

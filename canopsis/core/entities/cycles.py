@@ -6,11 +6,11 @@ from collections.abc import Collection, Mapping
 from graphlib import CycleError, TopologicalSorter
 from itertools import pairwise
 
-Link = tuple[str, str]
+ParentLink = tuple[str, str]
 """A pair of host names: the child and its parent."""
 
 
-def closing(parents: Mapping[str, Collection[str]], new: Collection[Link]) -> Link | None:
+def find_cycle_link(parents: Mapping[str, Collection[str]], new: Collection[ParentLink]) -> ParentLink | None:
     """Return a new parent link that would create a cycle, or None.
 
     Cycles that consist only of existing links are ignored, because events may have created them.
@@ -25,7 +25,7 @@ def closing(parents: Mapping[str, Collection[str]], new: Collection[Link]) -> Li
     return None
 
 
-def _cycle(graph: Mapping[str, set[str]]) -> list[Link]:
+def _cycle(graph: Mapping[str, set[str]]) -> list[ParentLink]:
     try:
         TopologicalSorter(graph).prepare()
     except CycleError as error:

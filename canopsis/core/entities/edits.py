@@ -17,15 +17,15 @@ from canopsis.core.entities.facts import (
     INFO_VALUES,
     INFOS,
     MAX_INFO,
-    MOST_INFOS,
-    MOST_PARENTS,
+    MAX_INFOS,
+    MAX_PARENTS,
     Info,
     host_of,
     info_of,
     is_info_name,
 )
 from canopsis.core.events.fields import MAX_TAGS
-from canopsis.core.text import NAMES, is_name, name_of, whole
+from canopsis.core.text import NAMES, is_name, name_of, replace_surrogates
 from canopsis.errors import InputError
 
 Facts = dict[str, Any]
@@ -33,8 +33,8 @@ Facts = dict[str, Any]
 INFO = f"{INFOS}."
 """The key prefix of custom attributes (infos), as in ``infos.site``."""
 
-NAMING = ("component", "resource", "entity_id")
-GIVEN = ("enabled", "team", "owner", "tags", "parents", INFOS)
+IDENTITY_FIELDS = ("component", "resource", "entity_id")
+EDITABLE_FIELDS = ("enabled", "team", "owner", "tags", "parents", INFOS)
 """The editable fields of an entity in a request or an import file."""
 
 Action = Literal["set", "link", "create", "update", "delete", "ensure", "unlink", "release"]
@@ -61,9 +61,13 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
 
 def edit_of(given: Mapping[str, object], action: Action = "set", place: str = "") -> Edit:
     """Parse an entity from a request or an import file into an edit. Raise InputError if it is invalid."""
-    for name in given.keys() - {*NAMING, *GIVEN}:
-        raise InputError(name, given[name], f"the fields {', '.join((*NAMING, *GIVEN))}; put other values in infos")
-    entity_id = _resolve_entity_id(*map(given.get, NAMING))
+    for name in given.keys() - {*IDENTITY_FIELDS, *EDITABLE_FIELDS}:
+        raise InputError(
+            name,
+            given[name],
+            f"the fields {', '.join((*IDENTITY_FIELDS, *EDITABLE_FIELDS))}; put other values in infos",
+        )
+    entity_id = _resolve_entity_id(*map(given.get, IDENTITY_FIELDS))
     facts: Facts = {name: read(name, given[name]) for name, read in _READERS.items() if name in given}
     if facts.get("parents"):
         # The API shows the host of a service among its parents, so clients send it back.
@@ -71,7 +75,7 @@ def edit_of(given: Mapping[str, object], action: Action = "set", place: str = ""
     return Edit(entity_id, action, facts | _infos(given.get(INFOS, {})), place)
 
 
-def located(place: str, error: InputError, field: str = "") -> InputError:
+def error_at_position(place: str, error: InputError, field: str = "") -> InputError:
     """Return a copy of an input error that names its position in a file and, optionally, the file's field name."""
     where = ", ".join(filter(None, (place, field or error.field)))
     made = InputError(where, None, error.allowed, f"{where}: {error.value} is refused; allowed: {error.allowed}")
@@ -132,7 +136,7 @@ def _tags(field: str, value: object) -> list[str] | None:
 
 
 def _parents(field: str, value: object) -> list[str] | None:
-    found = {name_of(host_named(each)) for each in _names(field, value, MOST_PARENTS)}
+    found = {name_of(host_named(each)) for each in _names(field, value, MAX_PARENTS)}
     if "" in found:
         raise InputError(field, value, "hosts, each by its name or as component:NAME")
     return sorted(found) or None
@@ -158,15 +162,15 @@ def _infos(given: object) -> Facts:
     if not isinstance(given, dict):
         raise InputError(INFOS, given, "an object with a value for each name; null as a value removes that info")
     found = {_fact(name): _info(name, value) for name, value in given.items()}
-    if len(found) > MOST_INFOS:
+    if len(found) > MAX_INFOS:
         check_count(found)
     return found
 
 
 def check_count(facts: Facts) -> None:
     count = sum(name.startswith(INFO) and value is not None for name, value in facts.items())
-    if count > MOST_INFOS:
-        raise InputError(INFOS, f"{count} infos", f"at most {MOST_INFOS} for an entity")
+    if count > MAX_INFOS:
+        raise InputError(INFOS, f"{count} infos", f"at most {MAX_INFOS} for an entity")
 
 
 @lru_cache(4096)
@@ -184,5 +188,5 @@ def _info(name: str, value: object) -> Info | None:
     if found is None:
         raise InputError(INFO + name, value, INFO_VALUES)
     if isinstance(found, list):
-        return list(map(whole, found))
-    return whole(found) if isinstance(found, str) else found
+        return list(map(replace_surrogates, found))
+    return replace_surrogates(found) if isinstance(found, str) else found

@@ -15,8 +15,8 @@ INFOS = "infos"
 FACTS = (INFOS, "tags", "team", "owner", "parents")
 """The entity attributes that are copied to its alarm. Rule patterns and searches use the same names."""
 
-MOST_INFOS = 200
-MOST_PARENTS = 100
+MAX_INFOS = 200
+MAX_PARENTS = 100
 MAX_INFO = 4096
 """Maximum characters in the value of a custom attribute (info). The items of a list count together."""
 
@@ -67,7 +67,7 @@ def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
     )
 
 
-def hosts_above(entity_id: str, parents: Iterable[str]) -> tuple[str, ...]:
+def parent_host_names(entity_id: str, parents: Iterable[str]) -> tuple[str, ...]:
     """Convert an entity's parent ids to host names, omitting the host that a service belongs to."""
     host = host_of(entity_id)
     return tuple(names_in(each)[1] for each in parents if each != host)

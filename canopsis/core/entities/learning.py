@@ -18,7 +18,7 @@ KEYS = frozenset({INFOS, "team", "owner", "parents"})
 
 
 @dataclass(slots=True)
-class News:
+class FactUpdate:
     """The entity attributes that an event changes, and an error message for each value that was rejected."""
 
     infos: dict[str, Any] = field(default_factory=dict)
@@ -29,9 +29,9 @@ class News:
         return structs.replace(own, infos=own.infos | self.infos, **self.fields)
 
 
-def news_of(extra: Mapping[str, Any], own: KnownEntity, pinned: Collection[str]) -> News:
+def extract_fact_update(extra: Mapping[str, Any], own: KnownEntity, pinned: Collection[str]) -> FactUpdate:
     """Return the entity attributes that an event's extra fields change. Pinned (user-set) ones are skipped."""
-    update = News()
+    update = FactUpdate()
     for name in ("team", "owner", "parents"):
         value = extra.get(name)
         if value is None or value == getattr(own, name) or name in pinned:
@@ -39,7 +39,7 @@ def news_of(extra: Mapping[str, Any], own: KnownEntity, pinned: Collection[str])
         found = _hosts(value) if name == "parents" else name_of(value) if isinstance(value, str) else None
         is_invalid_name = name != "parents" and value and not found
         if found is None or is_invalid_name:
-            allowed = f"at most {facts.MOST_PARENTS} host names" if name == "parents" else NAMES
+            allowed = f"at most {facts.MAX_PARENTS} host names" if name == "parents" else NAMES
             update.refused.append(str(InputError(name, value, allowed)))
         elif found != getattr(own, name):
             update.fields[name] = found
@@ -49,7 +49,7 @@ def news_of(extra: Mapping[str, Any], own: KnownEntity, pinned: Collection[str])
 
 def _hosts(value: object) -> tuple[str, ...] | None:
     given = value.split(",") if isinstance(value, str) else value
-    if not isinstance(given, list) or len(given) > facts.MOST_PARENTS or not all(type(each) is str for each in given):
+    if not isinstance(given, list) or len(given) > facts.MAX_PARENTS or not all(type(each) is str for each in given):
         return None
     return tuple(dict.fromkeys(filter(None, map(name_of, given))))
 
@@ -58,7 +58,7 @@ def _take_infos(extra: object, own: KnownEntity, pinned: Collection[str], new: d
     if not isinstance(extra, dict):
         yield from () if extra is None else [InputError(INFOS, extra, "an object of names and values")]
         return
-    free_slots = facts.MOST_INFOS - len(own.infos)
+    free_slots = facts.MAX_INFOS - len(own.infos)
     for name, value in extra.items():
         path = f"{INFOS}.{name}"
         if value is None or own.infos.get(name) == value or path in pinned:
@@ -69,7 +69,7 @@ def _take_infos(extra: object, own: KnownEntity, pinned: Collection[str], new: d
         elif info is None:
             yield InputError(path, value, facts.INFO_VALUES)
         elif name not in own.infos and free_slots <= 0:
-            yield InputError(path, value, f"at most {facts.MOST_INFOS} infos for an entity")
+            yield InputError(path, value, f"at most {facts.MAX_INFOS} infos for an entity")
         elif own.infos.get(name) != info:
             new[name] = info
             free_slots -= name not in own.infos

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.entities.edits import INFO, Edit, Facts, check_count
-from canopsis.core.entities.facts import MOST_INFOS, KnownEntity
+from canopsis.core.entities.facts import MAX_INFOS, KnownEntity
 from canopsis.errors import InputError
 
 MUST_EXIST = "an entity that exists; use the action set to create it"
@@ -77,7 +77,7 @@ def _changed(before: Facts, after: Facts) -> set[str]:
     }
 
 
-def edited(record: Record | None, edit: Edit, origin: Origin) -> Record | None:
+def apply_entity_edit(record: Record | None, edit: Edit, origin: Origin) -> Record | None:
     """Apply an edit to an entity's record. None stands for an entity that does not exist. Raises InputError."""
     if record is None and edit.action == "update":
         raise InputError("entity", edit.id, MUST_EXIST)
@@ -104,7 +104,7 @@ def _apply_facts(record: Record, edit: Edit, origin: Origin) -> Record:
     stale = (earlier & record.pinned).difference(*others.values()) if origin.whole else frozenset()
     facts = _without_none(record.facts | dict.fromkeys(stale) | edit.facts)
     changed = _changed(record.facts, facts)
-    if len(facts) > max(MOST_INFOS, len(record.facts)):
+    if len(facts) > max(MAX_INFOS, len(record.facts)):
         check_count(facts)
     imported = _restrict_imports(others, facts.keys() - changed)
     if origin.name and edit.action != "release":

@@ -17,7 +17,7 @@ from canopsis.core.entities.selection import Members, Selection
 from canopsis.core.matching import regex, wildcards
 from canopsis.errors import InputError
 
-MOST = 100
+MAX_PATTERNS = 100
 
 MAX_PATTERN = 256
 
@@ -69,14 +69,14 @@ def _selections(side: MatcherSet) -> list[Selection]:
 
 
 def check(patterns: Sequence[str], field: str) -> None:
-    if len(patterns) > MOST:
-        raise InputError(field, f"{len(patterns)} patterns", f"at most {MOST}")
+    if len(patterns) > MAX_PATTERNS:
+        raise InputError(field, f"{len(patterns)} patterns", f"at most {MAX_PATTERNS}")
     for place, pattern in enumerate(patterns):
         if len(pattern) > MAX_PATTERN or not _PATTERN.fullmatch(pattern):
             raise InputError(f"{field}[{place}]", pattern, _ALLOWED)
 
 
-def within(one: Scope | None, other: Scope | None) -> Scope | None:
+def intersect_scopes(one: Scope | None, other: Scope | None) -> Scope | None:
     """Return the intersection of two scopes. None means unrestricted."""
     if one is None or other is None:
         return one or other
@@ -116,4 +116,4 @@ def _of_pattern(pattern: str) -> str:
 
 @lru_cache(_CACHE_SIZE)
 def _compiled(patterns: frozenset[str]) -> regex.Regex:
-    return regex.compile_own(_expression(patterns))
+    return regex.compile_generated(_expression(patterns))

@@ -41,7 +41,7 @@ class Timetable(msgspec.Struct, frozen=True):
     timezone: str = "UTC"
 
 
-class Watch(msgspec.Struct, frozen=True):
+class SilenceTimeout(msgspec.Struct, frozen=True):
     """How long an entity may send no events before an alarm is raised.
 
     - ``after``: the allowed seconds of silence. With a cron schedule, they count from the scheduled time.
@@ -83,21 +83,21 @@ class Watch(msgspec.Struct, frozen=True):
         return self.deadline(start - self.slack - 1 if self.cron else start)
 
 
-QUICKEST = Watch(SILENCE_FACTOR * MIN_INTERVAL)
+SHORTEST_TIMEOUT = SilenceTimeout(SILENCE_FACTOR * MIN_INTERVAL)
 """The shortest silence timeout that can be learnt, which applies to a source that sends continuously."""
 
 
-class Habit(msgspec.Struct, frozen=True):
+class SendingPattern(msgspec.Struct, frozen=True):
     """A source's sending pattern: its first and last event times, and its longest recent gaps as (seconds, end)."""
 
     since: float
     last: float
     pauses: tuple[tuple[float, float], ...] = ()
 
-    def after(self, received_at: float, awake_since: float) -> Habit:
+    def after(self, received_at: float, awake_since: float) -> SendingPattern:
         """Return the sending pattern updated with a new event. Gaps during which Canopsis was down are ignored."""
         if received_at <= self.last or self.last < awake_since:
-            return Habit(self.since, max(received_at, self.last), self.pauses)
+            return SendingPattern(self.since, max(received_at, self.last), self.pauses)
         pauses = [*self.pauses, (received_at - self.last, received_at)]
         if len(pauses) > MIN_SAMPLES:
             # Drop one gap at a time: if all expired at once, the next ordinary gap would look long.
@@ -107,13 +107,13 @@ class Habit(msgspec.Struct, frozen=True):
                 if received_at - each[1] > max(_PAUSE_RETENTION, MIN_SAMPLES * self._normal_interval())
             ]
             pauses.remove(old[0] if old else min(pauses))
-        return Habit(self.since, received_at, tuple(pauses))
+        return SendingPattern(self.since, received_at, tuple(pauses))
 
-    def watch(self) -> Watch | None:
+    def watch(self) -> SilenceTimeout | None:
         """Return the silence timeout learnt for the source, or None while there is too little data."""
         if len(self.pauses) < MIN_SAMPLES or self.last - self.since < MIN_SAMPLES * self._normal_interval():
             return None
-        return Watch(float(round(SILENCE_FACTOR * self._normal_interval())))
+        return SilenceTimeout(float(round(SILENCE_FACTOR * self._normal_interval())))
 
     def _normal_interval(self) -> float:
         return max(MIN_INTERVAL, sorted(self.pauses, reverse=True)[_IGNORED_OUTAGES][0])
@@ -146,7 +146,7 @@ def alarm_entity_of_source(source_id: str) -> str:
     return id_of(connector_name or "", connector + _SOURCE_SUFFIX)
 
 
-def complaint(entity_id: str, watch: Watch) -> str:
+def silence_output(entity_id: str, watch: SilenceTimeout) -> str:
     kind, first, second = names_in(entity_id)
     who = f"the source {first}/{second}" if kind == "connector" else f"{first}/{second}" if second else first
     if watch.timetable and watch.timetable.cron:

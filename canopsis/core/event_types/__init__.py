@@ -41,7 +41,7 @@ FIELDS: dict[str, Field] = fields_of(EVENT_TYPES.values())
 
 SENT_BY_SOURCES = tuple(name for name, each in EVENT_TYPES.items() if each.from_sources)
 
-KEPT = frozenset(each.struct for each in EVENT_TYPES.values() if each.kept)
+LOGGED_EVENTS = frozenset(each.struct for each in EVENT_TYPES.values() if each.kept)
 
 ACTIONS = {name: each for name, each in EVENT_TYPES.items() if each.objection is not None}
 """The event types that operators can apply to an alarm, by name."""

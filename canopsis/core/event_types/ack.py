@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from canopsis.core.alarms.alarm import Alarm, Mark
-from canopsis.core.alarms.change import WITH_CAUSE, Change, Draft, LifecycleRules, speaker, unmarking
+from canopsis.core.alarms.change import WITH_CAUSE, Change, Draft, LifecycleRules, remove_mark, speaker
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
@@ -84,6 +84,9 @@ DECLARED = (
         overrides=_adds_to_present_ack,
     ),
     EventType(
-        AckRemove, "Remove the acknowledgement of an alarm.", act=partial(unmarking, "ack"), objection=_not_acknowledged
+        AckRemove,
+        "Remove the acknowledgement of an alarm.",
+        act=partial(remove_mark, "ack"),
+        objection=_not_acknowledged,
     ),
 )

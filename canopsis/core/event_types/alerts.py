@@ -5,13 +5,13 @@ from __future__ import annotations
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, shortened
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, truncate_message
 from canopsis.core.alarms.labels import combined_labels
 from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
-MOST = 100
+MAX_ALERTS = 100
 """Maximum number of firing alerts tracked per entity. Beyond that, the oldest are dropped."""
 
 
@@ -19,15 +19,15 @@ class AlertsEnd(Event, tag="alertsend"):
     """Internal event of the alarm engine: alerts expired because their source did not resend them."""
 
 
-def burning(alarm: Alarm | None, received: Alert) -> list[Alert]:
+def update_firing_alerts(alarm: Alarm | None, received: Alert) -> list[Alert]:
     """Return the alarm's firing alerts after applying a newly received alert.
 
     Stored alerts without a fingerprint are dropped. They come from an older release and may be duplicates.
     """
     known = [] if alarm is None else alarm.alerts
     found = {each.fingerprint: each for each in known if each.fingerprint}
-    found[received.fingerprint] = structs.replace(received, output=shortened(received.output))
-    return [each for each in found.values() if each.state][-MOST:]
+    found[received.fingerprint] = structs.replace(received, output=truncate_message(received.output))
+    return [each for each in found.values() if each.state][-MAX_ALERTS:]
 
 
 def worst(alerts: list[Alert]) -> Alert | None:

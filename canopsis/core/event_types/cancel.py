@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from canopsis.core.alarms.alarm import Alarm, Mark
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_mark, speaker
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Action
 
@@ -39,5 +39,5 @@ def _not_cancelled(alarm: Alarm) -> str:
 
 DECLARED = (
     EventType(Cancel, "Cancel a false alarm.", act=_cancel, objection=_cancelled),
-    EventType(Uncancel, "Restore a cancelled alarm.", act=partial(unmarking, "cancel"), objection=_not_cancelled),
+    EventType(Uncancel, "Restore a cancelled alarm.", act=partial(remove_mark, "cancel"), objection=_not_cancelled),
 )

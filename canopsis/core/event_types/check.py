@@ -9,11 +9,11 @@ from canopsis.core.alarms.change import (
     Change,
     Draft,
     LifecycleRules,
-    is_ahead,
-    opening,
+    has_future_timestamps,
+    open_new_alarm,
 )
 from canopsis.core.alarms.labels import combined_labels, sent_labels
-from canopsis.core.event_types.alerts import burning, worst
+from canopsis.core.event_types.alerts import update_firing_alerts, worst
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Event
@@ -67,7 +67,7 @@ def _merge_with_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[A
     if not event.alert_fingerprint:
         return event, []
     received = Alert(event.alert_fingerprint, event.state, event.output, event.alert_ends, sent_labels(event.extra))
-    alerts = burning(alarm, received)
+    alerts = update_firing_alerts(alarm, received)
     found = worst(alerts)
     if found is None or found.fingerprint == event.alert_fingerprint:
         return event, alerts
@@ -80,12 +80,12 @@ def opened(event: Check, now: float) -> Change | None:
     if not event.state:
         return None
     alerts = _merge_with_alerts(event, None)[1]
-    return opening(event, event.state, now, alerts=alerts, alert_labels=combined_labels(alerts, None))
+    return open_new_alarm(event, event.state, now, alerts=alerts, alert_labels=combined_labels(alerts, None))
 
 
 def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     at = min(event.timestamp, now)
-    if is_same(event, alarm) and not is_ahead(alarm, now):
+    if is_same(event, alarm) and not has_future_timestamps(alarm, now):
         return _seen(at, alarm)
     merged, alerts = _merge_with_alerts(event, alarm)
     draft = Draft(merged, alarm, now)

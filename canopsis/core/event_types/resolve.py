@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarms.alarm import SYSTEM, TEST, Alarm
+from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG, Alarm
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
@@ -21,7 +21,7 @@ def resolve_due(alarm: Alarm, rules: LifecycleRules) -> float | None:
     """Return when an OK or cancelled alarm is due to be resolved, or None if it must stay open."""
     delay = rules.resolve_delay if alarm.resolve_delay is None else alarm.resolve_delay
     has_recovered = alarm.state == 0 and alarm.unstable is None
-    ends = [alarm.updated + (0.0 if TEST in alarm.tags else delay)] if has_recovered else []
+    ends = [alarm.updated + (0.0 if TEST_TAG in alarm.tags else delay)] if has_recovered else []
     if alarm.cancel is not None:
         ends.append(alarm.cancel.t + rules.cancel_resolve_delay)
     return min(ends, default=None)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Snoozed
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, SnoozeMark
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_mark, speaker
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
@@ -26,7 +26,7 @@ def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
         return None
     draft = Draft(event, alarm, now)
     until = draft.t + event.duration
-    draft.mark("snooze", Snoozed(speaker(event), event.output, draft.t, until))
+    draft.mark("snooze", SnoozeMark(speaker(event), event.output, draft.t, until))
     draft.step("snooze", speaker(event), int(until))
     return draft.change()
 
@@ -34,7 +34,7 @@ def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
 def _unsnooze(event: Unsnooze, alarm: Alarm, rules: LifecycleRules, now: float) -> Change | None:
     if alarm.snooze is not None and event.author == SYSTEM and min(event.timestamp, now) < alarm.snooze.until:
         return None
-    return unmarking("snooze", event, alarm, rules, now)
+    return remove_mark("snooze", event, alarm, rules, now)
 
 
 def _unsnooze_due(alarm: Alarm, _rules: LifecycleRules) -> float | None:

@@ -8,7 +8,7 @@ from canopsis.core.event_types.declaration import EventType, Field, never
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action, event_type
 
-KEPT = 20
+MAX_TICKETS = 20
 """Maximum number of tickets listed on an alarm. Older ones remain only in its history."""
 
 
@@ -31,7 +31,7 @@ class DeclareTicket(TicketAction, tag="declareticket"):
 def _ticket(event: TicketAction, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     draft = Draft(event, alarm, now)
     ticket = Ticket(speaker(event), event.output, draft.t, event.ticket, event.ticket_system, event.ticket_url)
-    draft.set(ticket=ticket, tickets=[*alarm.tickets, ticket][-KEPT:])
+    draft.set(ticket=ticket, tickets=[*alarm.tickets, ticket][-MAX_TICKETS:])
     message = ": ".join(text for text in (event.ticket, event.output) if text)
     draft.step(event_type(event), speaker(event), alarm.state, message)
     return draft.change()

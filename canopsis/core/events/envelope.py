@@ -17,7 +17,7 @@ from canopsis.core.events.duplicates import Content
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import decode_typed
 
-MOST_DECISIONS = 100
+MAX_DECISIONS = 100
 """Maximum number of engine decisions recorded for one event. Later ones are dropped."""
 
 
@@ -67,7 +67,7 @@ class Envelope:
         return self.entities.get(entity_id, UNKNOWN)
 
     def note(self, event: Event, decision: Decision) -> None:
-        self.trail[event.event_id] = (*self.trail.get(event.event_id, ()), decision)[:MOST_DECISIONS]
+        self.trail[event.event_id] = (*self.trail.get(event.event_id, ()), decision)[:MAX_DECISIONS]
 
     def add(self, more: Envelope) -> None:
         """Merge another envelope into this one. Decisions are appended, and other entries are replaced."""
@@ -76,7 +76,7 @@ class Envelope:
         self.alerts.update(more.alerts)
         self.logged.update(more.logged)
         for event_id, decisions in more.trail.items():
-            self.trail[event_id] = (*self.trail.get(event_id, ()), *decisions)[:MOST_DECISIONS]
+            self.trail[event_id] = (*self.trail.get(event_id, ()), *decisions)[:MAX_DECISIONS]
 
     def seal(self, event: Event) -> bytes:
         """Serialise an event together with its metadata, for sending to another process."""
@@ -85,9 +85,9 @@ class Envelope:
         alert = self.alerts.get(event.event_id)
         if entity is None and not suppressed and not trail and alert is None:
             return _ENCODER.encode(event)
-        return _ENCODER.encode(Sealed(event, entity, suppressed, trail, alert))
+        return _ENCODER.encode(WrappedEvent(event, entity, suppressed, trail, alert))
 
-    def open(self, sealed: Sealed) -> Event:
+    def open(self, sealed: WrappedEvent) -> Event:
         """Unwrap an event received from another process, and add its metadata to this envelope."""
         event = sealed.event
         if sealed.entity is not None:
@@ -101,7 +101,7 @@ class Envelope:
         return event
 
 
-class Sealed(msgspec.Struct, frozen=True, omit_defaults=True, tag_field="event_type", tag="envelope"):
+class WrappedEvent(msgspec.Struct, frozen=True, omit_defaults=True, tag_field="event_type", tag="envelope"):
     """One event with its metadata, as sent between processes."""
 
     event: AnyEvent
@@ -112,7 +112,7 @@ class Sealed(msgspec.Struct, frozen=True, omit_defaults=True, tag_field="event_t
 
 
 _ENCODER = msgspec.json.Encoder()
-_DECODER: msgspec.json.Decoder[list[Event | Sealed]] = msgspec.json.Decoder(list[AnyEvent | Sealed])
+_DECODER: msgspec.json.Decoder[list[Event | WrappedEvent]] = msgspec.json.Decoder(list[AnyEvent | WrappedEvent])
 
 
 def decode_batch(body: bytes, envelope: Envelope | None = None) -> list[Event]:
@@ -121,4 +121,12 @@ def decode_batch(body: bytes, envelope: Envelope | None = None) -> list[Event]:
     The message is a JSON array of normalised events, each with or without metadata. Raises InvalidEvent.
     """
     known = Envelope() if envelope is None else envelope
-    return [known.open(part) if isinstance(part, Sealed) else part for part in decode_typed(_DECODER, body)]
+    return [known.open(part) if isinstance(part, WrappedEvent) else part for part in decode_typed(_DECODER, body)]
+
+
+MOST_DECISIONS = MAX_DECISIONS
+"""The former name, which extensions may import."""
+
+
+Sealed = WrappedEvent
+"""The former name, which extensions may import."""

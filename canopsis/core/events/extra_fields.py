@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from canopsis.core.events.warnings import Warnings
-from canopsis.core.text import has_control, whole
+from canopsis.core.text import has_control, replace_surrogates
 from canopsis.errors import InvalidEvent, shorten
 
 MAX_EXTRA = 1 << 20
@@ -51,14 +51,18 @@ def _sizes(value: dict[str, Any]) -> dict[str, int]:
 
 
 def _measure_key(key: object, path: str) -> int:
-    if type(key) is str and (key.isascii() or key == whole(key)) and (key.isprintable() or not has_control(key)):
+    if (
+        type(key) is str
+        and (key.isascii() or key == replace_surrogates(key))
+        and (key.isprintable() or not has_control(key))
+    ):
         return len(key) + 4
     raise InvalidEvent(path, key, _KEYS)
 
 
 def _measure(value: object, path: str, depth: int) -> int:
     if type(value) is str:
-        if value != whole(value):
+        if value != replace_surrogates(value):
             raise InvalidEvent(path, value, "valid Unicode")
         return len(value) + 3
     if value is None or type(value) is bool:
@@ -97,7 +101,9 @@ def _sanitise_key(key: object, path: str, warnings: Warnings) -> str | None:
     if type(key) is not str:
         warnings.add(path, key, "is left out", _KEYS)
         return None
-    name = "".join(char if char.isprintable() or not has_control(char) else "\ufffd" for char in whole(key))
+    name = "".join(
+        char if char.isprintable() or not has_control(char) else "\ufffd" for char in replace_surrogates(key)
+    )
     if name != key:
         warnings.add(path, key, "has U+FFFD in place of characters that cannot be stored", _KEYS)
     return name
@@ -105,7 +111,7 @@ def _sanitise_key(key: object, path: str, warnings: Warnings) -> str | None:
 
 def _sanitise(value: Any, path: str, depth: int, warnings: Warnings) -> Any:  # noqa: ANN401 - JSON
     if type(value) is str:
-        return whole_or_warn(path, value, warnings)
+        return fix_unicode_or_warn(path, value, warnings)
     if value is None or type(value) is bool:
         return value
     if type(value) is int or type(value) is float:
@@ -129,8 +135,8 @@ def _sanitise_number(value: float, path: str, warnings: Warnings) -> object:
     return value
 
 
-def whole_or_warn(path: str, text: str, warnings: Warnings) -> str:
-    found = whole(text)
+def fix_unicode_or_warn(path: str, text: str, warnings: Warnings) -> str:
+    found = replace_surrogates(text)
     if found != text:
         warnings.add(path, text, "is not UTF-8 everywhere: U+FFFD replaces the invalid bytes")
     return found

@@ -60,7 +60,9 @@ def _accept_perf_data(event: Check, raw: dict[str, Any]) -> bool:
     """Return whether the check's performance data needs no correction. A ``perf_data`` string is parsed into it."""
     text = raw.get("perf_data")
     if text is None or text == "":
-        return len(event.perf_data_array) <= perfdata.MAX_ITEMS and all(map(perfdata.is_kept, event.perf_data_array))
+        return len(event.perf_data_array) <= perfdata.MAX_ITEMS and all(
+            map(perfdata.is_normalised, event.perf_data_array)
+        )
     warnings = Warnings()
     listed, event.perf_data_array = event.perf_data_array, perfdata.parse(text, warnings)
     return not listed and not warnings.texts()

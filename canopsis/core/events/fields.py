@@ -15,7 +15,7 @@ import msgspec
 
 from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.subject import SOURCE_TYPES
-from canopsis.core.events.extra_fields import MAX_FLOAT, whole_or_warn
+from canopsis.core.events.extra_fields import MAX_FLOAT, fix_unicode_or_warn
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.schedules.durations import parse_duration
 from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
@@ -77,7 +77,7 @@ def _name(field: str, value: object, warnings: Warnings) -> str:
     kept = name_of(text) if type(text) is str else ""
     if not kept:
         raise InvalidEvent(field, value, NAMES)
-    whole_or_warn(field, str(text), warnings)
+    fix_unicode_or_warn(field, str(text), warnings)
     return kept
 
 
@@ -99,7 +99,7 @@ def text_check(field: str, limit: int) -> FieldCheck:
         text = _as_text(field, value, warnings)
         if len(text) > limit:
             text = text[: limit - 1] + "…"
-        return whole_or_warn(field, text, warnings).replace("\0", "\ufffd")
+        return fix_unicode_or_warn(field, text, warnings).replace("\0", "\ufffd")
 
     return check
 
@@ -125,7 +125,7 @@ def label_check(field: str) -> FieldCheck:
 
 def _label(field: str, value: object, warnings: Warnings) -> str:
     """Convert a value to a valid name, or to an empty string if that is impossible."""
-    text = whole_or_warn(field, _as_text(field, value, warnings), warnings)
+    text = fix_unicode_or_warn(field, _as_text(field, value, warnings), warnings)
     kept = name_of(text)
     if kept or not text.strip():
         return kept

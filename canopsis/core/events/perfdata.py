@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 import msgspec
 
-from canopsis.core.events.extra_fields import MAX_FLOAT, whole_or_warn
+from canopsis.core.events.extra_fields import MAX_FLOAT, fix_unicode_or_warn
 from canopsis.core.events.fields import MISSING
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.text import MAX_NAME, is_name, name_of
@@ -112,7 +112,7 @@ def parse(text: object, warnings: Warnings) -> list[PerfData]:
     if len(text) > MAX_TEXT:
         warnings.add("perf_data", f"{len(text)} characters", f"are too many: the first {MAX_TEXT} are read")
         text = text[:MAX_TEXT].rpartition(" ")[0]
-    text = whole_or_warn("perf_data", text, warnings)
+    text = fix_unicode_or_warn("perf_data", text, warnings)
     items: list[PerfData] = []
     at = _after_gap(text, 0)
     while at < len(text):
@@ -331,7 +331,7 @@ def items_of(value: object, warnings: Warnings) -> list[PerfData]:
     return items
 
 
-def is_kept(item: PerfData) -> bool:
+def is_normalised(item: PerfData) -> bool:
     return (
         is_name(item.metric)
         and _is_finite(item.value)
@@ -358,7 +358,7 @@ def _salvage_item(raw: dict[str, Any], index: int, warnings: Warnings) -> list[P
     """Return a metric without its invalid optional fields, or an empty list if its name or value is invalid."""
     metric, value = raw.get("metric"), raw.get("value")
     if type(metric) is str:
-        metric = whole_or_warn(f"perf_data_array[{index}].metric", metric, warnings)
+        metric = fix_unicode_or_warn(f"perf_data_array[{index}].metric", metric, warnings)
     name = name_of(metric if type(metric) is str else str(metric) if type(metric) is int else "")
     good: dict[str, Any] = {"metric": name or metric, "value": value}
     try:

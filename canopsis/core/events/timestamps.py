@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 
-def moment_of(found: object) -> float | None:
+def parse_iso_timestamp(found: object) -> float | None:
     """Parse an ISO 8601 time with a zone into epoch seconds. Return None if invalid or Go's zero time (year 1)."""
     if not isinstance(found, str):
         return None

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from canopsis.errors import InvalidEvent, shorten
 
-MOST = 20
+MAX_WARNINGS = 20
 """Maximum number of warnings per event. A final line counts the omitted ones."""
 
-LONGEST = 200
+MAX_WARNING_LENGTH = 200
 
 _MAX_FIELD, _MAX_VALUE = 60, 60
 
@@ -31,11 +31,11 @@ class Warnings:
         return [*self._texts, f"and {self._omitted} more"] if self._omitted else self._texts
 
     def _add(self, text: str, allowed: str) -> None:
-        if len(self._texts) == MOST:
+        if len(self._texts) == MAX_WARNINGS:
             self._omitted += 1
         else:
             message = f"{text}; allowed: {allowed}" if allowed else text
-            self._texts.append(_cut(message, LONGEST).encode("utf-8", "replace").decode())
+            self._texts.append(_cut(message, MAX_WARNING_LENGTH).encode("utf-8", "replace").decode())
 
 
 def _cut(text: str, limit: int) -> str:

@@ -7,18 +7,20 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from canopsis.core.alarms.status import WEIGHTS
-from canopsis.core.grouping.node import Node
+from canopsis.core.grouping.node import AlarmNode
 
 
 class Burst(NamedTuple):
     """An existing group of alarms that share a field: its leader, its active members and a count of inactive ones."""
 
-    leader: Node
-    members: list[Node]
+    leader: AlarmNode
+    members: list[AlarmNode]
     inactive: int
 
 
-def leaders(nodes: Sequence[Node], existing: Sequence[Burst], within: float, at_least: int) -> dict[str, str]:
+def assign_leaders(
+    nodes: Sequence[AlarmNode], existing: Sequence[Burst], within: float, at_least: int
+) -> dict[str, str]:
     """Map the id of each alarm in a burst to the id of the alarm that leads the burst.
 
     Existing bursts keep their leaders, so that rows do not jump around in the console.
@@ -38,14 +40,14 @@ def leaders(nodes: Sequence[Node], existing: Sequence[Burst], within: float, at_
     return leader_ids
 
 
-def _new_members(burst: Burst, ungrouped: Mapping[str, Node], within: float) -> list[Node]:
+def _new_members(burst: Burst, ungrouped: Mapping[str, AlarmNode], within: float) -> list[AlarmNode]:
     began = min(each.began for each in (burst.leader, *burst.members))
     if not burst.leader.active:
         return []
     return [each for each in ungrouped.values() if abs(each.began - began) <= within]
 
 
-def _new_bursts(nodes: Sequence[Node], within: float, at_least: int) -> Iterator[Sequence[Node]]:
+def _new_bursts(nodes: Sequence[AlarmNode], within: float, at_least: int) -> Iterator[Sequence[AlarmNode]]:
     times, first = [each.began for each in nodes], 0
     while first < len(nodes):
         end = bisect_right(times, times[first] + within)

@@ -12,14 +12,14 @@ from typing import Generic, NamedTuple, TypeVar
 
 from canopsis.core.alarms.alarm import Cause, Followers
 from canopsis.core.alarms.status import WEIGHTS
-from canopsis.core.event_types.causes.regroup import Standing
+from canopsis.core.event_types.causes.regroup import GroupMembership
 from canopsis.core.grouping import bursts, links
-from canopsis.core.grouping.links import GRACE, Edge
-from canopsis.core.grouping.node import Key, Node, Rules, host_key
+from canopsis.core.grouping.links import RECOVERY_GRACE, Edge
+from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, host_key
 
 K = TypeVar("K")
 
-ALONE = Standing()
+UNGROUPED = GroupMembership()
 
 
 class _IdIndex(Generic[K]):
@@ -47,7 +47,7 @@ class _ParentFailure(NamedTuple):
     since: float
 
 
-class Causes:
+class CauseGraph:
     """The graph of open alarms and their causes. Call ``put`` and ``remove``, then ``settle`` to regroup.
 
     Alarms do not show that a host is up. So before recomputing, look up the newest checks of
@@ -55,30 +55,34 @@ class Causes:
     """
 
     def __init__(self, rules: Rules) -> None:
-        self.nodes: dict[str, Node] = {}
-        self.standing: dict[str, Standing] = {}
+        self.nodes: dict[str, AlarmNode] = {}
+        self.standing: dict[str, GroupMembership] = {}
         self._within = {each.rule.id: each.act.within for each in rules.rules}
         self._at_least = {each.rule.id: each.rule.at_least for each in rules.rules}
-        self._offers, self._wants, self._shares = _IdIndex[Key](), _IdIndex[Key](), _IdIndex[Key]()
+        self._offers, self._wants, self._shares = (
+            _IdIndex[GroupingKey](),
+            _IdIndex[GroupingKey](),
+            _IdIndex[GroupingKey](),
+        )
         self._children, self._members, self._placed = _IdIndex[str](), _IdIndex[str](), _IdIndex[str]()
         self._edges: dict[str, Edge] = {}
         self._with_direct_cause: set[str] = set()
         """The ids of the alarms that are linked to a cause. Members of a burst (a shared field) do not count."""
-        self._burst_leaders: dict[Key, dict[str, str]] = {}
+        self._burst_leaders: dict[GroupingKey, dict[str, str]] = {}
         self._grace_deadlines: dict[str, float] = {}
         self._dirty: set[str] = set()
-        self._changed_cause_keys: set[Key] = set()
-        self._changed_burst_keys: set[Key] = set()
+        self._changed_cause_keys: set[GroupingKey] = set()
+        self._changed_burst_keys: set[GroupingKey] = set()
         self._down_since: dict[str, float] = {}
         """When each host went down, by alarm id. This time survives a change of state."""
         self._parent_failures: dict[str, _ParentFailure] = {}
         """The failed parent hosts, by the id of each alarm that could be grouped under them."""
         self._ok_hosts: dict[str, float] = {}
 
-    def put(self, node: Node, stored: Standing = ALONE) -> None:
+    def put(self, node: AlarmNode, stored: GroupMembership = UNGROUPED) -> None:
         """Add or update an open alarm. Its stored group membership is used only if the alarm is new to the graph."""
         old = self.nodes.get(node.id)
-        if old is None and stored != ALONE:
+        if old is None and stored != UNGROUPED:
             self._set_membership(node.id, stored)
             if stored.cause is not None:
                 self._set_edge(node.id, Edge(stored.cause.via, stored.cause.by, stored.cause.detail))
@@ -142,7 +146,7 @@ class Causes:
         failure = self._parent_failures.get(name)
         return failure is not None and self._ok_hosts.get(failure.host, failure.since) > failure.since
 
-    def _reindex(self, name: str, old: Node | None, new: Node | None) -> None:
+    def _reindex(self, name: str, old: AlarmNode | None, new: AlarmNode | None) -> None:
         if new is not None and host_key(new.component) in new.offers:  # The alarm means that its host is down.
             self._down_since[name] = min(new.began, self._down_since.get(name, new.began))
         else:
@@ -169,7 +173,7 @@ class Causes:
         edges: dict[str, Edge | None] = dict.fromkeys(dirty)
         for node in self._open_nodes(dirty):
             old = self._edges.get(node.id)
-            edge = links.by_hand(node, self.nodes) or links.found(
+            edge = links.manual_edge(node, self.nodes) or links.find_cause_edge(
                 node, old, best=best, within=self._within, host_is_reachable=self._host_is_reachable(node.id)
             )
             edges[node.id] = edge or self._retained_edge(node, old, now)
@@ -182,13 +186,13 @@ class Causes:
                 )
         return edges
 
-    def _best_cause(self, key: Key) -> Node | None:
+    def _best_cause(self, key: GroupingKey) -> AlarmNode | None:
         """Return the best cause for a key: prefer a host alarm to a service alarm, then the oldest."""
         return min(self._open_nodes(self._offers[key]), key=_rank, default=None)
 
-    def _retained_edge(self, node: Node, old: Edge | None, now: float) -> Edge | None:
+    def _retained_edge(self, node: AlarmNode, old: Edge | None, now: float) -> Edge | None:
         """Keep an alarm's old link if it or its cause has recovered, so that a group stays intact while it clears."""
-        root = self.standing.get(node.id, ALONE).cause
+        root = self.standing.get(node.id, UNGROUPED).cause
         ungrouped_by_operator = node.placed is not None and not node.placed.cause
         if old is None or root is None or ungrouped_by_operator:
             return None
@@ -199,12 +203,12 @@ class Causes:
             return None
         return old if old.to in self.nodes else old._replace(to=root.alarm_id)
 
-    def _hold_for_grace(self, node: Node, cause_id: str, now: float) -> bool:
+    def _hold_for_grace(self, node: AlarmNode, cause_id: str, now: float) -> bool:
         """Return whether an alarm may stay under its just-recovered cause. If so, record when that grace ends."""
         cause = self.nodes.get(cause_id)
         if cause is None or not links.is_recovering(node, cause, now):
             return False
-        self._grace_deadlines[cause_id] = cause.began + GRACE
+        self._grace_deadlines[cause_id] = cause.began + RECOVERY_GRACE
         return True
 
     def _find_burst_edges(self, dirty: set[str], now: float) -> dict[str, Edge | None]:
@@ -214,21 +218,23 @@ class Causes:
             candidates = {each.id: each for each in self._open_nodes(self._shares[key] - self._with_direct_cause)}
             before = self._existing_bursts(key, candidates, now)
             within, at_least = self._within[key.rule], self._at_least[key.rule]
-            self._burst_leaders[key] = bursts.leaders([*candidates.values()], before, within=within, at_least=at_least)
+            self._burst_leaders[key] = bursts.assign_leaders(
+                [*candidates.values()], before, within=within, at_least=at_least
+            )
             if not self._burst_leaders[key]:
                 del self._burst_leaders[key]
         affected = set[str]().union(*(self._shares[key] for key in burst_keys)) - self._with_direct_cause
         return {each.id: self._burst_edge(each) for each in self._open_nodes(affected)}
 
-    def _burst_edge(self, node: Node) -> Edge | None:
+    def _burst_edge(self, node: AlarmNode) -> Edge | None:
         for key in node.shares:
             leader_id = self._burst_leaders.get(key, {}).get(node.id, "")
             if leader_id in self.nodes:
                 return Edge(leader_id, "field", key.rule)
         return None
 
-    def _existing_bursts(self, key: Key, candidates: dict[str, Node], now: float) -> list[bursts.Burst]:
-        members: dict[str, list[Node]] = {}
+    def _existing_bursts(self, key: GroupingKey, candidates: dict[str, AlarmNode], now: float) -> list[bursts.Burst]:
+        members: dict[str, list[AlarmNode]] = {}
         for node in candidates.values():
             edge = self._edges.get(node.id)
             if edge is None:
@@ -250,22 +256,29 @@ class Causes:
 
     def _update_memberships(self, names: set[str]) -> set[str]:
         """Update the root cause of these alarms, then the follower counts of their old and new root causes."""
-        before = {name: self.standing.get(name, ALONE) for name in names}
+        before = {name: self.standing.get(name, UNGROUPED) for name in names}
         roots: dict[str, str] = {}
         for name in names:
-            self._set_membership(name, Standing(self._root_cause(name, roots)) if name in self.nodes else ALONE)
+            self._set_membership(
+                name, GroupMembership(self._root_cause(name, roots)) if name in self.nodes else UNGROUPED
+            )
         affected_roots = {each.cause.alarm_id for each in before.values() if each.cause is not None} | {*roots.values()}
         for name in (affected_roots | names) & self.nodes.keys():
-            old = self.standing.get(name, ALONE)
+            old = self.standing.get(name, UNGROUPED)
             before.setdefault(name, old)
             members = self._members[name]
             self._set_membership(
-                name, Standing(followers=self._summarise_followers(name, members)) if members else Standing(old.cause)
+                name,
+                GroupMembership(followers=self._summarise_followers(name, members))
+                if members
+                else GroupMembership(old.cause),
             )
-        return {name for name, old in before.items() if name in self.nodes and self.standing.get(name, ALONE) != old}
+        return {
+            name for name, old in before.items() if name in self.nodes and self.standing.get(name, UNGROUPED) != old
+        }
 
     def _root_cause(self, name: str, roots: dict[str, str]) -> Cause | None:
-        root, old = self._find_root(name, roots), self.standing.get(name, ALONE).cause
+        root, old = self._find_root(name, roots), self.standing.get(name, UNGROUPED).cause
         if root != name:
             edge = self._edges[name]
             return Cause(root, self.nodes[root].name, edge.by, edge.detail, edge.to)
@@ -296,23 +309,23 @@ class Causes:
         worst = max(states, key=WEIGHTS.__getitem__, default=0)
         return Followers(alarms=len(nodes), hosts=len(hosts), burning=len(states), state=worst, by=by, detail=detail)
 
-    def _set_membership(self, name: str, standing: Standing) -> None:
-        old = self.standing.pop(name, ALONE)
-        if standing != ALONE:
+    def _set_membership(self, name: str, standing: GroupMembership) -> None:
+        old = self.standing.pop(name, UNGROUPED)
+        if standing != UNGROUPED:
             self.standing[name] = standing
         self._members.move(name, _root_ids(old), _root_ids(standing))
 
-    def _open_nodes(self, names: Iterable[str]) -> list[Node]:
+    def _open_nodes(self, names: Iterable[str]) -> list[AlarmNode]:
         return [self.nodes[name] for name in names if name in self.nodes]
 
 
-def _rank(node: Node) -> tuple[bool, float, str]:
+def _rank(node: AlarmNode) -> tuple[bool, float, str]:
     return node.resource is not None, node.began, node.id
 
 
-def _placed(node: Node | None) -> tuple[str, ...]:
+def _placed(node: AlarmNode | None) -> tuple[str, ...]:
     return () if node is None or node.placed is None else (node.placed.cause,)
 
 
-def _root_ids(standing: Standing) -> tuple[str, ...]:
+def _root_ids(standing: GroupMembership) -> tuple[str, ...]:
     return () if standing.cause is None else (standing.cause.alarm_id,)

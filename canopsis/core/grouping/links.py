@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import Link
-from canopsis.core.grouping.node import Key, Node, host_key
-from canopsis.core.rules.grouping import WITHIN
+from canopsis.core.grouping.node import AlarmNode, GroupingKey, host_key
+from canopsis.core.rules.grouping import DEFAULT_WITHIN
 
-GRACE = 600.0
+RECOVERY_GRACE = 600.0
 """Maximum seconds that active alarms stay grouped under a recovered cause, while they wait for their next check."""
 
-BestCause = Callable[[Key], Node | None]
+BestCause = Callable[[GroupingKey], AlarmNode | None]
 """A function that returns the alarm that is the best cause for a key, or None."""
 
 
@@ -24,7 +24,7 @@ class Edge(NamedTuple):
     detail: str
 
 
-def by_hand(node: Node, nodes: Mapping[str, Node]) -> Edge | None:
+def manual_edge(node: AlarmNode, nodes: Mapping[str, AlarmNode]) -> Edge | None:
     """Return the link to the cause that an operator chose for an alarm, while that cause is open and not cancelled."""
     if node.placed is None or (cause := nodes.get(node.placed.cause)) is None:
         return None
@@ -34,8 +34,8 @@ def by_hand(node: Node, nodes: Mapping[str, Node]) -> Edge | None:
     return Edge(cause.id, "hand", node.placed.author)
 
 
-def found(
-    node: Node, old: Edge | None, *, best: BestCause, within: Mapping[str, float], host_is_reachable: bool
+def find_cause_edge(
+    node: AlarmNode, old: Edge | None, *, best: BestCause, within: Mapping[str, float], host_is_reachable: bool
 ) -> Edge | None:
     """Return the link to the first alarm that qualifies as the cause of ``node``, or None.
 
@@ -45,7 +45,7 @@ def found(
         host_is_reachable: The alarm's host reported OK after its parents failed, so they are not the cause.
     """
     for cause, by, detail in _candidates(node, best, host_is_reachable=host_is_reachable):
-        max_head_start = within[detail] if by == "cause" else WITHIN
+        max_head_start = within[detail] if by == "cause" else DEFAULT_WITHIN
         is_in_time = node.began >= cause.began - max_head_start
         already_linked = old is not None and old.to == cause.id
         if cause.id != node.id and (is_in_time or already_linked):
@@ -53,13 +53,13 @@ def found(
     return None
 
 
-def failed_uplinks(node: Node, best: BestCause) -> list[Node]:
+def failed_uplinks(node: AlarmNode, best: BestCause) -> list[AlarmNode]:
     """Return the alarms of a host's parents if all parents are down, otherwise none: one working path is enough."""
     uplinks = [each for name in node.uplinks if (each := best(host_key(name))) is not None]
     return uplinks if len(uplinks) == len(node.uplinks) else []
 
 
-def _candidates(node: Node, best: BestCause, *, host_is_reachable: bool) -> Iterator[tuple[Node, Link, str]]:
+def _candidates(node: AlarmNode, best: BestCause, *, host_is_reachable: bool) -> Iterator[tuple[AlarmNode, Link, str]]:
     if node.wants and (host := best(host_key(node.component))) is not None:
         yield host, "host", node.component
     if not host_is_reachable and (uplinks := failed_uplinks(node, best)):
@@ -69,6 +69,6 @@ def _candidates(node: Node, best: BestCause, *, host_is_reachable: bool) -> Iter
     yield from ((each, "cause", key.rule) for key in node.wants if key.rule and (each := best(key)) is not None)
 
 
-def is_recovering(node: Node, cause: Node, now: float) -> bool:
+def is_recovering(node: AlarmNode, cause: AlarmNode, now: float) -> bool:
     """Return whether ``cause`` recovered recently and the alarm ``node`` has not changed state since."""
-    return not cause.state and node.began <= cause.began and now < cause.began + GRACE
+    return not cause.state and node.began <= cause.began and now < cause.began + RECOVERY_GRACE

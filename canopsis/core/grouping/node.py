@@ -7,33 +7,33 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from canopsis.core.alarms.alarm import TEST, Placed
+from canopsis.core.alarms.alarm import TEST_TAG, ManualGrouping
 from canopsis.core.entities.subject import NAMES
-from canopsis.core.rules.grouping import Grouper, GroupingRule
-from canopsis.core.rules.rule_set import Ready, RuleSet
+from canopsis.core.rules.grouping import CompiledGroupingRule, GroupingRule
+from canopsis.core.rules.rule_set import LoadedRule, RuleSet
 
-Rules = RuleSet[GroupingRule, Grouper]
+Rules = RuleSet[GroupingRule, CompiledGroupingRule]
 
 DOWN = (2, 3)
 """The states of a host alarm that mean that the host is down or unreachable."""
 
-READ = frozenset({*NAMES, "state", "updated", "cancel", "maintenance", "tags", "parents", "needs", "placed"})
+BASE_FIELDS = frozenset({*NAMES, "state", "updated", "cancel", "maintenance", "tags", "parents", "needs", "placed"})
 """The alarm fields that grouping always reads. Grouping rules can require more."""
 
 
-class Key(NamedTuple):
+class GroupingKey(NamedTuple):
     """Matches related alarms: a grouping rule's id and the field values it compares. No rule means "host down"."""
 
     rule: str
     values: tuple[Hashable, ...]
 
 
-def host_key(name: str) -> Key:
+def host_key(name: str) -> GroupingKey:
     """Return the key that matches the alarms of a host to that host's "down" alarm."""
-    return Key("", (name,))
+    return GroupingKey("", (name,))
 
 
-class Node(msgspec.Struct, frozen=True, gc=False):
+class AlarmNode(msgspec.Struct, frozen=True, gc=False):
     """An open alarm, reduced to the fields that grouping needs.
 
     Attributes:
@@ -51,25 +51,25 @@ class Node(msgspec.Struct, frozen=True, gc=False):
     state: int
     began: float
     active: bool
-    placed: Placed | None = None
+    placed: ManualGrouping | None = None
     needs: tuple[str, ...] = ()
     uplinks: tuple[str, ...] = ()
-    offers: tuple[Key, ...] = ()
-    wants: tuple[Key, ...] = ()
-    shares: tuple[Key, ...] = ()
+    offers: tuple[GroupingKey, ...] = ()
+    wants: tuple[GroupingKey, ...] = ()
+    shares: tuple[GroupingKey, ...] = ()
 
     @property
     def name(self) -> str:
         return self.component if self.resource is None else f"{self.component}/{self.resource}"
 
 
-def node_of(alarm: Mapping[str, Any], rules: Rules) -> Node:
+def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
     """Build the graph node of a stored alarm, using the rules that were active when it entered its state."""
     host, resource, state, began = alarm["component"], alarm.get("resource"), alarm["state"], alarm["updated"]
-    placed = Placed(**alarm["placed"]) if alarm.get("placed") else None
+    placed = ManualGrouping(**alarm["placed"]) if alarm.get("placed") else None
     is_active = bool(state) and not alarm.get("cancel")
-    if not is_active or TEST in alarm.get("tags", ()):
-        return Node(alarm["_id"], host, resource, state, began, is_active, placed)
+    if not is_active or TEST_TAG in alarm.get("tags", ()):
+        return AlarmNode(alarm["_id"], host, resource, state, began, is_active, placed)
     matching_rules = list(rules.matching(alarm, began))
     link_types = {each.rule.by for each in matching_rules}
     means_host_down = "host" in link_types or (resource is None and state in DOWN)
@@ -77,23 +77,27 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> Node:
     offers += _keys([each for each in rules.rules if _is_cause(each, alarm)], alarm)
     ungrouped_by_operator = placed is not None and not placed.cause
     if "never" in link_types or ungrouped_by_operator:
-        return Node(alarm["_id"], host, resource, state, began, is_active, placed, offers=(*offers,))
+        return AlarmNode(alarm["_id"], host, resource, state, began, is_active, placed, offers=(*offers,))
     needs, parents = tuple(alarm.get("needs", ())), alarm.get("parents", ())
     uplinks = tuple(each for each in parents if each not in needs)
     cause_keys = _keys([each for each in matching_rules if each.rule.by == "cause"], alarm)
     wants = (host_key(host), *map(host_key, parents), *(key for key in cause_keys if key not in offers))
     field_rules = [each for each in matching_rules if each.rule.by == "field"]
     shares = () if alarm.get("maintenance") else _keys(field_rules, alarm)
-    return Node(alarm["_id"], host, resource, state, began, True, placed, needs, uplinks, (*offers,), wants, shares)
+    return AlarmNode(
+        alarm["_id"], host, resource, state, began, True, placed, needs, uplinks, (*offers,), wants, shares
+    )
 
 
-def _is_cause(rule: Ready[GroupingRule, Grouper], alarm: Mapping[str, Any]) -> bool:
+def _is_cause(rule: LoadedRule[GroupingRule, CompiledGroupingRule], alarm: Mapping[str, Any]) -> bool:
     return rule.act.is_cause is not None and rule.act.is_cause(alarm) and rule.is_active(alarm["updated"])
 
 
-def _keys(rules: list[Ready[GroupingRule, Grouper]], alarm: Mapping[str, Any]) -> tuple[Key, ...]:
-    return tuple(Key(each.rule.id, values) for each in rules for values in each.act.keys(alarm))
+def _keys(
+    rules: list[LoadedRule[GroupingRule, CompiledGroupingRule]], alarm: Mapping[str, Any]
+) -> tuple[GroupingKey, ...]:
+    return tuple(GroupingKey(each.rule.id, values) for each in rules for values in each.act.keys(alarm))
 
 
 def fields_read(rules: Rules) -> list[str]:
-    return sorted(READ.union(rules.fields, *(each.act.fields for each in rules.rules)))
+    return sorted(BASE_FIELDS.union(rules.fields, *(each.act.fields for each in rules.rules)))

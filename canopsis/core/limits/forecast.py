@@ -16,12 +16,12 @@ Urgency = Literal["ok", "warning", "critical"]
 WARNING, CRITICAL = 14 * DAY, 2 * DAY
 """A forecast is a warning, or critical, when no more than this many seconds are left."""
 
-EVERY = 600.0
+MEASUREMENT_INTERVAL = 600.0
 
-VALID = 3600
+VALID_SECONDS = 3600
 """Seconds for which a host's forecasts stay valid and their alarms stay open."""
 
-MOST_MESSAGES = 100_000
+MAX_QUEUED_MESSAGES = 100_000
 """The backlog at which the queues count as full. They have no real limit, but alarms would be too late to help."""
 
 _LAST_DATE = 253_402_300_799
@@ -39,8 +39,8 @@ _MESSAGES: dict[Kind, tuple[str, str, str]] = {
         "add memory, or restart the program that grows: ps -eo rss,args --sort=-rss | head",
     ),
     "queue": (
-        f"the queues hold {MOST_MESSAGES:,} messages",
-        f"the queues hold {MOST_MESSAGES:,} messages or more",
+        f"the queues hold {MAX_QUEUED_MESSAGES:,} messages",
+        f"the queues hold {MAX_QUEUED_MESSAGES:,} messages or more",
         "add instances or hosts for the engines, or send fewer events; see: canopsis status",
     ),
     "certificate": (
@@ -95,7 +95,7 @@ class Forecast(msgspec.Struct, frozen=True):
         )
 
 
-def of(host: str, limit: Limit, age: float = 0.0) -> Forecast:
+def build_forecast(host: str, limit: Limit, age: float = 0.0) -> Forecast:
     left = None if limit.left is None else max(limit.left - age, 0.0)
     state: Urgency = "ok" if left is None or left > WARNING else "warning" if left > CRITICAL else "critical"
     return Forecast("" if limit.kind == "queue" else host, limit.kind, limit.name, left, state)

@@ -41,18 +41,18 @@ SCALES = (
     Scale(24, recent=3, season=7, horizon=90, needs_season=False),
 )
 
-KEPT = max(scale.hours * (scale.recent + scale.season + 1) for scale in SCALES)
+HISTORY_HOURS = max(scale.hours * (scale.recent + scale.season + 1) for scale in SCALES)
 """Hours of history that the analysis needs."""
 
 
-def aged(hours: Hours, passed: int) -> list[float | None]:
+def shift_history(hours: Hours, passed: int) -> list[float | None]:
     """Shift an hourly history by ``passed`` hours, filling the new hours with None."""
-    return [*[None] * min(passed, KEPT), *hours][:KEPT]
+    return [*[None] * min(passed, HISTORY_HOURS), *hours][:HISTORY_HOURS]
 
 
-def noted(hours: Hours, passed: int, free: float) -> list[float | None]:
+def add_measurement(hours: Hours, passed: int, free: float) -> list[float | None]:
     """Add a measurement of free capacity to an hourly history, ``passed`` hours after the previous one."""
-    found = aged(hours, passed) or [None]
+    found = shift_history(hours, passed) or [None]
     found[0] = free if found[0] is None else min(found[0], free)
     return found
 

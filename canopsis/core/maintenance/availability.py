@@ -19,7 +19,7 @@ from canopsis.core.schedules.schedule import Period
 STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
 
 
-class History(NamedTuple):
+class AlarmHistory(NamedTuple):
     """The history of one alarm. ``resolved`` is None while it is open, and ``steps`` are sorted oldest first."""
 
     created: float
@@ -28,7 +28,7 @@ class History(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Times:
+class StateDurations:
     """The seconds that an entity spent in each state (indexed by state number) and in maintenance."""
 
     states: tuple[float, ...]
@@ -53,7 +53,7 @@ class _Transition(NamedTuple):
     value: int
 
 
-def measure(span: Period, alarms: Iterable[History], windows: Iterable[Period]) -> Times:
+def measure(span: Period, alarms: Iterable[AlarmHistory], windows: Iterable[Period]) -> StateDurations:
     """Sum an entity's time per state within ``span``, given its alarms (oldest first) and maintenance periods."""
     transitions = [transition for alarm in alarms for transition in _alarm_transitions(alarm)]
     for period in windows:
@@ -67,10 +67,10 @@ def measure(span: Period, alarms: Iterable[History], windows: Iterable[Period]) 
         seconds[-1 if in_maintenance else current["state"]] += until - before
         current[variable] = current[variable] + value if variable == "windows" else value
         before = until
-    return Times(tuple(seconds[:-1]), seconds[-1])
+    return StateDurations(tuple(seconds[:-1]), seconds[-1])
 
 
-def _alarm_transitions(alarm: History) -> Iterator[_Transition]:
+def _alarm_transitions(alarm: AlarmHistory) -> Iterator[_Transition]:
     end = inf if alarm.resolved is None else alarm.resolved
     yield _Transition(alarm.created, "open", 1)
     for step in alarm.steps:

@@ -14,15 +14,15 @@ import msgspec
 from icalendar import Timezone, vRecur, vText
 
 from canopsis.core.budget import spend
-from canopsis.core.calendars.writing import NO_END, OURS, event_of, file_of
+from canopsis.core.calendars.writing import NO_END, UID_SUFFIX, event_of, file_of
 from canopsis.core.maintenance.periods import Window, recurrence_of
-from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE
+from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE
 from canopsis.core.schedules.recurrence import Recurrence
 from canopsis.core.schedules.schedule import skipped_starts
 from canopsis.core.schedules.zones import latest, local, zone_of
 
-OWN = "X-CANOPSIS-WINDOW"
-OWN_FIELDS = ("hosts", "entities", "pattern", "type", "priority", "requested_by", "timezone")
+WINDOW_PROPERTY = "X-CANOPSIS-WINDOW"
+WINDOW_PROPERTY_FIELDS = ("hosts", "entities", "pattern", "type", "priority", "requested_by", "timezone")
 """The window fields that iCalendar has no property for. They are exported as JSON in X-CANOPSIS-WINDOW."""
 
 _MAX_EXDATES = 5000
@@ -63,16 +63,16 @@ def times_of(window: Window) -> dict[str, object]:
 
 def _texts_of(window: Window) -> dict[str, object]:
     locations = [*window.get("hosts", ())[:_MAX_LOCATIONS], *window.get("entities", ())[:_MAX_LOCATIONS]]
-    own = {"type": USUAL_TYPE} | {name: window[name] for name in OWN_FIELDS if name in window}
+    own = {"type": DEFAULT_TYPE} | {name: window[name] for name in WINDOW_PROPERTY_FIELDS if name in window}
     return {
-        "UID": window["id"] + OURS,
+        "UID": window["id"] + UID_SUFFIX,
         "DTSTAMP": window["updated"],
         "SEQUENCE": window["rev"] - 1,
         "SUMMARY": window.get("reason") or window["id"],
         "DESCRIPTION": window.get("description"),
         "LOCATION": ", ".join(locations),
         "STATUS": "CONFIRMED" if window.get("enabled", True) else "CANCELLED",
-        OWN: vText(msgspec.json.encode(own).decode(), params={"VALUE": "TEXT"}),
+        WINDOW_PROPERTY: vText(msgspec.json.encode(own).decode(), params={"VALUE": "TEXT"}),
     }
 
 

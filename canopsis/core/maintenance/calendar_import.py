@@ -11,16 +11,16 @@ import msgspec
 from icalendar import Component
 
 from canopsis.core.calendars import entries
-from canopsis.core.calendars.entries import Entry, Reading, times_in, uid_of
+from canopsis.core.calendars.entries import CalendarEntry, ImportHooks, times_in, uid_of
 from canopsis.core.calendars.events import day_beginning_at, text_of
-from canopsis.core.calendars.writing import OURS, event_of
-from canopsis.core.maintenance.calendar_export import OWN, OWN_FIELDS, times_of
+from canopsis.core.calendars.writing import UID_SUFFIX, event_of
+from canopsis.core.maintenance.calendar_export import WINDOW_PROPERTY, WINDOW_PROPERTY_FIELDS, times_of
 from canopsis.core.maintenance.periods import Window
 from canopsis.core.rules.rule import MAX_DESCRIPTION
 from canopsis.core.schedules.zones import local, zone_of
 from canopsis.errors import InputError
 
-PART = r"^(ics-[0-9a-f]{12})-[0-9]{8}T[0-9]{6}Z$"
+PART_ID_PATTERN = r"^(ics-[0-9a-f]{12})-[0-9]{8}T[0-9]{6}Z$"
 """Matches the id of a window split off from an imported recurring event. The group captures the id of the series."""
 
 _TIME_FIELDS = ("start", "stop", "rrule", "timezone", "exceptions")
@@ -28,15 +28,15 @@ _TEXT_FIELDS = ("reason", "description")
 _COVERAGE_FIELDS = ("hosts", "entities", "pattern")
 
 
-def entries_of(content: str, timezone: str) -> dict[str, Entry]:
+def entries_of(content: str, timezone: str) -> dict[str, CalendarEntry]:
     """Parse an iCalendar file into entries by window id. ``timezone`` is the default zone. Raises InputError."""
-    return entries.read(content, timezone, Reading(_id_of, _texts, (OWN,), OWN))
+    return entries.read(content, timezone, ImportHooks(_id_of, _texts, (WINDOW_PROPERTY,), WINDOW_PROPERTY))
 
 
 def _id_of(event: str) -> str:
     uid = uid_of(event)
-    if uid.endswith(OURS):
-        return uid.removesuffix(OURS)
+    if uid.endswith(UID_SUFFIX):
+        return uid.removesuffix(UID_SUFFIX)
     return f"ics-{blake2b(uid.encode(errors='replace'), digest_size=6).hexdigest()}"
 
 
@@ -44,14 +44,16 @@ def _texts(window_id: str, event: Component) -> dict[str, Any]:
     summary, description = (text_of(event, name)[:MAX_DESCRIPTION] for name in ("SUMMARY", "DESCRIPTION"))
     texts = {"reason": "" if summary == window_id else summary, "description": description}
     try:
-        own = msgspec.json.decode(text_of(event, OWN) or "{}", type=dict[str, Any])
+        own = msgspec.json.decode(text_of(event, WINDOW_PROPERTY) or "{}", type=dict[str, Any])
     except (msgspec.DecodeError, RecursionError):
-        raise InputError(OWN, str(event[OWN]), "a JSON object, as the export writes it") from None
-    return texts | {name: own[name] for name in OWN_FIELDS if name in own}
+        raise InputError(
+            WINDOW_PROPERTY, str(event[WINDOW_PROPERTY]), "a JSON object, as the export writes it"
+        ) from None
+    return texts | {name: own[name] for name in WINDOW_PROPERTY_FIELDS if name in own}
 
 
 def window_of(
-    entry: Entry, stored: Window | None, covers: Mapping[str, Any], *, keep_times: bool = False
+    entry: CalendarEntry, stored: Window | None, covers: Mapping[str, Any], *, keep_times: bool = False
 ) -> dict[str, Any] | None:
     """Merge a calendar entry into the stored maintenance window. Return None if it only cancels an unknown window.
 

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.core.calendars.entries import Entry
+from canopsis.core.calendars.entries import CalendarEntry
 from canopsis.core.calendars.events import Version
-from canopsis.core.maintenance.periods import TIMES, Window
+from canopsis.core.maintenance.periods import TIME_FIELDS, Window
 
 
 class ImportRecord(NamedTuple):
@@ -27,16 +27,16 @@ class ImportRecord(NamedTuple):
     has_window: bool = True
 
 
-def digest_of(entry: Entry) -> str:
+def digest_of(entry: CalendarEntry) -> str:
     """Return a hash of a calendar event's times, to detect whether it was rescheduled."""
-    times = [entry.fields.get(name) for name in TIMES]
+    times = [entry.fields.get(name) for name in TIME_FIELDS]
     return blake2b(msgspec.json.encode([times, entry.skips, entry.parts]), digest_size=16).hexdigest()
 
 
-def outdated_ids(entries: Mapping[str, Entry], records: Mapping[str, ImportRecord]) -> set[str]:
+def outdated_ids(entries: Mapping[str, CalendarEntry], records: Mapping[str, ImportRecord]) -> set[str]:
     """Return the ids of the calendar entries for which a newer version has already been imported."""
 
-    def is_older(entry: Entry, entry_id: str) -> bool:
+    def is_older(entry: CalendarEntry, entry_id: str) -> bool:
         # The export numbers its events by the window's revision, which starts again if the window is recreated.
         return not entry.is_ours and entry_id in records and entry.version.is_older_than(records[entry_id].version)
 
@@ -47,7 +47,7 @@ def outdated_ids(entries: Mapping[str, Entry], records: Mapping[str, ImportRecor
     }
 
 
-def is_unchanged(entry: Entry, record: ImportRecord | None, stored: Window | None) -> bool:
+def is_unchanged(entry: CalendarEntry, record: ImportRecord | None, stored: Window | None) -> bool:
     """Return whether a calendar event's times are unchanged since its last import. ``stored`` must have ``updated``."""
     if stored is None or "unusable" in stored or not entry.fields:
         return False

@@ -9,7 +9,7 @@ from msgspec import structs
 
 from canopsis.core.entities.entity import connector_id
 from canopsis.core.event_types.entities.downtime import Downtime
-from canopsis.core.rules.timing.maintenance_window import MOST_REASON, MaintenanceWindow
+from canopsis.core.rules.timing.maintenance_window import MAX_REASON, MaintenanceWindow
 
 
 def window_id(event: Downtime) -> str:
@@ -18,7 +18,7 @@ def window_id(event: Downtime) -> str:
     return f"downtime-{blake2b(names.encode(), digest_size=12).hexdigest()}"
 
 
-def applied(event: Downtime, old: MaintenanceWindow | None, now: float) -> MaintenanceWindow | None:
+def apply_downtime(event: Downtime, old: MaintenanceWindow | None, now: float) -> MaintenanceWindow | None:
     """Create, update or cancel a maintenance window for a downtime event. Return None if there is nothing to cancel."""
     at = _date(now)
     current = old if old is not None and old.enabled and (old.stop is None or old.stop > at) else None
@@ -36,7 +36,7 @@ def applied(event: Downtime, old: MaintenanceWindow | None, now: float) -> Maint
         entities=[] if is_host else [event.entity_id],
         start=start,
         stop=stop,
-        reason=event.output[:MOST_REASON] or (old.reason if old else ""),
+        reason=event.output[:MAX_REASON] or (old.reason if old else ""),
         requested_by=event.author or (old.requested_by if old else event.connector),
         comments=old.comments if old else [],
     )

@@ -14,12 +14,12 @@ import msgspec
 
 from canopsis.core.budget import spend
 from canopsis.core.schedules.recurrence import Recurrence
-from canopsis.core.schedules.schedule import Period, Schedule, derived_id, once
+from canopsis.core.schedules.schedule import Period, Schedule, derived_id, without_recurrence
 from canopsis.core.schedules.zones import earliest, local, zone_of
 
 Window = Mapping[str, Any]
 
-TIMES = ("start", "stop", "rrule", "timezone", "exceptions", "enabled")
+TIME_FIELDS = ("start", "stop", "rrule", "timezone", "exceptions", "enabled")
 """The fields that determine when a maintenance window is active."""
 
 _SCHEDULE_CACHE_SIZE = 20_000
@@ -76,7 +76,7 @@ def recurrence_of(window: Window) -> Recurrence:
     return Recurrence(window["rrule"], local(window["start"].timestamp(), zone), zone)
 
 
-def ended(window: Window, now: float) -> list[dict[str, Any]]:
+def end_current_period(window: Window, now: float) -> list[dict[str, Any]]:
     """Return the documents to save in order to end a maintenance window now, or an empty list if it is not active.
 
     A recurring window gets an exception for the current period, and a new one-off window records the elapsed part.
@@ -94,7 +94,8 @@ def ended(window: Window, now: float) -> list[dict[str, Any]]:
     skipped = [_local_start(window, each).isoformat() for each in running]
     return [
         {**window, "exceptions": [*window.get("exceptions", ()), *skipped]},
-        once(window) | {"id": derived_id(window["id"], f".{start:%Y%m%dT%H%MZ}"), "start": start, "stop": stop},
+        without_recurrence(window)
+        | {"id": derived_id(window["id"], f".{start:%Y%m%dT%H%MZ}"), "start": start, "stop": stop},
     ]
 
 

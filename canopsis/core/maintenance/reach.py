@@ -13,7 +13,7 @@ from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.scope import Scope
 
 
-def beyond(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
+def parts_outside_scope(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
     """Yield the field and value of each host, entity or pattern of a window that may reach outside ``scope``."""
     if window.get("pattern"):
         yield "pattern", window["pattern"]
@@ -21,5 +21,5 @@ def beyond(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, objec
     yield from (("entities", each) for each in window.get("entities", ()) if not scope.holds(each))
 
 
-def lies_in(scope: Scope, window: Mapping[str, Any]) -> bool:
-    return next(beyond(scope, window), None) is None
+def is_within_scope(scope: Scope, window: Mapping[str, Any]) -> bool:
+    return next(parts_outside_scope(scope, window), None) is None

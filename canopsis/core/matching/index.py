@@ -9,12 +9,12 @@ from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import preconditions
 from canopsis.core.matching.pattern import Matcher, Reader
 from canopsis.core.matching.preconditions import Clause, Key, Pattern
-from canopsis.core.matching.regex import Regex, united
+from canopsis.core.matching.regex import Regex, combine_regexes
 
 Positions = tuple[int, ...]
 Values = dict[tuple[bool, object], Positions]
 
-_LEAF = 16
+_LEAF_SIZE = 16
 """The maximum number of regular expressions in a leaf of the search tree."""
 
 _BRANCHING_FACTOR = 8
@@ -25,7 +25,7 @@ class Index:
 
     def __init__(self, given: Sequence[Pattern]) -> None:
         known = list(given)
-        key_counts = preconditions.crowds(known)
+        key_counts = preconditions.count_keys(known)
         keyed: dict[Key, list[int]] = defaultdict(list)
         by_regex: dict[str, list[tuple[Regex, int]]] = defaultdict(list)
         unindexed: list[int] = []
@@ -92,10 +92,10 @@ class _RegexTree:
     __slots__ = ("_children", "_positions", "_union")
 
     def __init__(self, items: Sequence[tuple[Regex, int]]) -> None:
-        self._union = united([regex for regex, _ in items])
+        self._union = combine_regexes([regex for regex, _ in items])
         self._positions: Positions = ()
         self._children: list[_RegexTree] = []
-        if len(items) <= _LEAF:
+        if len(items) <= _LEAF_SIZE:
             self._positions = tuple(position for _, position in items)
         else:
             size = -(-len(items) // _BRANCHING_FACTOR)

@@ -285,12 +285,12 @@ def _regex(operand: object, options: object, path: str) -> _Test:
 
 
 def _like(operand: object, path: str) -> _Test:
-    found_in = regex.compile_own(wildcards.like(operand, path)).found_in
+    found_in = regex.compile_generated(wildcards.like(operand, path)).found_in
     return _for_any_item(lambda found: type(found) is str and found_in(found))
 
 
 def _word(operand: object, path: str) -> _Test:
-    found_in = regex.compile_own(wildcards.word(operand, path)).found_in
+    found_in = regex.compile_generated(wildcards.word(operand, path)).found_in
     word = str(operand).strip("*")
     # For ASCII text, ``in`` gives the same result much faster. A search may read every event in the log.
     is_plain, lower = word.isascii() and "*" not in word, word.lower()

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.matching import wildcards
-from canopsis.core.matching.regex import Regex, can_be_united, compile_own
+from canopsis.core.matching.regex import Regex, can_be_combined, compile_generated
 from canopsis.core.matching.regex import compile as compile_regex
 
 Key = tuple[str, bool, object]
@@ -29,7 +29,7 @@ class Clause:
     text: bytes
 
 
-def crowds(patterns: list[Pattern]) -> Counter[Key]:
+def count_keys(patterns: list[Pattern]) -> Counter[Key]:
     """Count, for each index key (a field and a value), how many of the patterns use it."""
     return Counter(key for pattern in patterns for key in {key for keys in _key_sets(pattern) for key in keys})
 
@@ -92,7 +92,7 @@ def regex_of(pattern: Pattern) -> tuple[str, Regex] | None:
     """Return a field and a regular expression that it must match for the pattern to match, or None."""
     for field, value in _fields(pattern):
         for regex in _regexes(field, value) if type(value) is dict else ():
-            if can_be_united(regex):
+            if can_be_combined(regex):
                 return field, regex
     return None
 
@@ -102,7 +102,7 @@ def _regexes(field: str, condition: Pattern) -> Iterator[Regex]:
         if operator == "$regex":
             yield compile_regex(operand, field, condition.get("$options", ""))
         elif operator in wildcards.OPERATORS:
-            yield compile_own(wildcards.OPERATORS[operator](operand, field))
+            yield compile_generated(wildcards.OPERATORS[operator](operand, field))
 
 
 def _fields(pattern: Pattern) -> Iterator[tuple[str, object]]:

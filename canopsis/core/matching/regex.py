@@ -68,17 +68,17 @@ def compile(text: object, path: str, options: object = "") -> Regex:
         raise InvalidPattern(path, text, f"{_ALLOWED} ({why})") from None
 
 
-def compile_own(text: str) -> Regex:
+def compile_generated(text: str) -> Regex:
     """Compile a regular expression that Canopsis generated. The length limit for user input does not apply."""
     return Regex(text, re2.compile(text, _OPTIONS))
 
 
-def can_be_united(regex: Regex) -> bool:
+def can_be_combined(regex: Regex) -> bool:
     """Return whether the expression can safely be joined to others with ``|``."""
     return _QUOTE not in regex.text
 
 
-def united(regexes: Sequence[Regex]) -> Regex | None:
+def combine_regexes(regexes: Sequence[Regex]) -> Regex | None:
     """Combine expressions into one that matches if any of them does. Return None if it is too large for RE2."""
     text = "|".join(f"(?:{regex.text})" for regex in regexes)
     try:

@@ -16,10 +16,10 @@ from canopsis.core.matching import wildcards
 from canopsis.core.parameters import Parameter, declared_name
 from canopsis.core.schedules.durations import has_unit
 
-REST = "search"
+TEXT_PARAMETER = "search"
 """The query parameter that receives the free-text words of a search."""
 
-NOT = "not"
+NOT_PARAMETER = "not"
 """The query parameter that receives negated search terms."""
 
 PARAMETER_ALIASES: Mapping[str, str] = subject.ALIASES | {
@@ -53,15 +53,15 @@ def read(text: str, names: Mapping[str, Parameter]) -> Iterator[tuple[str, str]]
         excludes, term, given, quoted, plain = found.groups()
         name = given if given in names else PARAMETER_ALIASES.get(given, (given or "").replace('"', ""))
         declared = declared_name(name, names)
-        if excludes and NOT in names:
-            yield NOT, term
+        if excludes and NOT_PARAMETER in names:
+            yield NOT_PARAMETER, term
         elif declared and not excludes:
             words = (plain if quoted is None else quoted).split(",")
             yield name, ",".join(_parameter_value(name, names[declared], each) for each in words)
         else:
             rest.append(found[0].replace('"', ""))
     if any(rest):
-        yield REST, " ".join(filter(None, rest))
+        yield TEXT_PARAMETER, " ".join(filter(None, rest))
 
 
 def split_tag_terms(text: str) -> tuple[str, dict[str, list[str]]]:

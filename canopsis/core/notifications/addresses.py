@@ -10,12 +10,12 @@ from canopsis.core.rules.mail_server import ADDRESS
 from canopsis.core.rules.rule import ID
 from canopsis.errors import InputError
 
-ADDRESSES = (
+ADDRESSES_DESCRIPTION = (
     "One per line: the id of a receiver, a mail address, contact:ID, rota:ID, rota:ID/2 for the second on call, "
     "alarm:team, alarm:owner or alarm:assignee."
 )
 
-MOST_ADDRESSES = 50
+MAX_ADDRESSES = 50
 
 _ROTA = re.compile(rf"rota:({ID.pattern})(?:/([1-9]))?")
 _ALARM_ROLES = ("team", "owner", "assignee")
@@ -42,7 +42,7 @@ def address_of(text: str, field: str = "to") -> Address:
         return Address("alarm", name)
     if found := _ROTA.fullmatch(text):
         return Address("rota", found[1], int(found[2] or 1))
-    raise InputError(field, text, ADDRESSES.removeprefix("One per line: ").removesuffix("."))
+    raise InputError(field, text, ADDRESSES_DESCRIPTION.removeprefix("One per line: ").removesuffix("."))
 
 
 def check_addresses(texts: Sequence[str], field: str) -> None:

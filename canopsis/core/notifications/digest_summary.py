@@ -20,7 +20,7 @@ from canopsis.core.notifications.message_status import (
     webhook_status,
 )
 from canopsis.core.notifications.message_subjects import summarize_output
-from canopsis.core.notifications.wording import MAX_NAMED, MOST_LISTED, counted, join_names, one_line
+from canopsis.core.notifications.wording import MAX_LISTED, MAX_NAMED, counted, join_names, one_line
 
 MIN_GROUP_SIZE = 4
 """Fewer similar alarms than this are listed one by one."""
@@ -31,7 +31,7 @@ MAX_LINE = 200
 _NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 
 
-class FoldedAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """What a digest stores about the alarm of one of its messages.
 
     Attributes:
@@ -57,7 +57,7 @@ class FoldedAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     is_handover: bool = False
 
 
-class Folded(msgspec.Struct, frozen=True, omit_defaults=True):
+class DigestItem(msgspec.Struct, frozen=True, omit_defaults=True):
     """One of the messages that a digest combines. Older releases stored no ``alarm`` and no ``webhook_subject``."""
 
     notification_id: str
@@ -65,15 +65,15 @@ class Folded(msgspec.Struct, frozen=True, omit_defaults=True):
     subject: str
     happened: tuple[str, ...]
     webhook_subject: str | None = None
-    alarm: FoldedAlarm | None = None
+    alarm: DigestAlarm | None = None
 
 
-def fold_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> FoldedAlarm:
+def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> DigestAlarm:
     """Extract the details of a message's alarm that a digest needs for its summary."""
     status = message_status(alert, happened)
     is_unhandled = status in ACTIVE_STATUSES and not any(alert.get(mark) for mark in ("ack", "snooze", "cancel"))
     label_for_programs = webhook_status(alert, happened)
-    return FoldedAlarm(
+    return DigestAlarm(
         status=status,
         webhook_status="" if label_for_programs == status else label_for_programs,
         host=alert["component"],
@@ -86,7 +86,7 @@ def fold_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: Messa
     )
 
 
-def digest_subject(folded: Sequence[Folded]) -> str:
+def digest_subject(folded: Sequence[DigestItem]) -> str:
     """Return the most unusual problem and a count of the others: ``CRITICAL pay01 api: down (+120 critical)``."""
     lines = _summarize(folded)
     handed_over = {message.alarm_id for message in folded if message.alarm and message.alarm.is_handover}
@@ -101,18 +101,18 @@ def digest_subject(folded: Sequence[Folded]) -> str:
     return f"{headline} (+{_count_statuses(others)})" if others else headline
 
 
-def describe_digest(folded: Sequence[Folded]) -> MessageContent:
+def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
     if any(message.alarm is None for message in folded):
-        unlisted = len(folded) - MOST_LISTED
-        subjects = tuple(message.subject for message in folded[:MOST_LISTED])
+        unlisted = len(folded) - MAX_LISTED
+        subjects = tuple(message.subject for message in folded[:MAX_LISTED])
         return MessageContent(items=subjects, list_footer=f"and {unlisted} more" if unlisted > 0 else "")
 
     lines = _summarize(folded)
     unusual = [line for line in lines if line.is_unusual]
     common = [line for line in lines if not line.is_unusual]
     # If not everything fits, neither kind of line may push the other out.
-    room_for_unusual = MOST_LISTED - min(len(common), MOST_LISTED // 4)
-    room_for_common = MOST_LISTED - min(len(unusual), room_for_unusual)
+    room_for_unusual = MAX_LISTED - min(len(common), MAX_LISTED // 4)
+    room_for_common = MAX_LISTED - min(len(unusual), room_for_unusual)
     listed = unusual[:room_for_unusual] + common[:room_for_common]
     omitted = unusual[room_for_unusual:] + common[room_for_common:]
 
@@ -126,7 +126,7 @@ def describe_digest(folded: Sequence[Folded]) -> MessageContent:
     )
 
 
-def urgent_statuses(folded: Sequence[Folded]) -> set[str]:
+def urgent_statuses(folded: Sequence[DigestItem]) -> set[str]:
     """Return the statuses of the alarms in a digest that somebody still has to act on."""
     return {line.status for line in _latest_lines(folded) if line.is_urgent}
 
@@ -136,7 +136,7 @@ class _Line:
     """One line of a digest's summary. It covers one or more alarms with the same status and urgency."""
 
     text: str
-    alarms: tuple[FoldedAlarm, ...]
+    alarms: tuple[DigestAlarm, ...]
 
     @property
     def status(self) -> str:
@@ -151,13 +151,13 @@ class _Line:
         return self.is_urgent and len(self.alarms) == 1
 
 
-def _latest_lines(folded: Sequence[Folded]) -> list[_Line]:
+def _latest_lines(folded: Sequence[DigestItem]) -> list[_Line]:
     """Return one line for each alarm, from its latest message."""
     latest = {message.alarm_id: _Line(message.subject, (message.alarm,)) for message in folded if message.alarm}
     return list(latest.values())
 
 
-def _summarize(folded: Sequence[Folded]) -> list[_Line]:
+def _summarize(folded: Sequence[DigestItem]) -> list[_Line]:
     """Return the lines of a digest, most important first."""
     lines = _latest_lines(folded)
     lines = _merge(lines, lambda alarm: alarm.status not in ACTIVE_STATUSES, _describe_ended)
@@ -165,11 +165,11 @@ def _summarize(folded: Sequence[Folded]) -> list[_Line]:
     lines = _merge(lines, lambda alarm: not alarm.is_cause and (_symptom(alarm), alarm.parents), _describe_symptom)
 
     # These merges hide more, so they apply only while the list is too long.
-    if len(lines) > MOST_LISTED:
+    if len(lines) > MAX_LISTED:
         lines = _merge(lines, _symptom, _describe_symptom)
-    if len(lines) > MOST_LISTED:
+    if len(lines) > MAX_LISTED:
         lines = _merge(lines, lambda alarm: alarm.host, _describe_mixed)
-    if len(lines) > MOST_LISTED:
+    if len(lines) > MAX_LISTED:
         lines = _merge(lines, lambda alarm: alarm.parents, _describe_mixed)
 
     def importance(line: _Line) -> tuple[bool, bool, int, int]:
@@ -180,8 +180,8 @@ def _summarize(folded: Sequence[Folded]) -> list[_Line]:
 
 def _merge(
     lines: Iterable[_Line],
-    key_of: Callable[[FoldedAlarm], Hashable],
-    describe: Callable[[Sequence[FoldedAlarm]], str],
+    key_of: Callable[[DigestAlarm], Hashable],
+    describe: Callable[[Sequence[DigestAlarm]], str],
 ) -> list[_Line]:
     """Merge digest lines whose single alarms share a key, if there are enough of them. A falsy key is never merged."""
     result: list[_Line] = []
@@ -202,31 +202,31 @@ def _merge(
     return result
 
 
-def _symptom(alarm: FoldedAlarm) -> str:
+def _symptom(alarm: DigestAlarm) -> str:
     """Return an alarm's output with the host name and numbers masked, so that similar alarms compare equal."""
     without_host = re.sub(rf"(?<!\w){re.escape(alarm.host)}(?!\w)", "HOST", alarm.output)
     return _NUMBER.sub("N", without_host) or alarm.service or "alarm"
 
 
-def _describe_symptom(alarms: Sequence[FoldedAlarm]) -> str:
+def _describe_symptom(alarms: Sequence[DigestAlarm]) -> str:
     first = alarms[0]
     is_identical = all(alarm.output == first.output for alarm in alarms)
     symptom = first.output if is_identical and first.output else _symptom(first)
     return f"{first.status.upper()} {len(alarms)} x {symptom} {_describe_hosts(alarms)}"
 
 
-def _describe_mixed(alarms: Sequence[FoldedAlarm]) -> str:
+def _describe_mixed(alarms: Sequence[DigestAlarm]) -> str:
     text = f"{alarms[0].status.upper()} {len(alarms)} alarms {_describe_hosts(alarms)}"
     services = sorted({alarm.service for alarm in alarms if alarm.service})
     return f"{text}: {join_names(services)}" if services else text
 
 
-def _describe_ended(alarms: Sequence[FoldedAlarm]) -> str:
+def _describe_ended(alarms: Sequence[DigestAlarm]) -> str:
     label = {"resolved": "Resolved", "closed": "Closed without recovering", "ok": "OK again"}[alarms[0].status]
     return f"{label}: {len(alarms)} alarms {_describe_hosts(alarms)}"
 
 
-def _describe_hosts(alarms: Sequence[FoldedAlarm]) -> str:
+def _describe_hosts(alarms: Sequence[DigestAlarm]) -> str:
     hosts = sorted({alarm.host for alarm in alarms})
     parents = alarms[0].parents
     has_common_parents = parents and all(alarm.parents == parents for alarm in alarms)

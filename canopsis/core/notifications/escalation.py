@@ -12,7 +12,7 @@ from enum import Enum, auto
 
 from msgspec import structs
 
-from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.notifications.context import MessageContext, Occasion
@@ -48,7 +48,7 @@ MIN_GROUP_GROWTH = 5
 MIN_GROWTH_INTERVAL = 60.0
 """A flapping cause is paged again when its group has doubled and grown by this many alarms, this often at most."""
 
-_GOT_WORSE = MOVES["state", True]
+_GOT_WORSE = TRANSITION_STEP_TYPES["state", True]
 
 
 class Reach(Enum):

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Unnotified
+from canopsis.core.alarms.alarm import UnnotifiedMark
 from canopsis.core.notifications.escalation import DELIVERY_TIMEOUT, Escalator, Reach
 from canopsis.core.notifications.notice import Muting
 from canopsis.core.notifications.rule import Mode
@@ -25,9 +25,9 @@ def page_fallback(escalators: Sequence[Escalator], situation: Situation) -> None
             escalator.notify_fallback()
 
 
-def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> dict[str, Unnotified]:
+def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> dict[str, UnnotifiedMark]:
     """Return a "nobody notified" marker, by alarm id, for each alarm whose escalations have failed to reach anybody."""
-    marks: dict[str, Unnotified] = {}
+    marks: dict[str, UnnotifiedMark] = {}
     now = situation.now
     for escalator in escalators:
         run = escalator.run
@@ -48,7 +48,9 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
 
         escalator.notice.has_marks = True
         reason = escalator.obstacles[0].reason if escalator.obstacles else "delayed"
-        mark = Unnotified(since=run.unreached_since, rule=escalator.notice.rule, reason=reason, via=situation.alarm.id)
+        mark = UnnotifiedMark(
+            since=run.unreached_since, rule=escalator.notice.rule, reason=reason, via=situation.alarm.id
+        )
         for alarm_id in uncovered:
             marks.setdefault(alarm_id, mark)
     return marks

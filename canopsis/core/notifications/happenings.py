@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from canopsis.core.alarms import status
-from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import ACTIVATE, ENTER, FLAPS, LEAVE, OPENED, RESUME
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.causes.regroup import Regroup
@@ -16,13 +16,13 @@ RESOLVED, NO_EVENTS = "resolve", "noevents"
 
 HAPPENINGS = (
     OPENED,
-    *MOVES.values(),
+    *TRANSITION_STEP_TYPES.values(),
     *sorted(each.name for each in EVENT_TYPES.values() if each.act and each.struct not in (Check, Regroup)),
     *(FLAPS, ENTER, LEAVE),
 )
 """The change types that a notification rule can subscribe to: ``opened``, and the types of an alarm's steps."""
 
-STATE_WORDS = frozenset({OPENED, *MOVES.values()})
+STATE_WORDS = frozenset({OPENED, *TRANSITION_STEP_TYPES.values()})
 """The change types that mean a new state or status."""
 
 PROBLEM_WORDS = STATE_WORDS | {FLAPS, NO_EVENTS}
@@ -40,5 +40,5 @@ def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
     words = [OPENED] if alert["kind"] == OPENED and (steps or not alert["steps"]) else []
     for step in steps:
         words += step["counts"] if step["type"] in (ACTIVATE, RESUME) else [step["type"]]
-    is_new = any(word in words for word in (OPENED, MOVES["status", True]))
+    is_new = any(word in words for word in (OPENED, TRANSITION_STEP_TYPES["status", True]))
     return tuple(dict.fromkeys([*words, NO_EVENTS] if is_new and alert.get("status") == status.NO_EVENTS else words))

@@ -12,14 +12,14 @@ import msgspec
 
 from canopsis.core.notifications import message_status
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext
-from canopsis.core.notifications.digest_summary import Folded, describe_digest, urgent_statuses
+from canopsis.core.notifications.digest_summary import DigestItem, describe_digest, urgent_statuses
 from canopsis.core.notifications.happenings import RESOLVED, TEST
 from canopsis.core.notifications.message_content import MessageContent, describe_alarm, find_runbook
 
-__all__ = ["Filed", "Folded", "Message"]
+__all__ = ["DigestItem", "FiledTicket", "Message"]
 
 
-class Filed(msgspec.Struct, frozen=True):
+class FiledTicket(msgspec.Struct, frozen=True):
     """A ticket that a notifier created. ``handle`` is its id in the ticket system's API, if that is not its number."""
 
     number: str
@@ -58,10 +58,10 @@ class Message:
     alert: Mapping[str, Any]
     reached: frozenset[str] = frozenset()
     people: tuple[str, ...] = ()
-    folded: tuple[Folded, ...] = ()
+    folded: tuple[DigestItem, ...] = ()
     link: str = ""
     destination: str = ""
-    ticket: Filed | None = None
+    ticket: FiledTicket | None = None
     context: MessageContext = NO_CONTEXT
     ack_link: str = ""
     webhook_subject: str | None = None

@@ -13,7 +13,7 @@ from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.message_reasons import explain
 from canopsis.core.notifications.message_status import ACTIVE_STATUSES, count_active_followers, message_status
-from canopsis.core.notifications.wording import MOST_LISTED, counted, format_time, join_names, one_line, title_of
+from canopsis.core.notifications.wording import MAX_LISTED, counted, format_time, join_names, one_line, title_of
 from canopsis.core.schedules.durations import text_of
 
 RUNBOOK_INFO = "runbook_url"
@@ -107,7 +107,7 @@ def describe_alarm(
         facts.append(Fact("Snoozed until", format_time(snooze["until"], zone)))
 
     is_active = message_status(alert, happened) in ACTIVE_STATUSES
-    followers = sorted(alert.get("behind", ()), key=lambda each: -WEIGHTS[each["state"]])[:MOST_LISTED]
+    followers = sorted(alert.get("behind", ()), key=lambda each: -WEIGHTS[each["state"]])[:MAX_LISTED]
     unlisted = alert["followers"]["alarms"] - len(followers) if followers else 0
     return MessageContent(
         reason=explain(alert, happened, context),

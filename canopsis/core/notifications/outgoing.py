@@ -9,7 +9,7 @@ from typing import Any
 from msgspec import to_builtins
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext, with_context
 from canopsis.core.notifications.happenings import RESOLVED
@@ -52,7 +52,7 @@ class OutgoingMessage:
         else:
             kind = "changed"
         change = {"kind": kind, "event_id": self.event_id, "timestamp": now, "steps": to_builtins(steps)}
-        return with_context(standing_alert(alarm) | change | {"people": list(self.people)}, self.context)
+        return with_context(snapshot_alert(alarm) | change | {"people": list(self.people)}, self.context)
 
 
 def notification_id(*parts: str) -> str:

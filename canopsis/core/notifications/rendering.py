@@ -18,7 +18,7 @@ SUBJECT = (
 )
 """The subject stored in rules that have no custom one. It is never rendered, and only selects the default wording."""
 
-MOST_SUBJECT = 500
+MAX_SUBJECT = 500
 
 
 def render_message(
@@ -58,4 +58,4 @@ def render_message(
 
 
 def _as_subject_line(text: str) -> str:
-    return " ".join(text.split())[:MOST_SUBJECT]
+    return " ".join(text.split())[:MAX_SUBJECT]

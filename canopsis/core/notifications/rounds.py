@@ -9,8 +9,8 @@ from typing import Protocol
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, Unnotified
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.fallback import find_unnotified, note_reached_alone, page_fallback
@@ -57,7 +57,7 @@ class RoundResult:
     new_notice_ids: set[str] = field(default_factory=set)
     cause_notice_ids: set[str] = field(default_factory=set)
     messages: list[OutgoingMessage] = field(default_factory=list)
-    marks: dict[str, dict[str, Unnotified]] = field(default_factory=dict)
+    marks: dict[str, dict[str, UnnotifiedMark]] = field(default_factory=dict)
 
 
 def run_round(
@@ -232,12 +232,12 @@ class _Round:
         cause = None if alarm is None or alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
         return {cause.id} if cause is not None and cause.unstable is not None else set()
 
-    def _advance_notices(self, alarm: Alarm, notices: Sequence[Notice]) -> dict[str, Unnotified]:
+    def _advance_notices(self, alarm: Alarm, notices: Sequence[Notice]) -> dict[str, UnnotifiedMark]:
         messages = self._messages.setdefault(alarm.id, [])
         earlier_messages = len(messages)
         situation = Situation(
             alarm=alarm,
-            alert=standing_alert(alarm),
+            alert=snapshot_alert(alarm),
             cause=None if alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id),
             changes=self._changes.pop(alarm.id, ()),
             notices=notices,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from canopsis.core.alarms.alarm import SYSTEM, TEST
+from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.check import Check
@@ -45,7 +45,7 @@ class Routing:
 
 def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
     """Whether a change can affect any notification."""
-    if TEST in alert["tags"]:
+    if TEST_TAG in alert["tags"]:
         return False
     # Many checks change their output every time. That matters only if a pattern reads it.
     changes_only_output = type(event) is Check and not alert["steps"]

@@ -10,9 +10,9 @@ from typing import Annotated, Any, NamedTuple
 
 import msgspec
 
-from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
-from canopsis.core.notifications.addresses import ADDRESSES, MOST_ADDRESSES, check_addresses
+from canopsis.core.notifications.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.notifications.context import CONTEXT_KEY
 from canopsis.core.notifications.directory import alarm_roles
 from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, happened
@@ -20,15 +20,15 @@ from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.rendering import SUBJECT, render_message
 from canopsis.core.rules.notifying.receiver import Receiver
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind, Ready, RuleSet
+from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.errors import InputError
 
-USUALLY_ON = (OPENED, MOVES["state", True], MOVES["state", False], RESOLVED)
+DEFAULT_ON = (OPENED, TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPES["state", False], RESOLVED)
 
-GATHER = "5s"
+DEFAULT_AFTER = "5s"
 
 Happening = Annotated[str, msgspec.Meta(extra_json_schema={"enum": [*HAPPENINGS]})]
 
@@ -37,7 +37,7 @@ class Escalation(msgspec.Struct, forbid_unknown_fields=True):
     """Who is notified next if nobody acknowledges."""
 
     after: Annotated[Duration, duration("The delay after the previous message.")]
-    to: Annotated[list[str], msgspec.Meta(description=ADDRESSES, min_length=1, max_length=MOST_ADDRESSES)]
+    to: Annotated[list[str], msgspec.Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
 
 
 class NotificationRule(Rule, kw_only=True):
@@ -51,14 +51,14 @@ class NotificationRule(Rule, kw_only=True):
         list[Happening],
         msgspec.Meta(title="Notify when", description="Any of these happens to an alarm.", min_length=1, max_length=50),
         # The JSON schema omits defaults from a factory, so the console's form would have nothing selected.
-        msgspec.Meta(extra_json_schema={"default": [*USUALLY_ON]}),
-    ] = msgspec.field(default_factory=lambda: [*USUALLY_ON])
-    to: Annotated[list[str], msgspec.Meta(description=ADDRESSES, max_length=MOST_ADDRESSES)] = msgspec.field(
+        msgspec.Meta(extra_json_schema={"default": [*DEFAULT_ON]}),
+    ] = msgspec.field(default_factory=lambda: [*DEFAULT_ON])
+    to: Annotated[list[str], msgspec.Meta(description=ADDRESSES_DESCRIPTION, max_length=MAX_ADDRESSES)] = msgspec.field(
         default_factory=list
     )
     after: Annotated[
         Duration, duration("Notify only if the problem lasts this long. Grouping looks for its cause meanwhile.")
-    ] = GATHER
+    ] = DEFAULT_AFTER
     repeat: Annotated[Duration | None, duration("Remind at this interval until somebody acknowledges.")] = None
     escalate: Annotated[
         list[Escalation], msgspec.Meta(description="Who is notified next if nobody acknowledges.", max_length=20)
@@ -87,8 +87,8 @@ class NotificationRule(Rule, kw_only=True):
 
     def _check_direct(self) -> None:
         if not self.notifier:
-            raise InputError("to", self.to, f"at least one recipient. {ADDRESSES}")
-        for name, default in (("after", GATHER), ("repeat", None), ("escalate", [])):
+            raise InputError("to", self.to, f"at least one recipient. {ADDRESSES_DESCRIPTION}")
+        for name, default in (("after", DEFAULT_AFTER), ("repeat", None), ("escalate", [])):
             if (given := getattr(self, name)) != default:
                 allowed = "only together with to: move notifier and settings to a receiver, and name it in to"
                 raise InputError(name, msgspec.to_builtins(given), allowed)
@@ -185,7 +185,7 @@ class CompiledRule:
         return tuple(word for word in words if word in self.on) or words
 
 
-ActiveRule = Ready[NotificationRule, CompiledRule]
+ActiveRule = LoadedRule[NotificationRule, CompiledRule]
 """An enabled rule with its compiled pattern and schedule."""
 
 Rules = RuleSet[NotificationRule, CompiledRule]
@@ -193,12 +193,12 @@ Rules = RuleSet[NotificationRule, CompiledRule]
 
 def _compile(rule: NotificationRule, _tables: Tables) -> CompiledRule:
     on = frozenset(rule.on)
-    if not on.isdisjoint(MOVES.values()):
+    if not on.isdisjoint(TRANSITION_STEP_TYPES.values()):
         # Flapping mutes the changes that the rule asks for, so the rule reports the flapping instead.
         on |= {FLAPS}
 
     body = None if rule.body is None else Template(rule.body, "body")
-    repeat = None if rule.repeat is None else seconds_of(rule.repeat, "repeat", LEAST_PAUSE)
+    repeat = None if rule.repeat is None else seconds_of(rule.repeat, "repeat", MIN_REPEAT)
     delays = tuple(seconds_of(step.after, f"escalate[{index}].after", 1) for index, step in enumerate(rule.escalate))
     return CompiledRule(
         rule=rule,
@@ -211,16 +211,16 @@ def _compile(rule: NotificationRule, _tables: Tables) -> CompiledRule:
     )
 
 
-LEAST_PAUSE = 60.0
+MIN_REPEAT = 60.0
 """The minimum interval between reminders, in seconds."""
 
 BY_HAND = "(by hand)"
 """The pseudo rule id for an alarm that an operator sent to a receiver manually. No real rule can have this id."""
 
-DEFAULT_RULE = _compile(NotificationRule(id=BY_HAND, pattern={}, on=["ack", "comment", *USUALLY_ON]), {})
+DEFAULT_RULE = _compile(NotificationRule(id=BY_HAND, pattern={}, on=["ack", "comment", *DEFAULT_ON]), {})
 """The rule used to render messages that were sent manually, or whose rule has been deleted."""
 
-KIND: Kind[NotificationRule, CompiledRule] = Kind(
+KIND: RuleKind[NotificationRule, CompiledRule] = RuleKind(
     "notification-rule",
     NotificationRule,
     _compile,

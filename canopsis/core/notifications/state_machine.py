@@ -26,7 +26,7 @@ from math import inf
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.grouping.links import GRACE
+from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.notifications import holds
 from canopsis.core.notifications.context import Occasion
 from canopsis.core.notifications.directory import owners_of
@@ -48,7 +48,7 @@ FLAPPING_DELAY = 5.0
 MAX_EXTRA_CAUSE_WAIT = 60.0
 """A follower that is due waits for a younger cause for at most the rule's ``after`` plus this many seconds."""
 
-MAX_RECOVERY_WAIT = 2 * GRACE
+MAX_RECOVERY_WAIT = 2 * RECOVERY_GRACE
 """Seconds that followers wait behind a cause that is OK again. Grouping usually releases them long before."""
 
 INDEPENDENT_LEAD = 60.0

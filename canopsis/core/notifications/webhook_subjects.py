@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from canopsis.core.alarms.status import STATES
-from canopsis.core.notifications.digest_summary import Folded
+from canopsis.core.notifications.digest_summary import DigestItem
 from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.message_status import STATUSES, webhook_status
 from canopsis.core.notifications.wording import counted, name_of
@@ -36,7 +36,7 @@ def group_subject(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
     return f"[{state}] {problem}: {other_steps}" if other_steps else f"[{state}] {problem}"
 
 
-def digest_subject(folded: Sequence[Folded]) -> str | None:
+def digest_subject(folded: Sequence[DigestItem]) -> str | None:
     """Return ``37 messages: 12 critical, 25 resolved``, or None if an older release stored the digest."""
     counts = Counter(message.alarm.webhook_status or message.alarm.status for message in folded if message.alarm)
     if not counts:

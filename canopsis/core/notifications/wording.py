@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, tzinfo
 from typing import Any
 
-MOST_LISTED = 20
+MAX_LISTED = 20
 """The maximum number of lines in a list of related alarms, or in a digest."""
 
 MAX_NAMED = 3

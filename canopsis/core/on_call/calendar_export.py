@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from heapq import merge
 from itertools import groupby, islice
 
-from canopsis.core.calendars.writing import OURS, event_of, file_of
+from canopsis.core.calendars.writing import UID_SUFFIX, event_of, file_of
 from canopsis.core.on_call.shifts import Shift, between
 from canopsis.core.rules.notifying.rota import Rota
 
@@ -65,7 +65,7 @@ def _calendar(owner: str, events: Iterable[_Event], now: float) -> str:
     texts = (
         event_of(
             {
-                "UID": f"{owner}/{rota}/{start:.0f}{OURS}",
+                "UID": f"{owner}/{rota}/{start:.0f}{UID_SUFFIX}",
                 "DTSTAMP": datetime.fromtimestamp(now // _DAY * _DAY, UTC),
                 "DTSTART": datetime.fromtimestamp(start, UTC),
                 "DTEND": datetime.fromtimestamp(stop, UTC),

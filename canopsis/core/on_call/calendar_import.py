@@ -16,11 +16,11 @@ from msgspec import Meta
 
 from canopsis.core.budget import spend
 from canopsis.core.calendars import entries
-from canopsis.core.calendars.entries import NO_LENGTH, Entry, Reading, uid_of
+from canopsis.core.calendars.entries import NO_LENGTH, CalendarEntry, ImportHooks, uid_of
 from canopsis.core.calendars.events import text_of
 from canopsis.core.on_call.calendar_export import NOBODY
-from canopsis.core.on_call.names import Guest, Guests, Names
-from canopsis.core.rules.notifying.rota import MOST_OVERRIDES, Override
+from canopsis.core.on_call.names import ContactMatcher, Guest, Guests
+from canopsis.core.rules.notifying.rota import MAX_OVERRIDES, Override
 from canopsis.core.schedules.schedule import Period, Schedule, with_zone
 from canopsis.errors import InputError
 
@@ -32,7 +32,7 @@ _LEVEL = re.compile(r"\[L([0-9]{1,3})\]")
 _VERSIONED = re.compile(r"^(?:RRULE|RDATE|RECURRENCE-ID|SEQUENCE)[;:]", re.IGNORECASE | re.MULTILINE)
 
 
-class Found(msgspec.Struct, omit_defaults=True):
+class EventImportResult(msgspec.Struct, omit_defaults=True):
     """The import result for all calendar events with the same title."""
 
     summary: str
@@ -46,27 +46,29 @@ class Found(msgspec.Struct, omit_defaults=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class ImportOptions:
     """The options for importing a calendar into a rota. ``timezone`` applies to times that have none."""
 
     period: Period
     timezone: str
-    names: Names
+    names: ContactMatcher
     place: int
     by: str
 
 
-def read(content: str, options: Wanted) -> tuple[list[Override], list[Found]]:
+def read(content: str, options: ImportOptions) -> tuple[list[Override], list[EventImportResult]]:
     """Convert a calendar into overrides, lowest precedence first, and a report on its events. Raises InputError."""
     ranked: list[tuple[int, Override]] = []
-    results: dict[tuple[str, ...], Found] = {}
-    for entry in entries.read(content, options.timezone, Reading(_id_of, _texts, ("ATTENDEE", "ORGANIZER"))).values():
+    results: dict[tuple[str, ...], EventImportResult] = {}
+    for entry in entries.read(
+        content, options.timezone, ImportHooks(_id_of, _texts, ("ATTENDEE", "ORGANIZER"))
+    ).values():
         found, overrides = _convert_entry(entry, options)
         results.setdefault((found.summary, found.outcome, found.contact, found.reason), found).shifts += len(overrides)
         level = int(mark[1]) if (mark := _LEVEL.search(found.summary)) else 0
         ranked += [(level, each) for each in overrides]
-        if len(ranked) > MOST_OVERRIDES:
-            raise InputError("days", "too many shifts", f"fewer days (--days): a rota holds {MOST_OVERRIDES} overrides")
+        if len(ranked) > MAX_OVERRIDES:
+            raise InputError("days", "too many shifts", f"fewer days (--days): a rota holds {MAX_OVERRIDES} overrides")
     # A shorter shift inside a longer one is a substitution, so it must sort later and take precedence.
     ranked.sort(key=lambda each: (each[0], each[1].start, -each[1].stop.timestamp()))
     reported_titles = {each.summary for each in results.values() if each.outcome != "skipped"}
@@ -78,22 +80,22 @@ def read(content: str, options: Wanted) -> tuple[list[Override], list[Found]]:
     return [each for _, each in ranked], shown
 
 
-def _convert_entry(entry: Entry, options: Wanted) -> tuple[Found, list[Override]]:
+def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventImportResult, list[Override]]:
     title = entry.fields.get("summary", entry.title)
     if entry.problem:
-        return Found(title, "refused", reason=entry.problem), []
+        return EventImportResult(title, "refused", reason=entry.problem), []
     try:
-        periods = list(islice(_periods(entry, options.period), MOST_OVERRIDES + 1))
+        periods = list(islice(_periods(entry, options.period), MAX_OVERRIDES + 1))
         if not periods or title.startswith(NOBODY):
-            return Found(title, "skipped", reason=entry.note if entry.note == NO_LENGTH else ""), []
+            return EventImportResult(title, "skipped", reason=entry.note if entry.note == NO_LENGTH else ""), []
         contact = options.names.contact(title, entry.fields["guests"])
         overrides = [_override(contact, each, options) for each in periods]
     except InputError as error:
-        return Found(title, "refused", reason=str(error)), []
-    return Found(title, "matched", contact), overrides
+        return EventImportResult(title, "refused", reason=str(error)), []
+    return EventImportResult(title, "matched", contact), overrides
 
 
-def _periods(entry: Entry, within: Period) -> Iterator[Period]:
+def _periods(entry: CalendarEntry, within: Period) -> Iterator[Period]:
     fields = entry.fields
     if "start" not in fields or not fields["enabled"]:
         return iter(())
@@ -113,7 +115,7 @@ def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
     return found
 
 
-def _override(contact: str, period: Period, options: Wanted) -> Override:
+def _override(contact: str, period: Period, options: ImportOptions) -> Override:
     spend(_STEPS_PER_SHIFT)
     start, stop = (datetime.fromtimestamp(each, UTC) for each in period)
     overrides = Override(contact=contact, start=start, stop=stop, place=options.place, by=options.by, imported=True)

@@ -74,7 +74,7 @@ class _Mentions:
     has_stranger: bool = False
 
 
-class Names:
+class ContactMatcher:
     """Finds contacts by id, name or mail address. ``aliases`` maps extra names to ids, and takes precedence."""
 
     def __init__(self, contacts: Iterable[Contact], aliases: Mapping[str, str]) -> None:

@@ -8,7 +8,7 @@ from hashlib import blake2b
 
 from msgspec import structs
 
-from canopsis.core.rules.notifying.rota import MOST_OVERRIDES, Override
+from canopsis.core.rules.notifying.rota import MAX_OVERRIDES, Override
 from canopsis.errors import InputError
 
 RETENTION = 30 * 86_400
@@ -24,21 +24,21 @@ def id_of(override: Override) -> str:
     return blake2b(content.encode(), digest_size=4).hexdigest()
 
 
-def coming(overrides: Sequence[Override], now: float) -> list[Override]:
+def not_ended(overrides: Sequence[Override], now: float) -> list[Override]:
     return [each for each in overrides if each.stop.timestamp() > now]
 
 
-def added(overrides: Sequence[Override], new: Override) -> list[Override]:
+def append_override(overrides: Sequence[Override], new: Override) -> list[Override]:
     """Append an override, which gives it the highest precedence. An identical one that a user added is replaced."""
     return [*(each for each in overrides if not each.by or id_of(each) != id_of(new)), new]
 
 
-def named(overrides: Sequence[Override], name: str, now: float) -> list[Override]:
+def find_overrides(overrides: Sequence[Override], name: str, now: float) -> list[Override]:
     """Return the current and future overrides with this id, or all imported ones for the id ``IMPORTED``."""
-    return [each for each in coming(overrides, now) if (each.imported if name == IMPORTED else id_of(each) == name)]
+    return [each for each in not_ended(overrides, now) if (each.imported if name == IMPORTED else id_of(each) == name)]
 
 
-def removed(overrides: Sequence[Override], to_remove: Sequence[Override], now: float) -> list[Override]:
+def remove_overrides(overrides: Sequence[Override], to_remove: Sequence[Override], now: float) -> list[Override]:
     """Remove some overrides. One that a user added and that has already begun is ended now, to keep the history."""
     current_time, removing = datetime.fromtimestamp(int(now), UTC), set(to_remove)
     return [
@@ -48,18 +48,20 @@ def removed(overrides: Sequence[Override], to_remove: Sequence[Override], now: f
     ]
 
 
-def imported(overrides: Sequence[Override], new: Sequence[Override], now: float) -> list[Override]:
+def replace_imported(overrides: Sequence[Override], new: Sequence[Override], now: float) -> list[Override]:
     """Replace the imported overrides for the same on-call position with ``new``. Manual ones keep precedence."""
     places, new_ids = {each.place for each in new}, set(map(id_of, new))
     others = [each for each in overrides if not each.imported or id_of(each) not in new_ids]
-    kept = removed(others, [each for each in named(others, IMPORTED, now) if each.place in places], now)
+    kept = remove_overrides(
+        others, [each for each in find_overrides(others, IMPORTED, now) if each.place in places], now
+    )
     return sorted([*kept, *new], key=lambda each: (bool(each.by), not each.imported))
 
 
-def tidied(overrides: Sequence[Override], now: float) -> list[Override]:
+def prune_overrides(overrides: Sequence[Override], now: float) -> list[Override]:
     """Drop the expired overrides that users added. Raises InputError if the rota still has too many."""
     for since in (now - RETENTION, now):
         kept = [each for each in overrides if not each.by or each.stop.timestamp() > since]
-        if len(kept) <= MOST_OVERRIDES:
+        if len(kept) <= MAX_OVERRIDES:
             return kept
-    raise InputError("overrides", len(kept), f"at most {MOST_OVERRIDES} in a rota: remove some, or import fewer days")
+    raise InputError("overrides", len(kept), f"at most {MAX_OVERRIDES} in a rota: remove some, or import fewer days")

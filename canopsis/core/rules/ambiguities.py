@@ -14,7 +14,7 @@ from msgspec import inspect
 
 from canopsis.core.alarms.status import STATES
 from canopsis.core.entities import subject
-from canopsis.core.rules.rule import Declared, DeclaredKind, Rule
+from canopsis.core.rules.rule import ConfigKind, ConfigObject, Rule
 from canopsis.core.schedules import durations
 from canopsis.errors import InputError
 
@@ -23,7 +23,7 @@ _TEXT_FIELDS = (*subject.ALL, "team", "owner", "output")
 _COMPARISONS = ("$eq", "$ne", "$in", "$nin", "$all", "$gt", "$gte", "$lt", "$lte", "$not")
 
 
-def first_ambiguity(kind: DeclaredKind[Any], rule: Declared) -> InputError | None:
+def first_ambiguity(kind: ConfigKind[Any], rule: ConfigObject) -> InputError | None:
     """Return the error for the first ambiguous value of a valid rule, or None."""
     found = list(_in_durations(rule, ""))
     # A mapper's pattern matches another tool's payload, whose field types are unknown.

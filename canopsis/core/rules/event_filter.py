@@ -15,7 +15,7 @@ from canopsis.core.events.event import Event, event_type, to_document
 from canopsis.core.rules.actions import Action
 from canopsis.core.rules.draft import EventDraft, Target
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind, Ready, RuleSet
+from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, RuleFailure, bounded
@@ -118,7 +118,7 @@ def _compile_change_entity(rule: FilterRule) -> CompiledFilter:
     return changed
 
 
-KIND: Kind[FilterRule, CompiledFilter] = Kind(
+KIND: RuleKind[FilterRule, CompiledFilter] = RuleKind(
     "event-filter", FilterRule, _compile, noun="rule of the event filter", columns=("type",), tried_on="event"
 )
 
@@ -137,7 +137,7 @@ class RuleResult:
 
 
 @dataclass(slots=True)
-class Verdict:
+class FilterResult:
     """The result of filtering an event: the final event, each rule's result, and the reason if it was dropped."""
 
     event: Event
@@ -146,7 +146,7 @@ class Verdict:
     reason: str = ""
 
 
-def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> Verdict | None:
+def apply_filters(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> FilterResult | None:
     """Apply the matching filter rules to an event, in order. Return None if no rule applies.
 
     Each rule sees the changes of earlier rules, and the ``known`` facts about the event's original entity. Internal
@@ -156,7 +156,7 @@ def judge(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNO
     rule = next(matching, None)
     if rule is None or event.moved_by or event_type(event) not in SENT_BY_SOURCES:
         return None
-    verdict = Verdict(event, [])
+    verdict = FilterResult(event, [])
     while rule is not None:
         before = verdict.event
         result = _apply(rule, before, now)
@@ -184,7 +184,7 @@ def with_facts(event: Event, known: KnownEntity) -> Event:
     return msgspec.structs.replace(event, tags=event.tags + extra["tags"], extra=extra)
 
 
-def _apply(ready: Ready[FilterRule, CompiledFilter], event: Event, now: float) -> RuleResult:
+def _apply(ready: LoadedRule[FilterRule, CompiledFilter], event: Event, now: float) -> RuleResult:
     rule = ready.rule
     if rule.type == "drop" or rule.type == "break":  # noqa: PLR1714 - mypy needs == to narrow
         return RuleResult(rule.id, rule.type, rule.type, event)
@@ -196,7 +196,7 @@ def _apply(ready: Ready[FilterRule, CompiledFilter], event: Event, now: float) -
 
 def explain(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> dict[str, Any]:
     """Dry-run the filter on an event. Return a JSON report of the outcome and of each rule's changes."""
-    verdict = judge(filters, event, now, known) or Verdict(event, [])
+    verdict = apply_filters(filters, event, now, known) or FilterResult(event, [])
     trail, before = [], event
     for result in verdict.trail:
         step: dict[str, Any] = {"rule": result.rule, "type": result.type, "outcome": result.outcome}

@@ -12,12 +12,12 @@ from msgspec import Meta
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.pattern import Matcher, Reader
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind
+from canopsis.core.rules.rule_set import RuleKind
 from canopsis.core.rules.table import Tables
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.errors import InputError
 
-WITHIN = 300.0
+DEFAULT_WITHIN = 300.0
 """How many seconds before its cause an alarm may begin, since monitoring tools check at different times."""
 
 _BY_DESCRIPTION = (
@@ -73,7 +73,7 @@ MAX_KEYS = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Grouper:
+class CompiledGroupingRule:
     """A compiled grouping rule. ``within`` is in seconds. ``fields`` are the fields that ``cause`` and ``same`` use."""
 
     within: float
@@ -95,16 +95,16 @@ def _is_key_value(value: object) -> bool:
     return isinstance(value, str | int) and value != ""
 
 
-def _compile(rule: GroupingRule, _tables: Tables) -> Grouper:
+def _compile(rule: GroupingRule, _tables: Tables) -> CompiledGroupingRule:
     try:
         is_cause = patterns.compile(rule.cause) if rule.cause else None
     except InputError as error:
         raise InputError(error.field.replace("pattern", "cause", 1), error.value, error.allowed) from None
     fields = patterns.fields_in(rule.cause) | {name.partition(".")[0] for name in rule.same}
     readers = tuple(map(patterns.reader, rule.same))
-    return Grouper(seconds_of(rule.within, "within", 1), is_cause, readers, frozenset(fields))
+    return CompiledGroupingRule(seconds_of(rule.within, "within", 1), is_cause, readers, frozenset(fields))
 
 
-KIND: Kind[GroupingRule, Grouper] = Kind(
+KIND: RuleKind[GroupingRule, CompiledGroupingRule] = RuleKind(
     "grouping-rule", GroupingRule, _compile, noun="grouping rule", columns=("by", "same"), uses_tables=False
 )

@@ -8,8 +8,8 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from canopsis.core.addresses import keeps_secrets
-from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.core.addresses import is_safe_for_secrets
+from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
 DEFAULT = "default"
@@ -37,7 +37,7 @@ OAuthClientId = Annotated[str, Meta(description="The client ID of the OAuth 2 ap
 OAuthScope = Annotated[str, Meta(description="The OAuth 2 scope to request; empty: that of Microsoft 365.")]
 
 
-class MailServer(Declared, kw_only=True):
+class MailServer(ConfigObject, kw_only=True):
     """A mail server, with the sender address and the login to use."""
 
     id: Annotated[str, Meta(description="Call it default: rules use that server unless they name another.")]
@@ -68,7 +68,7 @@ class MailServer(Declared, kw_only=True):
             self._check_oauth()
 
     def _check_oauth(self) -> None:
-        if not _TOKEN_URL.fullmatch(self.oauth_token_url) or not keeps_secrets(self.oauth_token_url):
+        if not _TOKEN_URL.fullmatch(self.oauth_token_url) or not is_safe_for_secrets(self.oauth_token_url):
             allowed = "an https:// URL, such as https://login.microsoftonline.com/TENANT_ID/oauth2/v2.0/token"
             raise InputError("oauth_token_url", self.oauth_token_url.rpartition("@")[2], allowed)
         if not self.oauth_client_id:
@@ -86,6 +86,6 @@ def check_sender(sender: str) -> None:
         raise InputError("sender", sender, "an address such as ops@example.org, or Ops <ops@example.org>")
 
 
-KIND: DeclaredKind[MailServer] = DeclaredKind(
+KIND: ConfigKind[MailServer] = ConfigKind(
     "mail-server", MailServer, noun="mail server", columns=("host", "sender"), secrets=SECRETS
 )

@@ -13,14 +13,14 @@ from canopsis.core.events.json_body import loads
 from canopsis.core.events.normalise import normalise
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.rules.jsonpath import ABSENT, Path
-from canopsis.core.rules.mapping import Subject, Write, writes_of
+from canopsis.core.rules.mapping import FieldSetter, MappingInput, compile_setters
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind, RuleSet
+from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.errors import InputError, InvalidEvent, RuleFailure, bounded, shorten
 
 MAX_TESTS = 100
-MOST_NAMED = 20
+MAX_LISTED_MAPPERS = 20
 """The maximum number of mappers that an error message lists."""
 
 TEST_TIME = 4_102_444_800.0
@@ -89,14 +89,14 @@ class MappedItem:
 def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
     decode = [Path(text, f"decode[{index}]") for index, text in enumerate(rule.decode)]
     each = Path(rule.each, "each") if rule.each else None
-    writes = writes_of(rule.fields)
+    writes = compile_setters(rule.fields)
 
     def act(payload: object) -> Iterator[RawEvent | InvalidEvent]:
         for path in decode:
             payload = path.replaced(payload, _decode_json)
         items = [payload] if each is None else each.find(payload, payload)
         if isinstance(items, list):
-            yield from (_build_event(Subject(payload, item), writes) for item in items)
+            yield from (_build_event(MappingInput(payload, item), writes) for item in items)
         else:
             yield InvalidEvent(
                 rule.each, None if items is ABSENT else items, "a list, because the mapper's each points here"
@@ -113,7 +113,7 @@ def _decode_json(value: object) -> object:
         return value
 
 
-def _build_event(subject: Subject, writes: list[tuple[str, Write]]) -> RawEvent | InvalidEvent:
+def _build_event(subject: MappingInput, writes: list[tuple[str, FieldSetter]]) -> RawEvent | InvalidEvent:
     raw: RawEvent = {}
     for name, write in writes:
         try:
@@ -174,14 +174,14 @@ def _map_sample(
     return events, refused[0] if refused else None
 
 
-KIND: Kind[Mapper, CompiledMapper] = Kind(
+KIND: RuleKind[Mapper, CompiledMapper] = RuleKind(
     "mapper", Mapper, _compile, prove=_run_tests, columns=("sources", "tests"), tried_on="payload"
 )
 
 Mappers = RuleSet[Mapper, CompiledMapper]
 
 
-def mapped(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[MappedItem]:
+def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[MappedItem]:
     """Convert a webhook payload with the first mapper that matches, and yield each event or error.
 
     If the payload is a list, each item is converted separately.
@@ -208,13 +208,13 @@ def _describe_expected_payload(mappers: Mappers, source: str) -> str:
     names = [ready.rule.id for ready in mappers.rules if ready.rule.is_for(source)]
     if not names:
         return f"nothing: there is no mapper for {shorten(source)}; PUT one to /api/v1/mappers/ID"
-    more = f" and {len(names) - MOST_NAMED} more" if len(names) > MOST_NAMED else ""
-    return f"a payload that a mapper for {shorten(source)} matches: {', '.join(names[:MOST_NAMED])}{more}"
+    more = f" and {len(names) - MAX_LISTED_MAPPERS} more" if len(names) > MAX_LISTED_MAPPERS else ""
+    return f"a payload that a mapper for {shorten(source)} matches: {', '.join(names[:MAX_LISTED_MAPPERS])}{more}"
 
 
 def explain(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[dict[str, Any]]:
     """Dry-run the mappers on a payload. Yield a JSON report for each item: the mapper, and the event or the error."""
-    for each in mapped(mappers, payload, source, now):
+    for each in map_payload(mappers, payload, source, now):
         raw = {} if isinstance(each.found, InvalidEvent) else each.found
         report: dict[str, Any] = {}
         try:

@@ -10,10 +10,10 @@ import msgspec
 
 from canopsis.core.entities.subject import SOURCE_NAMES
 from canopsis.core.events.event import COMPUTED
-from canopsis.core.events.timestamps import moment_of
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.rules.jsonpath import ABSENT, Path, is_path
 from canopsis.core.rules.template import Template
-from canopsis.core.structs import prepare, refusal
+from canopsis.core.structs import describe_validation_error, prepare
 from canopsis.errors import InputError, RuleFailure, shorten
 
 MAX_DEPTH = 10
@@ -30,7 +30,7 @@ _MIN_MILLISECOND_TIMESTAMP = 1e11
 """Larger timestamps are read as milliseconds. This is the year 5138 in seconds, and 1973 in milliseconds."""
 
 
-class Subject:
+class MappingInput:
     """The input for building one event: the complete payload, and the item of it that the event describes."""
 
     __slots__ = ("_values", "item", "payload")
@@ -49,10 +49,10 @@ class Subject:
         return self._values
 
 
-Getter = Callable[[Subject], object]
+Getter = Callable[[MappingInput], object]
 """Computes a field's value from a payload, or returns ``ABSENT``. Raises RuleFailure."""
 
-Write = Callable[[dict[str, Any], Subject], None]
+FieldSetter = Callable[[dict[str, Any], MappingInput], None]
 """Computes one field from a payload and sets it in a raw event. Raises RuleFailure."""
 
 
@@ -71,7 +71,7 @@ class Lookup(msgspec.Struct, forbid_unknown_fields=True, rename={"source": "from
 prepare(Lookup)
 
 
-def writes_of(fields: Mapping[str, object]) -> list[tuple[str, Write]]:
+def compile_setters(fields: Mapping[str, object]) -> list[tuple[str, FieldSetter]]:
     """Compile a mapper's field definitions into pairs of field name and setter. Raises InputError."""
     return [
         (name, _compile_setter(_split_field_name(name), compile_getter(definition, f"fields.{name}")))
@@ -90,10 +90,10 @@ def _split_field_name(name: str) -> list[str]:
     return steps
 
 
-def _compile_setter(steps: list[str], get: Getter) -> Write:
+def _compile_setter(steps: list[str], get: Getter) -> FieldSetter:
     *parents, last = steps
 
-    def write(raw: dict[str, Any], subject: Subject) -> None:
+    def write(raw: dict[str, Any], subject: MappingInput) -> None:
         value = get(subject)
         if value is ABSENT:
             return
@@ -135,7 +135,7 @@ def _text_getter(text: str, where: str) -> Getter:
 
 
 def _list_getter(items: list[Getter]) -> Getter:
-    def get(subject: Subject) -> object:
+    def get(subject: MappingInput) -> object:
         found = (item(subject) for item in items)
         return [each for each in found if each is not ABSENT and each is not None]
 
@@ -143,7 +143,7 @@ def _list_getter(items: list[Getter]) -> Getter:
 
 
 def _object_getter(members: dict[str, Getter]) -> Getter:
-    def get(subject: Subject) -> object:
+    def get(subject: MappingInput) -> object:
         found = {name: member(subject) for name, member in members.items()}
         return {name: value for name, value in found.items() if value is not ABSENT}
 
@@ -154,12 +154,12 @@ def _lookup_getter(definition: Mapping[str, Any], where: str) -> Getter:
     try:
         lookup = msgspec.convert(definition, Lookup)
     except msgspec.ValidationError as error:
-        field, value, allowed = refusal(error, definition, Lookup)
+        field, value, allowed = describe_validation_error(error, definition, Lookup)
         raise InputError(f"{where}.{field}", value, allowed) from None
     texts = [lookup.source] if isinstance(lookup.source, str) else lookup.source
     found = _first_non_empty([_text_getter(text, f"{where}.from") for text in texts])
 
-    def get(subject: Subject) -> object:
+    def get(subject: MappingInput) -> object:
         try:
             value = found(subject)
             return value if value is ABSENT else _convert_and_map(lookup, value)
@@ -176,7 +176,7 @@ def _lookup_getter(definition: Mapping[str, Any], where: str) -> Getter:
 def _first_non_empty(getters: list[Getter]) -> Getter:
     """Combine getters into one that returns the first value that is not missing, null or an empty string."""
 
-    def get(subject: Subject) -> object:
+    def get(subject: MappingInput) -> object:
         failure: RuleFailure | None = None
         for get_value in getters:
             try:
@@ -217,7 +217,7 @@ def _map_key(value: object) -> str:
 
 def _to_timestamp(value: object) -> object:
     """Convert a time to seconds since the epoch. Any other value is left for event validation to report."""
-    found = moment_of(value)
+    found = parse_iso_timestamp(value)
     if found is not None:
         return found
     if isinstance(value, str) and _NUMBER.fullmatch(value):

@@ -1,28 +1,20 @@
-"""Re-exports the notification rule kind and the public names for extensions from ``core/notifications``."""
+"""The names that extensions import for notifications. The code is in ``core/notifications``."""
 
-from canopsis.core.notifications.happenings import (
-    ESCALATED,
-    HAPPENINGS,
-    NO_EVENTS,
-    REPEATED,
-    RESOLVED,
-    TEST,
-    happened,
-)
-from canopsis.core.notifications.message import Filed, Folded, Message
-from canopsis.core.notifications.rendering import MOST_SUBJECT, SUBJECT
-from canopsis.core.notifications.rule import (
-    BY_HAND,
-    GATHER,
-    KIND,
-    LEAST_PAUSE,
-    USUALLY_ON,
-    Escalation,
-    Happening,
-    NotificationRule,
-)
-from canopsis.core.notifications.rule import DEFAULT_RULE as USUAL
-from canopsis.core.notifications.rule import CompiledRule as Telling
+from canopsis.core.notifications import message, rendering, rule
+from canopsis.core.notifications.happenings import ESCALATED, HAPPENINGS, NO_EVENTS, REPEATED, RESOLVED, TEST, happened
+from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.rendering import SUBJECT
+from canopsis.core.notifications.rule import BY_HAND, KIND, Escalation, Happening, NotificationRule
+
+# The names of earlier releases.
+Filed = message.FiledTicket
+Folded = message.DigestItem
+Telling = rule.CompiledRule
+GATHER = rule.DEFAULT_AFTER
+LEAST_PAUSE = rule.MIN_REPEAT
+MOST_SUBJECT = rendering.MAX_SUBJECT
+USUAL = rule.DEFAULT_RULE
+USUALLY_ON = rule.DEFAULT_ON
 
 __all__ = [
     "BY_HAND",

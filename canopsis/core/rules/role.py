@@ -9,15 +9,15 @@ import msgspec
 
 from canopsis.core.entities import scope, selection
 from canopsis.core.entities.scope import Scope
-from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
 Verb = Literal["read", "create", "update", "delete", "act"]
 
-Shipped = Literal["reader", "operator", "admin"]
+BuiltInRole = Literal["reader", "operator", "admin"]
 """The built-in roles. Each includes the rights of the previous one, and applies to all entities."""
 
-SHIPPED: tuple[Shipped, ...] = get_args(Shipped)
+BUILT_IN_ROLES: tuple[BuiltInRole, ...] = get_args(BuiltInRole)
 
 MAX_RIGHTS = 200
 MAX_FACTS = 20
@@ -27,7 +27,7 @@ _RIGHT = re.compile(rf"([a-z_]+|\*):({'|'.join(get_args(Verb))}|\*)")
 _RIGHT_HINT = f"RESOURCE:VERB, as in alarms:act or *:read; the verbs are {', '.join(get_args(Verb))}"
 
 
-class Role(Declared, kw_only=True):
+class Role(ConfigObject, kw_only=True):
     """A custom role: a list of rights of the form ``RESOURCE:VERB``, where ``*`` is a wildcard.
 
     It is limited to the entities that match an entry of ``perimeter`` or ``facts``, unless both are empty.
@@ -55,8 +55,10 @@ class Role(Declared, kw_only=True):
 
     def check(self) -> None:
         super().check()
-        if self.id in SHIPPED:
-            raise InputError("id", self.id, f"a name other than those of the built-in roles: {', '.join(SHIPPED)}")
+        if self.id in BUILT_IN_ROLES:
+            raise InputError(
+                "id", self.id, f"a name other than those of the built-in roles: {', '.join(BUILT_IN_ROLES)}"
+            )
         for index, right in enumerate(self.rights):
             if not _RIGHT.fullmatch(right):
                 raise InputError(f"rights[{index}]", right, _RIGHT_HINT)
@@ -74,4 +76,4 @@ class Role(Declared, kw_only=True):
         return not {right, f"{resource}:*", f"*:{verb}", "*:*"}.isdisjoint(self.rights)
 
 
-KIND: DeclaredKind[Role] = DeclaredKind("role", Role, columns=("rights", "perimeter", "facts"))
+KIND: ConfigKind[Role] = ConfigKind("role", Role, columns=("rights", "perimeter", "facts"))

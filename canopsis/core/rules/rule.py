@@ -13,17 +13,17 @@ import msgspec
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.schedules.dates import as_iso
 from canopsis.core.schedules.schedule import Schedule, with_zone
-from canopsis.core.structs import convert_leniently, prepare, refusal
+from canopsis.core.structs import convert_leniently, describe_validation_error, prepare
 from canopsis.errors import InputError, InvalidRule
 
 MAX_DESCRIPTION = 1000
-MOST_PRIORITY = 1_000_000
+MAX_PRIORITY = 1_000_000
 MAX_DEPTH = 40
 """The maximum nesting of lists and objects in a rule. MongoDB allows 100 levels in a document."""
 
 MAX_INTEGER = (1 << 63) - 1
 
-ADDED = (
+SERVER_FIELDS = (
     *("rev", "author", "created", "updated", "counts", "unusable", "ambiguous"),
     *("last_call", "overdue", "active", "next"),
 )
@@ -37,7 +37,7 @@ _TIME_FIELDS = {"start", "stop"}
 Time = Annotated[datetime, msgspec.Meta(tz=True)]
 
 
-class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+class ConfigObject(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """Base class of the configuration objects that users save under an id, such as rules, tables and contacts."""
 
     id: Annotated[str, msgspec.Meta(description="A name of your choice: 1 to 64 letters, digits or any of _ . -")]
@@ -48,7 +48,7 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
         """Return the document with the UTC offset of ``zone`` added to its local times. Raises InputError."""
-        return zoned(document, zone, recurs=bool(document.get("rrule")))
+        return with_zone_offsets(document, zone, recurs=bool(document.get("rrule")))
 
     def check(self) -> None:
         """Validate the constraints that the type annotations cannot express. Raises InputError."""
@@ -56,7 +56,7 @@ class Declared(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_de
             raise InputError("id", self.id, _ID_HINT)
 
 
-class Rule(Declared, kw_only=True):
+class Rule(ConfigObject, kw_only=True):
     """Base class of rules. A rule applies to whatever its pattern matches.
 
     Rules run in ascending order of priority, then of id. A rule is active if it is enabled and the current time is
@@ -68,7 +68,7 @@ class Rule(Declared, kw_only=True):
         msgspec.Meta(title="Conditions", description="The rule applies when all conditions are true."),
     ]
     priority: Annotated[
-        int, msgspec.Meta(description="Rules apply in this order, the lowest number first.", ge=0, le=MOST_PRIORITY)
+        int, msgspec.Meta(description="Rules apply in this order, the lowest number first.", ge=0, le=MAX_PRIORITY)
     ] = 100
     enabled: Annotated[bool, msgspec.Meta(description="Turn it off to keep the rule without using it.")] = True
     start: Annotated[Time | None, msgspec.Meta(description="The rule applies from this time on; empty: at once.")] = (
@@ -107,11 +107,11 @@ class Rule(Declared, kw_only=True):
         self.schedule()
 
 
-D = TypeVar("D", bound=Declared)
+D = TypeVar("D", bound=ConfigObject)
 
 
 @dataclass(frozen=True, slots=True)
-class DeclaredKind(Generic[D]):
+class ConfigKind(Generic[D]):
     """Describes one kind of configuration object, such as contacts, to the API, the commands and the store.
 
     Attributes:
@@ -152,7 +152,7 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
         rule = convert_leniently(_in_zone(struct, document), struct)
         rule.check()
     except msgspec.ValidationError as error:
-        field, value, allowed = refusal(error, document, struct)
+        field, value, allowed = describe_validation_error(error, document, struct)
         raise InvalidRule(
             name, field or "rule", value, _TIME_HINT if field.rpartition(".")[2] in _TIME_FIELDS else allowed
         ) from None
@@ -161,25 +161,25 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
     return rule
 
 
-def _in_zone(struct: type[Declared], document: object) -> object:
+def _in_zone(struct: type[ConfigObject], document: object) -> object:
     if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone"), str):
         return document
     return struct.in_zone(document, zone)
 
 
-def zoned(period: Mapping[str, Any], zone: str, *, recurs: bool) -> dict[str, Any]:
+def with_zone_offsets(period: Mapping[str, Any], zone: str, *, recurs: bool) -> dict[str, Any]:
     """Return ``period`` with the zone's UTC offset added to a local ``start`` and ``stop``. Raises InputError."""
     times = {name: with_zone(as_iso(period[name]), name, zone, recurs=recurs) for name in period.keys() & _TIME_FIELDS}
     return {**period, **times}
 
 
-def document_of(rule: Declared) -> dict[str, Any]:
+def document_of(rule: ConfigObject) -> dict[str, Any]:
     """Convert a rule to the dict that is stored and shown. This is the inverse of ``parse``."""
     document: dict[str, Any] = msgspec.to_builtins(rule, builtin_types=(datetime,))
     return document
 
 
-def demand_storable(value: object, path: str, depth: int = 0) -> None:
+def check_storable(value: object, path: str, depth: int = 0) -> None:
     """Raise InputError if MongoDB cannot store a value: it is nested too deeply, or has a NUL key or a huge integer."""
     if depth > MAX_DEPTH:
         raise InputError(path, value, f"lists and objects at most {MAX_DEPTH} deep")
@@ -187,10 +187,10 @@ def demand_storable(value: object, path: str, depth: int = 0) -> None:
         for name, inner in value.items():
             if "\0" in name:
                 raise InputError(path, name, "names without NUL")
-            demand_storable(inner, f"{path}.{name}", depth + 1)
+            check_storable(inner, f"{path}.{name}", depth + 1)
     elif isinstance(value, list):
         for index, inner in enumerate(value):
-            demand_storable(inner, f"{path}[{index}]", depth + 1)
+            check_storable(inner, f"{path}[{index}]", depth + 1)
     elif isinstance(value, int) and not -MAX_INTEGER - 1 <= value <= MAX_INTEGER:
         raise InputError(path, value, "whole numbers of at most 64 bits")
 

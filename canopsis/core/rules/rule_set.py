@@ -1,6 +1,6 @@
 """Compiles and indexes rules of any kind, and finds the active rules that match an event or an alarm.
 
-A new kind of rule only has to declare a ``Kind``, with its struct and a function that compiles it.
+A new kind of rule only has to declare a ``RuleKind``, with its struct and a function that compiles it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Generic, TypeVar
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.index import Index
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.rules.rule import DeclaredKind, Rule, parse
+from canopsis.core.rules.rule import ConfigKind, Rule, parse
 from canopsis.core.rules.table import Tables
 from canopsis.core.schedules.schedule import Schedule
 from canopsis.errors import InputError, InvalidRule
@@ -22,7 +22,7 @@ A = TypeVar("A")
 
 
 @dataclass(frozen=True, slots=True)
-class Kind(DeclaredKind[R], Generic[R, A]):
+class RuleKind(ConfigKind[R], Generic[R, A]):
     """Describes one kind of rule, such as event filters, and how to compile it.
 
     Attributes:
@@ -36,7 +36,7 @@ class Kind(DeclaredKind[R], Generic[R, A]):
 
     def demand_good(self, rule: R, *, proven: bool = True) -> None:
         """Raise InvalidRule if the rule does not compile or, with ``proven``, if its own tests fail."""
-        act = ready(self, rule, {})
+        act = compile_action(self, rule, {})
         if proven and self.prove is not None:
             try:
                 self.prove(rule, act)
@@ -45,7 +45,7 @@ class Kind(DeclaredKind[R], Generic[R, A]):
 
 
 @dataclass(frozen=True, slots=True)
-class Ready(Generic[R, A]):
+class LoadedRule(Generic[R, A]):
     """A rule with its compiled action (``act``), pattern and schedule, and its index in the rule set (``place``)."""
 
     rule: R
@@ -63,35 +63,35 @@ class Ready(Generic[R, A]):
 class RuleSet(Generic[R, A]):
     """The enabled rules of one kind, compiled and sorted by priority. ``refused`` has the errors of invalid rules."""
 
-    rules: tuple[Ready[R, A], ...] = ()
+    rules: tuple[LoadedRule[R, A], ...] = ()
     refused: tuple[InvalidRule, ...] = ()
     _index: Index = field(default_factory=lambda: Index(()))
     fields: frozenset[str] = frozenset()
     """The top-level fields that the patterns of the rules refer to."""
 
-    def matching(self, subject: object, now: float, after: int = -1) -> Iterator[Ready[R, A]]:
+    def matching(self, subject: object, now: float, after: int = -1) -> Iterator[LoadedRule[R, A]]:
         """Yield the active rules that match ``subject``, in order. Rules up to the index ``after`` are skipped."""
         for place in self._index.places(subject) if self.rules else ():
             rule = self.rules[place]
             if place > after and rule.is_active(now) and rule.matches(subject):
                 yield rule
 
-    def matching_ever(self, subject: object) -> Iterator[Ready[R, A]]:
+    def matching_ever(self, subject: object) -> Iterator[LoadedRule[R, A]]:
         """Yield the rules that match ``subject``, in order, ignoring their schedules."""
         for place in self._index.places(subject) if self.rules else ():
             if self.rules[place].matches(subject):
                 yield self.rules[place]
 
 
-def make(
-    kind: Kind[R, A], documents: Sequence[object], tables: Tables, before: RuleSet[R, A] | None = None
+def build_rule_set(
+    kind: RuleKind[R, A], documents: Sequence[object], tables: Tables, before: RuleSet[R, A] | None = None
 ) -> RuleSet[R, A]:
     """Compile the enabled rules among ``documents``. Errors of invalid rules are collected, not raised.
 
     Unchanged rules are reused from ``before``, which must have been built with the same lookup tables.
     """
     previous_by_id = {each.rule.id: each for each in before.rules} if before is not None else {}
-    compiled: list[Ready[R, A]] = []
+    compiled: list[LoadedRule[R, A]] = []
     refused: list[InvalidRule] = []
     for place, document in enumerate(documents):
         old = previous_by_id.get(document.get("id", "")) if previous_by_id and isinstance(document, dict) else None
@@ -109,16 +109,29 @@ def make(
     return RuleSet(rules, tuple(refused), Index(selectors), frozenset().union(*map(patterns.fields_in, selectors)))
 
 
-def _compile_if_enabled(kind: Kind[R, A], document: object, tables: Tables, place: int) -> list[Ready[R, A]]:
+def _compile_if_enabled(kind: RuleKind[R, A], document: object, tables: Tables, place: int) -> list[LoadedRule[R, A]]:
     rule = parse(kind.struct, document, f"[{place}]")
     if not rule.enabled:
         return []
-    return [Ready(rule, ready(kind, rule, tables), patterns.compile(rule.selector()), place, rule.schedule(), document)]
+    return [
+        LoadedRule(
+            rule,
+            compile_action(kind, rule, tables),
+            patterns.compile(rule.selector()),
+            place,
+            rule.schedule(),
+            document,
+        )
+    ]
 
 
-def ready(kind: Kind[R, A], rule: R, tables: Tables) -> A:
+def compile_action(kind: RuleKind[R, A], rule: R, tables: Tables) -> A:
     """Compile the action that a rule runs when it matches. Raises InvalidRule."""
     try:
         return kind.ready(rule, tables)
     except InputError as error:
         raise InvalidRule.of(rule.id, error) from None
+
+
+Kind = RuleKind
+"""The former name, which extensions may import."""

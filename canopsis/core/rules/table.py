@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from canopsis.core.rules.rule import Declared, DeclaredKind, parse
+from canopsis.core.rules.rule import ConfigKind, ConfigObject, parse
 from canopsis.errors import InvalidRule
 
 Rows = Mapping[str, Mapping[str, Any]]
@@ -16,7 +16,7 @@ Rows = Mapping[str, Mapping[str, Any]]
 Tables = Mapping[str, Rows]
 
 
-class Table(Declared, kw_only=True):
+class Table(ConfigObject, kw_only=True):
     """A lookup table that event filter rules use to enrich events."""
 
     rows: Annotated[
@@ -25,7 +25,7 @@ class Table(Declared, kw_only=True):
     ]
 
 
-KIND: DeclaredKind[Table] = DeclaredKind("table", Table, columns=("rows",))
+KIND: ConfigKind[Table] = ConfigKind("table", Table, columns=("rows",))
 
 
 def tables_of(documents: Sequence[object]) -> dict[str, Rows]:

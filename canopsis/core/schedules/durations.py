@@ -16,7 +16,7 @@ from canopsis.errors import InputError
 Duration = str | float
 """A number of seconds, or a string with units such as ``15m``."""
 
-LONGEST = 366 * 86_400
+MAX_DURATION_SECONDS = 366 * 86_400
 
 FORMAT = "x-duration"
 """The JSON schema format of a field that is a ``Duration``."""
@@ -59,7 +59,7 @@ def parse_duration(text: str, longest: float = inf) -> float:
     return seconds
 
 
-def read_duration(text: str, field: str, *, shortest: float = 0.0, longest: float = LONGEST) -> float:
+def read_duration(text: str, field: str, *, shortest: float = 0.0, longest: float = MAX_DURATION_SECONDS) -> float:
     """Parse a duration from user input into seconds, and check its limits. Raises InputError for ``field``."""
     try:
         seconds = parse_duration(text, longest)
@@ -79,12 +79,12 @@ def seconds_of(value: Duration, field: str, least: float = 0.0) -> float:
     value is rejected when it is saved.
     """
     seconds = _seconds_in(value) if isinstance(value, str) else value
-    if seconds is None or not least <= seconds <= LONGEST:
-        raise InputError(field, value, _allowed(least, LONGEST))
+    if seconds is None or not least <= seconds <= MAX_DURATION_SECONDS:
+        raise InputError(field, value, _allowed(least, MAX_DURATION_SECONDS))
     return float(seconds)
 
 
-def ambiguity_of(text: str, longest: float = LONGEST) -> str:
+def ambiguity_of(text: str, longest: float = MAX_DURATION_SECONDS) -> str:
     """Return advice for a duration whose ``M`` could mean minutes or months, or an empty string if it is unambiguous.
 
     ``1H30M`` cannot mean months. Neither can ``30M`` in a field that is limited to a year.

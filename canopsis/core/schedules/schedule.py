@@ -138,7 +138,7 @@ def _merged(ranges: Iterable[tuple[datetime, datetime]]) -> list[tuple[datetime,
     return merged
 
 
-def once(rule: Mapping[str, Any]) -> dict[str, Any]:
+def without_recurrence(rule: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in rule.items() if name not in ("rrule", "exceptions")}
 
 

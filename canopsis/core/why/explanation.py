@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.alarms.alarm import Cause, Followers, Unnotified
+from canopsis.core.alarms.alarm import Cause, Followers, UnnotifiedMark
 from canopsis.core.events.envelope import Decision
 from canopsis.core.why.findings import Finding
 
@@ -52,7 +52,7 @@ class EventTrail(msgspec.Struct):
     trail: list[Decision] | None
 
 
-class RuleMet(msgspec.Struct, frozen=True, omit_defaults=True):
+class AppliedRule(msgspec.Struct, frozen=True, omit_defaults=True):
     """A maintenance window, or a delay, flapping or silence rule, that concerns the alarm.
 
     ``effect`` is ``marks`` if it affects the alarm now, ``ended`` if it did earlier, and ``matches`` if it only
@@ -65,14 +65,14 @@ class RuleMet(msgspec.Struct, frozen=True, omit_defaults=True):
     until: float | None = None
 
 
-class RuleMissed(msgspec.Struct):
+class UnmatchedRule(msgspec.Struct):
     """A notification rule that does not match the alarm, and the fields whose conditions fail."""
 
     rule: str
     fields: list[str]
 
 
-class Why(msgspec.Struct, kw_only=True):
+class AlarmExplanation(msgspec.Struct, kw_only=True):
     """Explains the notifications about an alarm: who was notified, who was not and why, and who is next."""
 
     alarm_id: str
@@ -85,12 +85,12 @@ class Why(msgspec.Struct, kw_only=True):
     held: Annotated[list[Finding], Meta(description="Why a rule skipped a recipient, or stopped notifying.")]
     next: Annotated[list[Finding], Meta(description="Who will be notified when, if nobody acknowledges.")]
     matching: Annotated[list[str], Meta(description="The notification rules that match the alarm, or did.")]
-    unmatched: Annotated[list[RuleMissed], Meta(description="The first enabled rules that do not match.")]
+    unmatched: Annotated[list[UnmatchedRule], Meta(description="The first enabled rules that do not match.")]
     unmatched_total: int
-    timing: list[RuleMet]
+    timing: list[AppliedRule]
     cause: Cause | None
     followers: Followers | None
-    unnotified: Annotated[Unnotified | None, Meta(description="Set while no rule has reached anybody.")] = None
+    unnotified: Annotated[UnnotifiedMark | None, Meta(description="Set while no rule has reached anybody.")] = None
     events: Annotated[list[EventTrail], Meta(description="The first event that changed the alarm, and the newest.")]
     log: Annotated[list[Finding], Meta(description="What the rules with `to` have decided, in order.")]
     messages: list[Delivery]

@@ -7,7 +7,7 @@ import msgspec
 from canopsis.core.notifications.notice import LogEntry, Notice
 from canopsis.core.notifications.verdicts import REASONS, Verdict
 
-SILENCES = {
+NO_DECISION_REASONS = {
     "idle": "nothing that the rule reports has happened while it was active",
     "unseen": "the notification sender has not processed the alarm yet",
 }

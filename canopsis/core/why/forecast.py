@@ -46,7 +46,7 @@ class _ForecastRecords:
     stored: dict[str, Notice] = field(default_factory=dict)
 
     def alarms(self, alarm_ids: Collection[str]) -> Iterable[Alarm]:
-        return [as_at(alarm, self.now) for alarm in self.scenario.alarms if alarm.id in alarm_ids]
+        return [without_expired_mutes(alarm, self.now) for alarm in self.scenario.alarms if alarm.id in alarm_ids]
 
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
         return [notice.copy() for notice in self.stored.values() if notice.alarm_id in alarm_ids]
@@ -72,7 +72,7 @@ def _mute_ends(alarm: Alarm) -> dict[str, float | None]:
     }
 
 
-def as_at(alarm: Alarm, now: float) -> Alarm:
+def without_expired_mutes(alarm: Alarm, now: float) -> Alarm:
     """Return an alarm without the snooze, maintenance and delay that have ended by ``now``."""
     return structs.replace(alarm, **{name: None for name, end in _mute_ends(alarm).items() if end and end <= now})
 

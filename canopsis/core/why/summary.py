@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.events.envelope import Decision
 from canopsis.core.notifications.holds import explain_silence
 from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice
 from canopsis.core.notifications.rule import ActiveRule
 from canopsis.core.why.explanation import Delivery, EventTrail
-from canopsis.core.why.findings import SILENCES, Finding, log_of, verdict_at
+from canopsis.core.why.findings import NO_DECISION_REASONS, Finding, log_of, verdict_at
 
 ENGINE = "notification"
 """The engine name under which decisions about notification rules appear in an event's trail."""
@@ -27,7 +27,7 @@ _SHOWN_AS_MESSAGES = ("told", "failed", "delayed")
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class NotificationSummary:
     """The stored notification data of one alarm, and the forecast of its notifications (``foreseen``).
 
     ``rules`` holds the matching notification rules, and ``notices`` their state for this alarm. Both are by rule id.
@@ -100,22 +100,22 @@ class Record:
     def _current_hold(self, rule: str) -> Finding | None:
         if rule not in self.rules or not self.alarm.open:
             return None
-        verdict = explain_silence(self.rules[rule], standing_alert(self.alarm), self.now)
+        verdict = explain_silence(self.rules[rule], snapshot_alert(self.alarm), self.now)
         return None if verdict is None else verdict_at(rule, self.now, verdict)
 
     def _silence_finding(self, rule: str, reason: str) -> Finding:
-        return Finding(rule, self.now, reason, SILENCES[reason])
+        return Finding(rule, self.now, reason, NO_DECISION_REASONS[reason])
 
     def _decisions(self) -> list[tuple[float, Decision]]:
         return [(event.t, each) for event in self.events for each in event.trail or () if each.engine == ENGINE]
 
 
-def through_cause(messages: Iterable[Delivery], alarm: Alarm) -> list[Delivery]:
+def label_cause_messages(messages: Iterable[Delivery], alarm: Alarm) -> list[Delivery]:
     """Label the messages about an alarm's cause with the cause's name, and with whether they predate the alarm."""
     name = "" if alarm.cause is None else alarm.cause.name
     return [structs.replace(each, through=name, earlier=each.created < alarm.created) for each in messages]
 
 
-def folded_by(notices: Sequence[Notice]) -> Iterator[str]:
+def rules_that_grouped(notices: Sequence[Notice]) -> Iterator[str]:
     """Yield the ids of the rules that reported an alarm only as part of the message about its cause."""
     return (each.rule for each in notices if any(entry.verdict.reason == "folded" for entry in each.log))

@@ -10,8 +10,8 @@ from typing import Annotated, Any
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
-from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.causes.regroup import JOIN, LEAVE
 from canopsis.core.notifications import holds
@@ -35,7 +35,7 @@ class StageResult(msgspec.Struct):
     verdicts: list[Finding]
 
 
-class Told(msgspec.Struct, omit_defaults=True, kw_only=True):
+class RuleDryRun(msgspec.Struct, omit_defaults=True, kw_only=True):
     """The result of a dry run of one notification rule: the message that it would send, or why rendering fails.
 
     Both are empty if the rule is not active now.
@@ -52,7 +52,7 @@ class Told(msgspec.Struct, omit_defaults=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Hearing:
+class DryRunInput:
     """The input for a dry run of notification rules. ``since`` is when the alarm's problem began."""
 
     alarm: Alarm
@@ -62,19 +62,23 @@ class Hearing:
     now: float
 
 
-def began(alarm: Alarm) -> float:
+def problem_started_at(alarm: Alarm) -> float:
     """Return when an alarm last changed from OK to a problem, or its creation time if its steps show no such change."""
-    moves = [step for step in alarm.steps if step.type in (MOVES["state", True], MOVES["state", False])]
+    moves = [
+        step
+        for step in alarm.steps
+        if step.type in (TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPES["state", False])
+    ]
     return max((step.t for before, step in pairwise(moves) if not before.value), default=alarm.created)
 
 
-def tried(rules: Sequence[ActiveRule], inputs: Hearing) -> Iterator[Told]:
+def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[RuleDryRun]:
     """Dry-run each of the matching ``rules`` on an alarm, assuming that nobody has been notified yet."""
     with_recipients = {each.rule.id: each for each in rules if each.rule.to}
     alarms = [each for each in (inputs.alarm, inputs.cause) if each is not None]
     scenario = Scenario(with_recipients, inputs.directory, alarms)
     predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
-    alert = standing_alert(inputs.alarm)
+    alert = snapshot_alert(inputs.alarm)
     for each in rules:
         yield _DryRun(each, inputs, alert, [found for found in predicted if found.rule == each.rule.id]).run()
 
@@ -89,7 +93,7 @@ def _forwards_single_actions(rule: ActiveRule) -> bool:
     return _is_forwarding(rule) and not rule.act.on <= {RESOLVED, JOIN, LEAVE}
 
 
-def _simulated_changes(rules: Collection[ActiveRule], inputs: Hearing) -> list[AlarmChange]:
+def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> list[AlarmChange]:
     """Simulate the changes that the dispatcher would receive: the start of the problem, and the actions just now."""
     alarm, forwarding_rules = inputs.alarm, [each for each in rules if _is_forwarding(each)]
     problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
@@ -107,17 +111,17 @@ class _DryRun:
     """The dry run of one notification rule on one alarm. ``predicted`` holds the forecast of its decisions."""
 
     ready: ActiveRule
-    inputs: Hearing
+    inputs: DryRunInput
     alert: Mapping[str, Any]
     predicted: Sequence[Finding]
 
-    def run(self) -> Told:
+    def run(self) -> RuleDryRun:
         rule, now = self.ready.rule, self.inputs.now
         results = [*self._hold_stages(), self._recipient_stage(), self._grouping_stage()]
         plan = self._plan({each.stage for each in results if not each.passed})
         sent_now = [each for each in plan if each.stage == "outbox" and each.t == now]
         results.append(StageResult("outbox", bool(sent_now), sent_now))
-        found = Told(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
+        found = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
         try:
             if self.ready.is_active(now):
                 message = self.ready.act.message("", self._first_alert(plan))

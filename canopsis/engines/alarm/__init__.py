@@ -10,12 +10,12 @@ from typing import Annotated
 import msgspec
 from msgspec import UNSET, UnsetType, structs
 
-from canopsis.core.alarms.alarm import Alarm, Swings
+from canopsis.core.alarms.alarm import Alarm, FlapHistory
 from canopsis.core.alarms.alert import alert_body, alert_routing_key
 from canopsis.core.alarms.change import Change, LifecycleRules
-from canopsis.core.alarms.circumstances import NONE, Circumstances, TimingRules
+from canopsis.core.alarms.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.alarms.late_checks import is_late
-from canopsis.core.alarms.lifecycle import ACTING, UNTOLD, apply, is_quiet, outcome_of
+from canopsis.core.alarms.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
@@ -28,8 +28,8 @@ from canopsis.engines.alarm.history import ProcessedEvents
 from canopsis.engines.alarm.timers import AlarmTimers
 from canopsis.engines.alarm.window_sweep import WindowSweep
 from canopsis.engines.alarm.writes import AlarmWrites
-from canopsis.runtime.contract import Batch, Context, Effects, Engine, Outgoing, to_the_chain
-from canopsis.runtime.manifest import Manifest, Options, Place, about, seconds
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, Publication, to_the_chain
+from canopsis.runtime.manifest import ChainPosition, Manifest, Options, about, seconds
 from canopsis.runtime.monitoring.source_counters import source_of
 from canopsis.store import alarms
 from canopsis.store.history import event_log
@@ -38,7 +38,7 @@ from canopsis.transport.topology import ALERTS
 
 _MAX_DELAY = 3.2e7
 
-MOST_REMEMBERED = 1_000_000
+MAX_CACHED_ENTITIES = 1_000_000
 """The cache is cleared when it holds this many entities."""
 
 _ENCODER = msgspec.json.Encoder()
@@ -69,7 +69,7 @@ class _CachedEntity:
     newest: float | None
     since: float
     unwritten: int = 0
-    swings: Swings | UnsetType | None = UNSET
+    swings: FlapHistory | UnsetType | None = UNSET
 
     def record_check_time(self, timestamp: float | None, now: float) -> None:
         """Update the time of the newest check. A cached time in the future (a clock was ahead) is discarded."""
@@ -123,7 +123,9 @@ class AlarmEngine(Engine):
         self._load_alarms(events, ctx)
         memory, now = self._memory, ctx.now
         may_change = {
-            event.entity_id for event in events if not is_quiet(event, memory[event.entity_id].alarm, self._rules, now)
+            event.entity_id
+            for event in events
+            if not can_skip_lifecycle(event, memory[event.entity_id].alarm, self._rules, now)
         }
         rules = self._load_timing_rules(events, may_change, ctx)
         history = self._load_history([event for event in events if event.entity_id in may_change], may_change, ctx)
@@ -159,7 +161,7 @@ class AlarmEngine(Engine):
     def _load_timing_rules(self, events: Sequence[Event], may_change: Collection[str], ctx: Context) -> TimingRules:
         """Load the maintenance, flapping and delay rules, unless no alarm can change in this batch."""
         if not may_change:
-            return NONE.rules
+            return EMPTY_CONTEXT.rules
         # The periodic thread may have woken an alarm for a maintenance window that is not in our cache yet.
         windows = self._windows.current(ctx, fresh=Wake in map(type, events))
         rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx))
@@ -205,7 +207,7 @@ class AlarmEngine(Engine):
             if repeat_change is not None:
                 _publish_alert(repeat_change, own, effects)
             return _with_outcome(own, alarm, repeat_change)
-        around = Circumstances(work.rules, work.envelope.entity(own.entity_id), known.swings or None)
+        around = AlarmContext(work.rules, work.envelope.entity(own.entity_id), known.swings or None)
         change = apply(own, alarm, self._rules, now, known.newest, around=around)
         if type(own) is Check:
             own = _record_check(own, known, effects, now)
@@ -220,7 +222,7 @@ class AlarmEngine(Engine):
         if not unknown:
             return
         found = ctx.ask(alarms.open_alarms, sorted(unknown))
-        if len(memory) >= MOST_REMEMBERED:
+        if len(memory) >= MAX_CACHED_ENTITIES:
             self.forget(None)
             unknown = {event.entity_id for event in events}
             found = ctx.ask(alarms.open_alarms, sorted(unknown))
@@ -234,7 +236,7 @@ def _record_change(change: Change, before: Alarm | None, event: Event, work: _Ba
     """Queue the write and the alert for a change. Return the updated alarm, or None if it is now resolved."""
     after = change.alarm
     if change.kind != "seen":
-        needs_alert = change.steps or not change.fields <= UNTOLD
+        needs_alert = change.steps or not change.fields <= UNPUBLISHED_FIELDS
         if needs_alert:
             _publish_alert(change, event, work.effects)
         after = work.alarm_writes.add(before, change)
@@ -273,9 +275,9 @@ def _publish_alert(change: Change, event: Event, effects: Effects) -> None:
         effects.envelope.suppressed[event.entity_id] = (
             Suppression("maintenance", mark.window, mark.reason, mark.until),
         )
-    effects.publish.append(Outgoing(ALERTS, alert_routing_key(change, event), _ENCODER.encode(body)))
+    effects.publish.append(Publication(ALERTS, alert_routing_key(change, event), _ENCODER.encode(body)))
 
 
 MANIFEST = Manifest(
-    "alarm", AlarmEngine, options=AlarmOptions, place=Place(after=("context",)), beats=True, timers=True
+    "alarm", AlarmEngine, options=AlarmOptions, place=ChainPosition(after=("context",)), beats=True, timers=True
 )

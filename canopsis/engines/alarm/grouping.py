@@ -11,10 +11,10 @@ from math import inf
 
 import msgspec
 
-from canopsis.core.alarms.timers import own_event
-from canopsis.core.event_types.causes.regroup import Regroup, Standing
+from canopsis.core.alarms.timers import internal_event
+from canopsis.core.event_types.causes.regroup import GroupMembership, Regroup
 from canopsis.core.events.event import Event
-from canopsis.core.grouping.causes import ALONE, Causes
+from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.node import Rules, fields_read, node_of
 from canopsis.core.rules import grouping
 from canopsis.core.rules.rule_set import RuleSet
@@ -47,9 +47,9 @@ class AlarmGrouper:
     def __init__(self) -> None:
         self._live = LiveRules(grouping.KIND)
         self._rules: Rules = RuleSet()
-        self._causes = Causes(self._rules)
+        self._causes = CauseGraph(self._rules)
         self._host_checks = HostChecks()
-        self._stored: dict[str, Standing] = {}
+        self._stored: dict[str, GroupMembership] = {}
         self._retries: dict[str, _RegroupRetry] = {}
         self._last_run = -inf
         self._stored_pending_since: float | None = None
@@ -65,7 +65,7 @@ class AlarmGrouper:
         ids = None if reload_all else set(changed_ids)
         found = ctx.ask(alarms.for_grouping, ids, fields_read(rules)) if reload_all or ids else []
         if reload_all:
-            self._rules, self._causes, self._stored, self._retries = rules, Causes(rules), {}, {}
+            self._rules, self._causes, self._stored, self._retries = rules, CauseGraph(rules), {}, {}
             self._host_checks = HostChecks()
         # If anything below fails, the next run reloads all alarms.
         self._last_run = -inf
@@ -76,7 +76,7 @@ class AlarmGrouper:
         self._last_run = now
         since = min((each.since for each in self._retries.values()), default=None)
         if since != self._stored_pending_since or done or reload_all:
-            done = [news.unsettled(since), *done]
+            done = [news.pending_since_update(since), *done]
             self._stored_pending_since = since
         return self._events(now), {news.COLLECTION: done} if done else {}
 
@@ -95,7 +95,7 @@ class AlarmGrouper:
     def _schedule_regroups(self, changed: set[str], read: set[str], now: float) -> None:
         for name in changed | read:
             retry = self._retries.pop(name, None)
-            needs_regroup = self._causes.standing.get(name, ALONE) != self._stored[name]
+            needs_regroup = self._causes.standing.get(name, UNGROUPED) != self._stored[name]
             if needs_regroup:
                 self._retries[name] = _RegroupRetry(now) if retry is None or name in changed else retry
 
@@ -109,13 +109,13 @@ class AlarmGrouper:
 
     def _event(self, name: str, now: float) -> Event:
         node = self._causes.nodes[name]
-        event = own_event(Regroup, _SOURCE | {"component": node.component, "resource": node.resource}, now)
-        event.alarm_id, event.extra = name, msgspec.to_builtins(self._causes.standing.get(name, ALONE))
+        event = internal_event(Regroup, _SOURCE | {"component": node.component, "resource": node.resource}, now)
+        event.alarm_id, event.extra = name, msgspec.to_builtins(self._causes.standing.get(name, UNGROUPED))
         return event
 
 
-def _standing_of(alarm: Document) -> Standing:
+def _standing_of(alarm: Document) -> GroupMembership:
     cause, followers = alarm.get("cause"), alarm.get("followers")
     if not cause and not followers:
-        return ALONE
-    return msgspec.convert({"cause": cause and cause | {"since": 0.0}, "followers": followers}, Standing)
+        return UNGROUPED
+    return msgspec.convert({"cause": cause and cause | {"since": 0.0}, "followers": followers}, GroupMembership)

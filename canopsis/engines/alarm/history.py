@@ -12,8 +12,8 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
-from canopsis.core.alarms.lifecycle import OPENING, made_by
-from canopsis.core.event_types import KEPT
+from canopsis.core.alarms.lifecycle import OPENING, steps_of_event
+from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
 from canopsis.core.events.event import Event
@@ -70,7 +70,7 @@ class ProcessedEvents:
         return ended if alarm is None else [alarm, *ended]
 
     def _steps_of(self, event: Event, alarm: Alarm) -> tuple[Step, ...]:
-        return made_by(event.event_id, alarm) or tuple(self._steps.get((alarm.id, event.event_id), ()))
+        return steps_of_event(event.event_id, alarm) or tuple(self._steps.get((alarm.id, event.event_id), ()))
 
     def _load_archived_steps(
         self, events: Sequence[Event], alarms: Mapping[str, Alarm | None], ctx: Context
@@ -86,7 +86,7 @@ class ProcessedEvents:
             inline_ids = {step.e for step in alarm.steps}
             if ids - inline_ids:
                 # The search stops at the first segment without a match, so include all events of the last write.
-                for step in ctx.ask(alarm_steps.made_by, alarm.older, ids.union(alarm.written_by)):
+                for step in ctx.ask(alarm_steps.steps_of_events, alarm.older, ids.union(alarm.written_by)):
                     found.setdefault((alarm.id, step.e), []).append(step)
         return found
 
@@ -97,7 +97,7 @@ class ProcessedEvents:
 
 def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
     """Look the events up in the event log by id, and also by derived id if a different event has used the id."""
-    events = [event for event in events if type(event) in KEPT]
+    events = [event for event in events if type(event) in LOGGED_EVENTS]
     named = [(event.event_id, event.timestamp) for event in events]
     log = ctx.ask(event_log.contents, named) if named else {}
     seen = dict(log)

@@ -6,11 +6,11 @@ after the broker has confirmed its event, so a crash may repeat an event but nev
 
 from __future__ import annotations
 
-from canopsis.core.alarms.timers import own_event
+from canopsis.core.alarms.timers import internal_event
 from canopsis.core.event_types.ticket import AssocTicket
 from canopsis.runtime.contract import Context, Effects, to_the_chain
 from canopsis.store.outbox import tickets
-from canopsis.store.outbox.tickets import News
+from canopsis.store.outbox.tickets import TicketAnnouncement
 
 
 def announced(now: float, ctx: Context) -> Effects:
@@ -21,8 +21,8 @@ def announced(now: float, ctx: Context) -> Effects:
     return Effects(publish=to_the_chain(events), afterwards={tickets.COLLECTION: [tickets.announced(news)]})
 
 
-def _event(news: News, now: float) -> AssocTicket:
-    event = own_event(AssocTicket, news.names, now)
+def _event(news: TicketAnnouncement, now: float) -> AssocTicket:
+    event = internal_event(AssocTicket, news.names, now)
     event.event_id, event.alarm_id = news.event_id, news.alarm_id
     event.ticket, event.ticket_system, event.ticket_url = news.ticket.number, news.system, news.ticket.url
     return event

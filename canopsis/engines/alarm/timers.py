@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from canopsis.core.alarms.change import LifecycleRules
-from canopsis.core.alarms.timers import next_wake, woken
+from canopsis.core.alarms.timers import next_wake, wake_events
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms
@@ -31,7 +31,7 @@ class AlarmTimers:
         due = ctx.ask(alarms.due, now, MAX_DUE_ALARMS, waiting)
         if not self._has_checked_delays:
             due_ids = {alarm.id for alarm in due}
-            others = [each for each in ctx.ask(alarms.perhaps_mistimed, MAX_DUE_ALARMS) if each.id not in due_ids]
+            others = [each for each in ctx.ask(alarms.with_timers, MAX_DUE_ALARMS) if each.id not in due_ids]
             due += [each for each in others if next_wake(each, self._rules) != each.wake_at]
             self._has_checked_delays = True
         before, self._woken = self._woken, {key: self._woken[key] for key in waiting}
@@ -39,4 +39,4 @@ class AlarmTimers:
             key = (alarm.id, alarm.wake_at or 0.0)
             backoff = min(2 * before[key][1], MAX_PAUSE) if key in before else FIRST_PAUSE
             self._woken[key] = (now, backoff)
-        return [event for alarm in due for event in woken(alarm, self._rules, now)]
+        return [event for alarm in due for event in wake_events(alarm, self._rules, now)]

@@ -11,10 +11,10 @@ from math import inf
 
 from msgspec import to_builtins
 
-from canopsis.core.alarms.timers import own_event
+from canopsis.core.alarms.timers import internal_event
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Event
-from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow, Windows, covering
+from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow, Windows, find_covering_window
 from canopsis.core.schedules.schedule import Period
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms
@@ -66,8 +66,10 @@ class WindowSweep:
         due = [each for each in self._sweeps if each.due <= now]
         found = _alarms(due, windows, ctx) if due else []
         self._sweeps = [each for each in self._sweeps if each.due > now]
-        stale = (each for each in found if to_builtins(covering(windows, each, now)) != each.get("maintenance"))
-        return [own_event(Wake, each, now) for each in stale]
+        stale = (
+            each for each in found if to_builtins(find_covering_window(windows, each, now)) != each.get("maintenance")
+        )
+        return [internal_event(Wake, each, now) for each in stale]
 
     def _compare(self, windows: Windows, now: float, *, from_scratch: bool) -> None:
         periods = [(each.rule, period) for each in windows.rules if (period := each.schedule.next(now)) is not None]

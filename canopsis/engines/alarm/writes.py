@@ -9,9 +9,9 @@ import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, Step, builtins_of
 from canopsis.core.alarms.change import Change
-from canopsis.core.alarms.steps import Segment, folded
+from canopsis.core.alarms.steps import Segment, archive_old_steps
 from canopsis.core.events.event import Event
-from canopsis.core.grouping.node import READ
+from canopsis.core.grouping.node import BASE_FIELDS
 from canopsis.store import alarm_steps, alarms, news
 from canopsis.store.mongo.operations import Guarded, Insert, Operation, Writes
 
@@ -20,7 +20,7 @@ _ALWAYS_WRITTEN = {"last_event", "events_count", "written_by"}
 
 _STEP_FIELDS = {"steps", "older"}
 
-_GROUPING_FIELDS = READ | {"open", "cause", "followers", "infos", "team", "owner"}
+_GROUPING_FIELDS = BASE_FIELDS | {"open", "cause", "followers", "infos", "team", "owner"}
 """A change to one of these fields may move this alarm, or others, to another group."""
 
 
@@ -50,7 +50,7 @@ class _StepArchive:
 
     def archive(self, alarm: Alarm, fresh: int) -> None:
         """Move older steps out of the alarm, in place. ``fresh`` is the number of steps that this batch added."""
-        after, segments = folded(alarm, fresh, self._next_segment_id)
+        after, segments = archive_old_steps(alarm, fresh, self._next_segment_id)
         alarm.steps, alarm.older = after.steps, after.older
         for segment in segments:
             self._found.setdefault(alarm_steps.document_of(segment.id), []).append(segment)
@@ -103,7 +103,7 @@ class AlarmWrites:
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
         writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
         if moved := [work.alarm.id for work in works if not _GROUPING_FIELDS.isdisjoint(work.fields)]:
-            writes[news.COLLECTION] = [news.posted(news.GROUPING, moved, self._new_id(), now)]
+            writes[news.COLLECTION] = [news.insert_entry(news.GROUPING, moved, self._new_id(), now)]
         return writes
 
     def _record_event_ids(self, events: Sequence[Event], after: Sequence[Event]) -> None:

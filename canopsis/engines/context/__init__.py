@@ -11,21 +11,21 @@ from msgspec import structs
 from canopsis.core.entities import learning
 from canopsis.core.entities.entity import entities_of, partition_of
 from canopsis.core.entities.facts import INFOS, UNKNOWN
-from canopsis.core.entities.silence import Watch, complaint
+from canopsis.core.entities.silence import SilenceTimeout, silence_output
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.entities.changes import EntityDeleted, EntityUpdated
-from canopsis.core.event_types.entities.noevents import HEARD, WATCHED, NoEvents
+from canopsis.core.event_types.entities.noevents import RESUMED_OUTPUT, WATCHED, NoEvents
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Action, Event
 from canopsis.engines.context.downtimes import Downtimes
 from canopsis.engines.context.hearing import LastSeenRecorder
-from canopsis.engines.context.memory import INVALIDATING_EVENTS, MOST_REMEMBERED, KnownEntities
+from canopsis.engines.context.memory import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
 from canopsis.engines.context.timers import EntityTimers
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import entities, entity_timers
 from canopsis.store.mongo.operations import Document
 
@@ -52,7 +52,7 @@ class ContextEngine(Engine):
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Attach entity metadata to the events, and drop the events of disabled entities. Raises StoreError."""
-        if max(len(self._seen), len(self._entities.facts)) >= MOST_REMEMBERED:
+        if max(len(self._seen), len(self._entities.facts)) >= MAX_CACHED_ENTITIES:
             self.forget(None)
         events, now = batch.events, ctx.now
         effects, writes = Effects(), EntityWrites(now)
@@ -67,7 +67,7 @@ class ContextEngine(Engine):
         self._forward(events, {name: stored[name] for name in stored.keys() - heard - sources.keys()}, effects)
         downtimes.add_to(effects, now)
         operations = writes.operations() + self._last_seen.of_sources(sources, stored, now)
-        operations += [entity_timers.heard(heard, now)] if heard else []
+        operations += [entity_timers.record_event(heard, now)] if heard else []
         if operations:
             effects.write[entities.COLLECTION] = operations
         return effects
@@ -126,7 +126,7 @@ class ContextEngine(Engine):
         if not memory.facts[name].enabled:
             return
         own = memory.own.get(name, UNKNOWN)
-        learned = learning.news_of(reported, own, memory.pinned[name])
+        learned = learning.extract_fact_update(reported, own, memory.pinned[name])
         for reason in learned.refused:
             effects.envelope.note(event, Decision(MANIFEST.name, "refused a fact", reason=reason))
         if (learned.infos or learned.fields) and writes.learn(name, learned):
@@ -161,9 +161,9 @@ def _to_alarm_event(event: Event, not_just_seen: Mapping[str, Document], *, is_e
     # Check again: this event may have been queued behind the very events that seemed to be missing.
     stored = not_just_seen.get(str(event.extra.get(WATCHED)), {})
     if stored.get("silent_since") is None:
-        return structs.replace(event, output=HEARD)
-    watch, since = msgspec.convert(stored["watch"], Watch), stored["silent_since"]
-    output = complaint(stored["_id"], watch)
+        return structs.replace(event, output=RESUMED_OUTPUT)
+    watch, since = msgspec.convert(stored["watch"], SilenceTimeout), stored["silent_since"]
+    output = silence_output(stored["_id"], watch)
     if watch.timetable and not stored.get("heard"):
         # The usual cause is a job that reads the heartbeat with GET, and gets 200.
         output += f"; it has never called: POST to /api/v1/heartbeats/{watch.rule}, or add /ping for a GET"
@@ -173,7 +173,7 @@ def _to_alarm_event(event: Event, not_just_seen: Mapping[str, Document], *, is_e
 MANIFEST = Manifest(
     "context",
     lambda _options, partitions: ContextEngine(partitions),
-    place=Place(after=("event_filter",)),
+    place=ChainPosition(after=("event_filter",)),
     beats=True,
     timers=True,
 )

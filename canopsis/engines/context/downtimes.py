@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from canopsis.core.event_types.entities.downtime import Downtime
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
-from canopsis.core.maintenance.downtimes import applied, window_id
+from canopsis.core.maintenance.downtimes import apply_downtime, window_id
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow
 from canopsis.runtime.contract import Context, Effects
@@ -34,12 +34,12 @@ class Downtimes:
         if not self._ids:
             return
         usable = {name: each for name, each in self._stored.items() if "unusable" not in each}
-        before = {name: parse(MaintenanceWindow, rules.written(each)) for name, each in usable.items()}
+        before = {name: parse(MaintenanceWindow, rules.without_metadata(each)) for name, each in usable.items()}
         after, authors = dict(before), {}
         for event in effects.forward:
             if type(event) is Downtime:
                 name = window_id(event)
-                if (window := applied(event, after.get(name), now)) is None:
+                if (window := apply_downtime(event, after.get(name), now)) is None:
                     effects.envelope.note(event, Decision(_ENGINE, "made no maintenance window", reason=_NO_WINDOW))
                     continue
                 after[name], authors[name] = window, f"{event.connector}/{event.connector_name}"

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import msgspec
 
 from canopsis.core.entities.entity import connector_id
-from canopsis.core.entities.silence import QUICKEST, Watch
+from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SilenceTimeout
 from canopsis.core.events.event import Event
 from canopsis.store import entity_timers
 from canopsis.store.mongo.operations import Document, Operation
@@ -35,10 +35,10 @@ class LastSeenRecorder:
         """Return the writes that update the last-seen time of the given sources."""
         groups: dict[bool, list[str]] = {}
         for name, event in due.items():
-            watch = msgspec.convert(stored.get(name, {}).get("watch"), Watch | None) or QUICKEST
-            self._sources[event.connector, event.connector_name] = now, now + min(watch.slack, QUICKEST.slack)
+            watch = msgspec.convert(stored.get(name, {}).get("watch"), SilenceTimeout | None) or SHORTEST_TIMEOUT
+            self._sources[event.connector, event.connector_name] = now, now + min(watch.slack, SHORTEST_TIMEOUT.slack)
             groups.setdefault(_is_polled(event), []).append(name)
-        return [entity_timers.heard(names, now, polled=polled) for polled, names in groups.items()]
+        return [entity_timers.record_event(names, now, polled=polled) for polled, names in groups.items()]
 
     def of_entities(
         self, events: Sequence[Event], watched: Mapping[str, Sequence[tuple[str, float]]], now: float

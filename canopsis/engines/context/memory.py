@@ -8,7 +8,7 @@ import msgspec
 
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity, host_of, inherited
-from canopsis.core.entities.silence import Watch, source_of_alarm
+from canopsis.core.entities.silence import SilenceTimeout, source_of_alarm
 from canopsis.core.event_types.entities.changes import INHERITED, EntityDeleted, EntityUpdated
 from canopsis.core.event_types.entities.noevents import NoEvents
 from canopsis.core.events.event import Event
@@ -16,7 +16,7 @@ from canopsis.runtime.contract import Context
 from canopsis.store import entities
 from canopsis.store.mongo.operations import Document
 
-MOST_REMEMBERED = 500_000
+MAX_CACHED_ENTITIES = 500_000
 """The cache is cleared when it holds this many entities."""
 
 INVALIDATING_EVENTS = frozenset({EntityUpdated, EntityDeleted, NoEvents})
@@ -44,7 +44,7 @@ class KnownEntities:
 
     def recall(self, events: Iterable[Event], ctx: Context) -> None:
         """Load the events' entities that are not cached or are stale. Raises StoreError."""
-        if len(self.facts) >= MOST_REMEMBERED:
+        if len(self.facts) >= MAX_CACHED_ENTITIES:
             self.forget(None)
         facts = self.facts
         if stale := [each for each in events if each.entity_id not in facts or type(each) in INVALIDATING_EVENTS]:
@@ -81,7 +81,7 @@ class KnownEntities:
         self.pinned[name] = self._pins.setdefault(pins, pins)
         self._slack.pop(name, None)
         if document and document.get("watch"):
-            self._slack[name] = msgspec.convert(document["watch"], Watch).slack
+            self._slack[name] = msgspec.convert(document["watch"], SilenceTimeout).slack
 
     def set(self, entity_id: str, own: KnownEntity) -> None:
         """Cache an entity's own metadata, and merge it with what the entity inherits."""

@@ -12,7 +12,7 @@ from time import monotonic
 
 from msgspec import structs
 
-from canopsis.core.alarms.timers import own_event
+from canopsis.core.alarms.timers import internal_event
 from canopsis.core.entities.entity import connector_id, entities_of, names_in
 from canopsis.core.entities.silence import names_of_alarm
 from canopsis.core.event_types.check import Check
@@ -25,10 +25,10 @@ from canopsis.engines.context.writes import EntityWrites
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context, Effects, to_the_chain
 from canopsis.store import entities, entity_timers
-from canopsis.store.entity_timers import Progress
+from canopsis.store.entity_timers import SilenceJobProgress
 from canopsis.store.mongo.operations import Document, Operation
 
-MOST_LOOKED = 3000
+MAX_ENTITIES_PER_BEAT = 3000
 """The maximum number of entities per run. It applies separately to due entities and to the scan after a rule change."""
 
 RENEW_SECONDS = 5.0
@@ -41,7 +41,7 @@ class EntityTimers:
     def __init__(self) -> None:
         self._monitor = SilenceMonitor()
         self._renewed = -inf
-        self._limit = MOST_LOOKED
+        self._limit = MAX_ENTITIES_PER_BEAT
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Return the entity events to publish, and the writes to apply after publishing. Raises StoreError."""
@@ -63,7 +63,9 @@ class EntityTimers:
         if progress.heartbeats != self._monitor.heartbeats_version:
             advance["heartbeats"] = self._monitor.heartbeats_version
             effects.write = {entities.COLLECTION: self._heartbeat_writes(now, ctx)}
-        effects.afterwards = ({entities.COLLECTION: operations} if operations else {}) | entity_timers.advanced(advance)
+        effects.afterwards = ({entities.COLLECTION: operations} if operations else {}) | entity_timers.progress_update(
+            advance
+        )
         return effects
 
     def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
@@ -71,30 +73,32 @@ class EntityTimers:
         found = ctx.ask(entity_timers.due, now, self._limit)
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
         services_by_host: dict[str, list[Document]] = {}
-        for each in ctx.ask(entity_timers.heirs, [*hosts.values()]) if hosts else ():
+        for each in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
             services_by_host.setdefault(_names(each)["component"], []).append(each)
         due: list[Document] = []
         heirs: list[Document] = []
         for each in found:
-            if len(due) + len(heirs) >= MOST_LOOKED:
+            if len(due) + len(heirs) >= MAX_ENTITIES_PER_BEAT:
                 break
             due.append(each)
             heirs += services_by_host.get(hosts.get(each["_id"], ""), ())
         was_cut_short = len(due) < len(found)
-        self._limit = min(MOST_LOOKED, 2 * (len(due) if was_cut_short else self._limit))
+        self._limit = min(MAX_ENTITIES_PER_BEAT, 2 * (len(due) if was_cut_short else self._limit))
         return due, heirs
 
-    def _scan_next_page(self, progress: Progress, now: float, ctx: Context) -> tuple[list[Document], Document]:
+    def _scan_next_page(
+        self, progress: SilenceJobProgress, now: float, ctx: Context
+    ) -> tuple[list[Document], Document]:
         """Load the next page of entities to check against changed silence rules. Also return the new scan position."""
         fingerprint = self._monitor.fingerprint(now)
         after = progress.after if progress.rules == fingerprint else ""
         if after is None:
             return [], {}
-        found = ctx.ask(entity_timers.page, after, MOST_LOOKED)
-        return found, {"rules": fingerprint, "after": found[-1]["_id"] if len(found) == MOST_LOOKED else None}
+        found = ctx.ask(entity_timers.page, after, MAX_ENTITIES_PER_BEAT)
+        return found, {"rules": fingerprint, "after": found[-1]["_id"] if len(found) == MAX_ENTITIES_PER_BEAT else None}
 
     def _check_entities(
-        self, documents: Sequence[Document], progress: Progress, now: float, ctx: Context
+        self, documents: Sequence[Document], progress: SilenceJobProgress, now: float, ctx: Context
     ) -> list[Operation]:
         existing = [each for each in documents if not each.get("deleted")]
         stored = ctx.ask(entities.with_hosts, existing) if existing and self._monitor.has_rules else {}
@@ -102,17 +106,17 @@ class EntityTimers:
             (each, self._monitor.check_entity(each, stored, now=now, awake_since=progress.since, ctx=ctx))
             for each in existing
         )
-        operations = entity_timers.looked_at(each for each in changes if each[1])
+        operations = entity_timers.updates_if_unchanged(each for each in changes if each[1])
         return operations + [entity_timers.removed(each) for each in documents if each.get("deleted")]
 
     def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
         """Return the writes that create each heartbeat's entity before its first call, and schedule a check of all."""
         source = {"connector": heartbeat.CONNECTOR, "connector_name": heartbeat.CONNECTOR_NAME}
         names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
-        facts = [fact for each in names for fact in entities_of(own_event(Check, each, now))]
+        facts = [fact for each in names for fact in entities_of(internal_event(Check, each, now))]
         writes = EntityWrites(now)
         writes.register(facts, ctx.ask(entities.known, sorted({fact.id for fact in facts})))
-        return [*writes.operations(), entity_timers.woken(connector_id(**source))]
+        return [*writes.operations(), entity_timers.wake_connector_entities(connector_id(**source))]
 
 
 def _is_changed(document: Document) -> bool:
@@ -131,12 +135,12 @@ def _events(due: Sequence[Document], heirs: Sequence[Document], now: float) -> I
     changed = {each["_id"]: each for each in due if _is_changed(each)}
     for each in heirs:
         if each["_id"] not in changed:
-            yield structs.replace(own_event(EntityUpdated, _names(each), now), extra={INHERITED: True})
+            yield structs.replace(internal_event(EntityUpdated, _names(each), now), extra={INHERITED: True})
     for each in changed.values():
-        yield own_event(EntityDeleted if each.get("deleted") else EntityUpdated, _names(each), now)
+        yield internal_event(EntityDeleted if each.get("deleted") else EntityUpdated, _names(each), now)
     for each in due:
         if each.get("announce") and not each.get("deleted"):
-            yield structs.replace(own_event(NoEvents, _names(each), now), extra={WATCHED: each["_id"]})
+            yield structs.replace(internal_event(NoEvents, _names(each), now), extra={WATCHED: each["_id"]})
 
 
 def _names(document: Document) -> Document:

@@ -12,18 +12,18 @@ from zlib import crc32
 
 import msgspec
 
-from canopsis.core.entities.closed_hours import Excuse, end_of_closed_hours
+from canopsis.core.entities.closed_hours import DeadlineExtension, end_of_closed_hours
 from canopsis.core.entities.facts import host_of, subject_of
-from canopsis.core.entities.silence import QUICKEST, Habit, Watch
+from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SendingPattern, SilenceTimeout
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import RuleSet, make
+from canopsis.core.rules.rule_set import RuleSet, build_rule_set
 from canopsis.core.rules.timing import heartbeat, maintenance_window, silence
 from canopsis.core.rules.timing.heartbeat import Heartbeat
 from canopsis.core.rules.timing.silence import SilenceRule
 from canopsis.errors import InvalidRule
 from canopsis.runtime.contract import Context
 from canopsis.store import entities, rules
-from canopsis.store.entities import AT_ONCE
+from canopsis.store.entities import DUE_NOW
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document
 
@@ -41,7 +41,7 @@ class SilenceMonitor:
 
     def __init__(self) -> None:
         self._versions: Mapping[str, int] = {}
-        self._rules: RuleSet[SilenceRule, Watch | None] = RuleSet()
+        self._rules: RuleSet[SilenceRule, SilenceTimeout | None] = RuleSet()
         self._heartbeats: dict[str, Heartbeat] = {}
         self._windows = LiveRules(maintenance_window.KIND)
 
@@ -70,7 +70,7 @@ class SilenceMonitor:
         if found is None:
             return
         self._versions, self._heartbeats = found.versions, {}
-        self._rules = make(silence.KIND, found.of_kind[_RULES], {}, self._rules)
+        self._rules = build_rule_set(silence.KIND, found.of_kind[_RULES], {}, self._rules)
         for document in found.of_kind[_HEARTBEATS]:
             with suppress(InvalidRule):  # The rule list and the status report it as invalid.
                 each = parse(Heartbeat, document)
@@ -98,7 +98,7 @@ class SilenceMonitor:
 
         habit = _habit(document, awake_since)
         watch, team = self._watch_and_team(document, stored, habit, now)
-        old = msgspec.convert(document.get("watch"), Watch | None)
+        old = msgspec.convert(document.get("watch"), SilenceTimeout | None)
         fields: Document = {"habit": habit, "watch": watch}
         fields |= _silence(document, watch=watch, now=now, awake_since=awake_since, closed_until=closed_until)
         is_source = document.get("type") == "connector"
@@ -110,13 +110,13 @@ class SilenceMonitor:
         is_silent, was_silent = fields["silent_since"] is not None, document.get("silent_since") is not None
         fields["announce"] = (is_silent != was_silent) or None
         if fields["changed"] or fields["announce"]:
-            fields["wake_at"] = AT_ONCE
+            fields["wake_at"] = DUE_NOW
         plain: Document = msgspec.json.decode(msgspec.json.encode(fields))
         return {name: value for name, value in plain.items() if value != document.get(name)}
 
     def _watch_and_team(
-        self, document: Document, stored: Mapping[str, Document], habit: Habit | None, now: float
-    ) -> tuple[Watch | None, str]:
+        self, document: Document, stored: Mapping[str, Document], habit: SendingPattern | None, now: float
+    ) -> tuple[SilenceTimeout | None, str]:
         """Return how often the entity must send events, and the team that its heartbeat or silence rule assigns."""
         name = document["_id"]
         learnt = habit.watch() if habit is not None else None
@@ -156,17 +156,19 @@ def _has_rule_team(document: Document) -> bool:
     return "rule_team" in document and document.get("team") == document["rule_team"] and not is_pinned
 
 
-def _habit(document: Document, awake_since: float) -> Habit | None:
+def _habit(document: Document, awake_since: float) -> SendingPattern | None:
     if not document.get("polled"):
         return None
     heard = document["heard"]
-    return (msgspec.convert(document.get("habit"), Habit | None) or Habit(heard, heard)).after(heard, awake_since)
+    return (msgspec.convert(document.get("habit"), SendingPattern | None) or SendingPattern(heard, heard)).after(
+        heard, awake_since
+    )
 
 
 def _silence(
     document: Document,
     *,
-    watch: Watch | None,
+    watch: SilenceTimeout | None,
     now: float,
     awake_since: float,
     closed_until: ClosedUntil,
@@ -179,30 +181,30 @@ def _silence(
         return dict.fromkeys(removed if is_source else (*removed, "heard"))
 
     was_silent, since = document.get("silent_since") is not None, document.get("watched_since", 0.0)
-    old = msgspec.convert(document.get("watch"), Watch | None)
+    old = msgspec.convert(document.get("watch"), SilenceTimeout | None)
     is_new_watch = old is None or watch.slack < old.slack or watch.cron != old.cron
     if watch.rule and not was_silent and is_new_watch:
         # ``heard`` may be stale until the workers have loaded the new watch.
-        since = now + (QUICKEST.slack if is_source else 0.0)
+        since = now + (SHORTEST_TIMEOUT.slack if is_source else 0.0)
     last = document.get("heard", since)
     start = max(last, since)
     due, deadline = watch.due(start), watch.deadline(start)
 
-    excuse = msgspec.convert(document.get("excuse"), Excuse | None)
+    excuse = msgspec.convert(document.get("excuse"), DeadlineExtension | None)
     if excuse is not None and excuse.last != start:
         excuse = None
     if watch.rule and not was_silent and due <= now:
         if excuse is not None:
             # The window may have been ended or extended since the last check.
             known_until = min(excuse.until, now)
-            excuse = Excuse(start, closed_until(known_until) or known_until)
+            excuse = DeadlineExtension(start, closed_until(known_until) or known_until)
         elif until := closed_until(due) or closed_until(min(deadline, now)):
-            excuse = Excuse(start, until)
+            excuse = DeadlineExtension(start, until)
     if excuse is not None:
         deadline = max(deadline, watch.deadline_from(excuse.until))
     if not was_silent:
         # Sources could not send while Canopsis was down, so allow them time after a restart.
-        deadline = max(deadline, awake_since + min(watch.after, QUICKEST.after))
+        deadline = max(deadline, awake_since + min(watch.after, SHORTEST_TIMEOUT.after))
 
     if now < due:
         wake_at = due

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 
 from canopsis.core.entities.entity import EntityFacts, id_of
 from canopsis.core.entities.facts import FACTS, INFOS, host_of
-from canopsis.core.entities.learning import News
-from canopsis.store.entities import AT_ONCE, CHANGED
+from canopsis.core.entities.learning import FactUpdate
+from canopsis.store.entities import CHANGED, DUE_NOW
 from canopsis.store.mongo.field_names import escape
 from canopsis.store.mongo.operations import Document, Operation, Upsert
 
@@ -30,7 +30,7 @@ class EntityWrites:
             if _needs_write(reported, stored.get(name)):
                 self._upserts[name] = _upsert(reported, stored.get(name), self._now)
 
-    def learn(self, entity_id: str, news: News) -> bool:
+    def learn(self, entity_id: str, news: FactUpdate) -> bool:
         """Queue a metadata update. Returns False if this batch restores the deleted entity; its next event retries."""
         known = self._upserts.get(entity_id)
         change: Document = {"$inc": {"rev": 1}} if known is None else known.change
@@ -66,7 +66,7 @@ def _upsert(facts: list[EntityFacts], stored: Document | None, now: float) -> Up
         "parents": sorted({parent for fact in facts for parent in fact.parents}),
     }
     # Have the periodic task check it once, because a silence rule may match it.
-    woken = {"wake_at": AT_ONCE}
+    woken = {"wake_at": DUE_NOW}
     change: Document = {"$setOnInsert": own, "$set": woken, "$inc": {"rev": 1}}
     if stored is not None and stored.get("deleted"):
         return Upsert(first.id, change | {"$set": reported | CHANGED, "$unset": dict.fromkeys(_RESET_ON_RESTORE, "")})

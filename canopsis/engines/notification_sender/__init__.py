@@ -9,15 +9,15 @@ from __future__ import annotations
 import time
 
 from canopsis.core.notifications import directory
-from canopsis.core.rules.notification import KIND
+from canopsis.core.notifications.rule import KIND
 from canopsis.core.rules.notifying import notification_settings, receiver
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import DeliveryPool
-from canopsis.engines.notification_sender.turns import Briefing
+from canopsis.engines.notification_sender.turns import SenderSnapshot
 from canopsis.runtime.contract import Context, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Place
+from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 
@@ -57,14 +57,14 @@ class NotificationSender(Engine):
         links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)
         # Account for the queries above. With a stale time, attempts would leave the rate limit window too early.
         now += time.monotonic() - before
-        self._threads.offer(due, Briefing(ctx, now, self._options, rules, declared[receiver.KIND.name], links))
+        self._threads.offer(due, SenderSnapshot(ctx, now, self._options, rules, declared[receiver.KIND.name], links))
 
 
 MANIFEST = Manifest(
     "notification_sender",
     lambda options, _partitions: NotificationSender(options),
     options=SenderOptions,
-    place=Place("sender", next=(), beat_interval=2.0),
+    place=ChainPosition("sender", next=(), beat_interval=2.0),
     beats=True,
     check=SenderOptions.check,
 )

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.alarms.alarm import TEST
+from canopsis.core.alarms.alarm import TEST_TAG
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.rule import ActiveRule, Rules
 from canopsis.runtime.contract import Context, Effects
@@ -76,11 +76,11 @@ def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, c
     changes = []
     for alarm in ctx.ask(alarms.coverable, patterns, [], {*rules.fields, "state", "tags"}):
         matching = tuple(rule.rule.id for rule in edited if rule.matches(alarm | {"alarm_id": alarm["_id"]}))
-        if matching and alarm["state"] and TEST not in alarm.get("tags", ()):
+        if matching and alarm["state"] and TEST_TAG not in alarm.get("tags", ()):
             changes.append(AlarmChange(alarm["_id"], event_id="", at=now, matching=matching))
 
     batches = (changes[start : start + CHANGES_PER_DOCUMENT] for start in range(0, len(changes), CHANGES_PER_DOCUMENT))
-    return [replace(news.posted(news.NOTICES, batch, ctx.new_id(), now), guarded=False) for batch in batches]
+    return [replace(news.insert_entry(news.NOTICES, batch, ctx.new_id(), now), guarded=False) for batch in batches]
 
 
 def _hash(stored: object) -> str:

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from canopsis.core.notifications import webhook_subjects
-from canopsis.core.notifications.digest_summary import digest_subject, fold_alarm
-from canopsis.core.rules.notification import USUAL, Folded, Message, Telling
+from canopsis.core.notifications.digest_summary import digest_subject, summarize_alarm
+from canopsis.core.notifications.message import DigestItem, Message
+from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.errors import RuleFailure
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications
-from canopsis.store.notifications import Claimed, Lane
+from canopsis.store.notifications import ClaimedNotification, Lane
 from canopsis.store.outbox import digests
-from canopsis.store.outbox.digests import Unsent, Waiting
+from canopsis.store.outbox.digests import DigestCandidate, PendingDigest
 
 DIGEST = "digest"
 """The value of a digest message's ``happened`` field."""
@@ -21,17 +22,17 @@ DIGEST = "digest"
 class Digests:
     """Creates and claims the digests of one receiver during a delivery run. Every method raises StoreError."""
 
-    def __init__(self, lane: Lane, rules: Mapping[str, Telling], ctx: Context) -> None:
+    def __init__(self, lane: Lane, rules: Mapping[str, CompiledRule], ctx: Context) -> None:
         self._lane = lane
         self._rules = rules
         self._ctx = ctx
-        self._unsent: list[Unsent] | None = None if lane.field == "receiver" else []
+        self._unsent: list[PendingDigest] | None = None if lane.field == "receiver" else []
 
     def held_back(self) -> set[str]:
         """Return the ids of the alarms in unsent digests. Newer messages about them must wait."""
         return {alarm for each in self._waiting() for alarm in each.alarms}
 
-    def claim(self, due: float, until: float) -> Claimed | None:
+    def claim(self, due: float, until: float) -> ClaimedNotification | None:
         """Claim a due digest until the given time. It is skipped if an earlier digest covers one of its alarms."""
         earlier: set[str] = set()
         for each in self._waiting():
@@ -67,28 +68,28 @@ class Digests:
         self._unsent = None
         return True
 
-    def _waiting(self) -> list[Unsent]:
+    def _waiting(self) -> list[PendingDigest]:
         if self._unsent is None:
             self._unsent = self._ctx.ask(digests.unsent, self._lane)
         return self._unsent
 
-    def _render(self, waiting: Waiting) -> Message:
+    def _render(self, waiting: DigestCandidate) -> Message:
         try:
-            return self._rules.get(waiting.rule, USUAL).message(waiting.id, waiting.alert)
+            return self._rules.get(waiting.rule, DEFAULT_RULE).message(waiting.id, waiting.alert)
         except RuleFailure:
             # One broken template must not block the other messages.
-            return USUAL.message(waiting.id, waiting.alert)
+            return DEFAULT_RULE.message(waiting.id, waiting.alert)
 
 
 def build_digest(messages: Sequence[Message]) -> Message:
     folded = tuple(
-        Folded(
+        DigestItem(
             notification_id=each.id,
             alarm_id=each.alert["alarm_id"],
             subject=each.subject,
             happened=each.happened,
             webhook_subject=each.webhook_subject,
-            alarm=fold_alarm(each.alert, each.happened, each.context),
+            alarm=summarize_alarm(each.alert, each.happened, each.context),
         )
         for each in messages
     )
@@ -105,7 +106,7 @@ def build_digest(messages: Sequence[Message]) -> Message:
     )
 
 
-def message_of(digest: Claimed) -> Message:
+def message_of(digest: ClaimedNotification) -> Message:
     """Rebuild a digest message from its outbox entry."""
     return Message(
         id=digest.id,

@@ -16,7 +16,7 @@ from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.rounds import RoundResult, run_round
 from canopsis.core.notifications.rule import CompiledRule, NotificationRule
-from canopsis.core.notifications.wording import MOST_LISTED
+from canopsis.core.notifications.wording import MAX_LISTED
 from canopsis.engines.notification_sender.config_changes import ConfigWatcher
 from canopsis.notifiers.notifier import notifiers
 from canopsis.runtime.contract import Context, Effects
@@ -135,10 +135,10 @@ def _outbox_entries(result: RoundResult, now: float, ctx: Context) -> Iterator[t
         alert = message.alert(alarm, now)
         if alarm.open and alarm.followers is not None:
             if alarm.id not in listed_followers:
-                listed_followers[alarm.id] = ctx.ask(alarms.first_followers, alarm.id, MOST_LISTED)
+                listed_followers[alarm.id] = ctx.ask(alarms.first_followers, alarm.id, MAX_LISTED)
             alert["behind"] = listed_followers[alarm.id]
 
-        queued_at = now + number * notifications.APART
+        queued_at = now + number * notifications.ORDER_STEP
         write = notifications.waiting(
             notice.rule, alert, message.happened, queued_at, message.destination, watched=message.is_page
         )

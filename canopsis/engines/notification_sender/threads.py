@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 
-from canopsis.engines.notification_sender.turns import MAX_BACKOFF, TURN_SECONDS, Briefing, DeliveryTurn
+from canopsis.engines.notification_sender.turns import MAX_BACKOFF, TURN_SECONDS, DeliveryTurn, SenderSnapshot
 from canopsis.store.notifications import Lane
 
 _FAILING = "(failing)"
@@ -29,14 +29,14 @@ class DeliveryPool:
         self._running: dict[Lane, str] = {}
         self._resume_times: dict[Lane, float] = {}
         self._failing: set[Lane] = set()
-        self._snapshot: Briefing | None = None
+        self._snapshot: SenderSnapshot | None = None
 
     @property
     def is_idle(self) -> bool:
         with self._lock:
             return not self._running
 
-    def offer(self, due: Sequence[Lane], snapshot: Briefing) -> None:
+    def offer(self, due: Sequence[Lane], snapshot: SenderSnapshot) -> None:
         """Queue the outbox lanes that have due messages, unless they are already queued, running or backing off."""
         with self._lock:
             # A backoff that is longer than the maximum means that the clock was set back.
@@ -84,7 +84,7 @@ class DeliveryPool:
                 self._start()
 
 
-def _notifier(lane: Lane, snapshot: Briefing) -> str:
+def _notifier(lane: Lane, snapshot: SenderSnapshot) -> str:
     """Return the notifier name for an outbox lane, or an empty string if its receiver or rule was deleted."""
     if lane.field == "rule":
         return snapshot.rules[lane.name].rule.notifier if lane.name in snapshot.rules else ""

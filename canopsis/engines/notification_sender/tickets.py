@@ -11,25 +11,25 @@ from hashlib import blake2b
 import msgspec
 
 from canopsis.core.entities.subject import NAMES
-from canopsis.core.rules.notification import Filed, Message
-from canopsis.notifiers.notifier import Notifier, Receipt, Settings, Ticketed
+from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.notifiers.notifier import Notifier, Receipt, Settings, TicketReceipt
 from canopsis.runtime.contract import Context
 from canopsis.store.notifications import Lane
 from canopsis.store.outbox import tickets
-from canopsis.store.outbox.tickets import News, Tracked
+from canopsis.store.outbox.tickets import TicketAnnouncement, TicketState
 
 
 def deliver(message: Message, lane: Lane, notifier: Notifier, settings: Settings, ctx: Context) -> Receipt:
     """Deliver a message with its alarm's ticket attached, and store a new ticket. Raises DeliveryError, StoreError."""
     message = replace(message, destination=f"{lane.field}:{lane.name}")
-    known = ctx.ask(tickets.get, message.mark) if notifier.tracks else Tracked()
+    known = ctx.ask(tickets.get, message.mark) if notifier.tracks else TicketState()
     if known.ended is not None:
         # A second rule reports the resolution, or an old message is retried. A ticket opened now would never close.
         return "nothing was sent: the receiver already has the end of the alarm"
     if known.told == message.id:
         return "an earlier attempt has delivered it"
     result = notifier.deliver(replace(message, ticket=known.ticket), settings)
-    if not isinstance(result, Ticketed):
+    if not isinstance(result, TicketReceipt):
         return result
     if message.is_end:
         ctx.ask(tickets.end, message.mark, ctx.now)
@@ -39,8 +39,8 @@ def deliver(message: Message, lane: Lane, notifier: Notifier, settings: Settings
     return result.receipt
 
 
-def _news(message: Message, system: str, ticket: Filed) -> News:
+def _news(message: Message, system: str, ticket: FiledTicket) -> TicketAnnouncement:
     alert = message.alert
     names = {name: alert.get(name) for name in NAMES}
     event_id = blake2b(msgspec.json.encode([message.mark, ticket]), digest_size=16).hexdigest()
-    return News(event_id, alert["alarm_id"], names, system, ticket)
+    return TicketAnnouncement(event_id, alert["alarm_id"], names, system, ticket)

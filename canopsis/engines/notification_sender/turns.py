@@ -10,7 +10,8 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from math import inf
 
-from canopsis.core.rules.notification import USUAL, Message, Telling
+from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.rules.notifying.receiver import Receiver, mailbox
 from canopsis.engines.notification_sender import tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
@@ -21,9 +22,9 @@ from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import Claimed, Lane
+from canopsis.store.notifications import ClaimedNotification, Lane
 from canopsis.store.outbox import lanes
-from canopsis.store.outbox.lanes import Held
+from canopsis.store.outbox.lanes import LaneLock
 
 CLAIM_SECONDS = 15.0
 """Seconds until a sender's lock on a receiver's queue expires. The messages that it had claimed are then due again."""
@@ -33,7 +34,7 @@ RENEW_SECONDS = 3.0
 TURN_SECONDS = 3.0
 """A thread starts deliveries for one receiver for at most this many seconds, so that shutdown is not delayed."""
 
-FIRST_PAUSE, LONGEST_PAUSE = 5.0, 600.0
+FIRST_PAUSE, MAX_PAUSE = 5.0, 600.0
 """Seconds before the first retry, and the maximum. The delay doubles with each attempt."""
 
 MAX_BACKOFF = 60.0
@@ -43,13 +44,13 @@ _LOG = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Briefing:
+class SenderSnapshot:
     """A snapshot of the time, rules and receivers, which the periodic task passes to the delivery threads."""
 
     ctx: Context
     began: float
     options: SenderOptions
-    rules: Mapping[str, Telling]
+    rules: Mapping[str, CompiledRule]
     receivers: Mapping[str, Receiver]
     links: LinkBuilder
     _made: float = field(default_factory=time.monotonic)
@@ -80,14 +81,14 @@ class _Channel:
 class DeliveryTurn:
     """Delivers one receiver's due messages for a few seconds. The next run must wait until ``resume_at``."""
 
-    def __init__(self, lane: Lane, snapshot: Briefing) -> None:
+    def __init__(self, lane: Lane, snapshot: SenderSnapshot) -> None:
         self.lane = lane
         self.resume_at = 0.0
         self._snapshot = snapshot
         self._ask = snapshot.ctx.ask
         self._digests = Digests(lane, snapshot.rules, snapshot.ctx)
-        self._held: Held | None = None
-        self._claimed: Claimed | None = None
+        self._held: LaneLock | None = None
+        self._claimed: ClaimedNotification | None = None
         self._blocked: set[str] = set()
         """The ids of alarms whose messages must wait for an earlier notification."""
         self._only_alarm = ""
@@ -134,7 +135,7 @@ class DeliveryTurn:
                 self._retry_or_give_up(self._claimed, DeliveryError(why, again=True))
 
     @contextmanager
-    def _keep_locked(self, held: Held) -> Iterator[None]:
+    def _keep_locked(self, held: LaneLock) -> Iterator[None]:
         """Renew the lock on the receiver's queue in a background thread, and release it on exit."""
         finished = threading.Event()
 
@@ -182,13 +183,13 @@ class DeliveryTurn:
             raise DeliveryError(f"the rule {name} has no notifier of its own any more", again=False)
         return private
 
-    def _step(self, held: Held, channel: _Channel | DeliveryError) -> bool:
+    def _step(self, held: LaneLock, channel: _Channel | DeliveryError) -> bool:
         """Claim and attempt one message. Return whether to continue with the next one."""
         allowance = None
         if isinstance(channel, _Channel) and channel.per_minute is not None:
             allowance = channel.per_minute - held.spent(self._snapshot.now)
             if allowance <= 0:
-                self.resume_at = held.eases
+                self.resume_at = held.next_free_at
                 return False
             # Probe an unavailable receiver with single messages. The rest become one digest once it recovers.
             allowance = None if channel.notifier.tracks or held.failures else allowance
@@ -207,7 +208,7 @@ class DeliveryTurn:
         """Back off exponentially with each failure, or for the time that the receiver requested, up to the maximum."""
         self.resume_at = self._snapshot.now + min(max(2.0 ** min(self.failures, 10), retry_after), MAX_BACKOFF)
 
-    def _claim(self, allowance: int | None) -> Claimed | None:
+    def _claim(self, allowance: int | None) -> ClaimedNotification | None:
         """Claim the next message or digest. If more than ``allowance`` messages are pending, create a digest first."""
         now = self._snapshot.now
         if self._only_alarm:
@@ -221,7 +222,7 @@ class DeliveryTurn:
         self._blocked |= self._digests.held_back()
         return self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
 
-    def _attempt(self, claimed: Claimed, held: Held, channel: _Channel | DeliveryError) -> bool:
+    def _attempt(self, claimed: ClaimedNotification, held: LaneLock, channel: _Channel | DeliveryError) -> bool:
         """Deliver one claimed message. Returns False if another sender has taken the lock. Raises DeliveryError."""
         if claimed.attempts > self._snapshot.options.attempts:
             raise DeliveryError("the sending process stopped without reporting a result", again=False)
@@ -238,7 +239,7 @@ class DeliveryTurn:
             _LOG.warning("the notification %s took so long that another attempt was made", claimed.id)
         return True
 
-    def _deliver(self, message: Message, held: Held, channel: _Channel) -> str:
+    def _deliver(self, message: Message, held: LaneLock, channel: _Channel) -> str:
         is_unavailable = True
         try:
             receipt = tickets.deliver(message, self.lane, channel.notifier, channel.settings, self._snapshot.ctx)
@@ -253,26 +254,26 @@ class DeliveryTurn:
                 held.count(self._snapshot.now)
         return receipt
 
-    def _message(self, claimed: Claimed) -> Message:
+    def _message(self, claimed: ClaimedNotification) -> Message:
         """Render an outbox entry into a message with links. Raises DeliveryError if its template fails."""
         if claimed.folded:
             message = message_of(claimed)
         else:
             try:
-                message = self._snapshot.rules.get(claimed.rule, USUAL).message(claimed.id, claimed.alert)
+                message = self._snapshot.rules.get(claimed.rule, DEFAULT_RULE).message(claimed.id, claimed.alert)
             except RuleFailure as error:
                 raise DeliveryError(str(error), again=False) from None
         message = replace(message, rule=claimed.rule, reached=claimed.reached)
         destination = self.lane.name if self.lane.field == "receiver" else ""
         return self._snapshot.links.add_links(message, destination, self._snapshot.now)
 
-    def _retry_or_give_up(self, claimed: Claimed, error: DeliveryError) -> None:
+    def _retry_or_give_up(self, claimed: ClaimedNotification, error: DeliveryError) -> None:
         """Schedule a retry of a failed message, or mark it as permanently failed."""
         reason, options, now = bounded(str(error)), self._snapshot.options, self._snapshot.now
         is_within_limits = claimed.attempts < options.attempts and now - claimed.queued < options.give_up
         if error.again and is_within_limits:
-            pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), LONGEST_PAUSE)
-            self._ask(notifications.again, claimed, reason, now + max(pause, error.after), error.reached)
+            pause = min(FIRST_PAUSE * 2 ** (claimed.attempts - 1), MAX_PAUSE)
+            self._ask(notifications.schedule_retry, claimed, reason, now + max(pause, error.after), error.reached)
         else:
             _LOG.warning("the notification %s of the %s %s failed: %s", claimed.id, *self.lane, reason)
             self._ask(notifications.failed, claimed, reason)

@@ -12,7 +12,7 @@ import re
 import msgspec
 
 from canopsis.core.entities.facts import Info, info_of
-from canopsis.formats.spreadsheets import is_sum
+from canopsis.formats.spreadsheets import is_totals_label
 
 UNNAMED_DEVICE = "Unnamed device"
 """What NetBox exports for a device without a name."""
@@ -38,28 +38,32 @@ _LIST_SEPARATOR = re.compile(r"[,;|\r\n]")
 _STRING_DECODER = msgspec.json.Decoder(str | list[str])
 
 
-def value_in(cell: str) -> Info:
+def decode_value(cell: str) -> Info:
     """Decode a non-empty CSV cell into a string, number, boolean or list."""
     if cell[0] not in _SPECIAL_FIRST_CHARS:
         return cell
     typed = _parse_typed(cell)
-    return text_in(cell) if typed is None else typed
+    return decode_text(cell) if typed is None else typed
 
 
-def text_in(cell: str) -> str:
+def decode_text(cell: str) -> str:
     """Decode a CSV cell that always holds text, removing the escaping added by the export."""
     if cell.startswith('"') and isinstance(decoded := _parse_json(cell), str) and _INNER_FORMULA.search(decoded):
         return decoded
     return cell[1:] if cell.startswith(_TEXT_MARK) and _needs_mark(cell) else cell
 
 
-def names_in(cell: str) -> list[str]:
+def decode_names(cell: str) -> list[str]:
     """Split a CSV cell into names. The cell holds either a JSON array or a delimited list."""
     typed = _parse_typed(cell) if cell else []
-    return typed if isinstance(typed, list) else [each for each in _LIST_SEPARATOR.split(text_in(cell)) if each.strip()]
+    return (
+        typed
+        if isinstance(typed, list)
+        else [each for each in _LIST_SEPARATOR.split(decode_text(cell)) if each.strip()]
+    )
 
 
-def of_value(value: object) -> str:
+def encode_value(value: object) -> str:
     """Encode a value as a CSV cell. None becomes an empty cell."""
     if value is None:
         return ""
@@ -68,9 +72,9 @@ def of_value(value: object) -> str:
     return _TEXT_MARK + value if _needs_mark(value) else value
 
 
-def of_names(names: list[str]) -> str:
+def encode_names(names: list[str]) -> str:
     """Encode a list of names as one CSV cell: comma-separated, or JSON if a name contains a separator."""
-    return of_value(names if any(map(_LIST_SEPARATOR.search, names)) else ", ".join(names) or None)
+    return encode_value(names if any(map(_LIST_SEPARATOR.search, names)) else ", ".join(names) or None)
 
 
 def _escape_sign(match: re.Match[str]) -> str:
@@ -100,7 +104,7 @@ def _parse_json(cell: str) -> Info | None:
 
 def _needs_mark(text: str) -> bool:
     rest = text.lstrip(_TEXT_MARK)
-    is_skipped_row = is_sum(rest) or rest == UNNAMED_DEVICE
+    is_skipped_row = is_totals_label(rest) or rest == UNNAMED_DEVICE
     return bool(rest) and (rest.startswith(_FORMULA_PREFIXES) or _parse_typed(rest) is not None or is_skipped_row)
 
 

@@ -15,7 +15,7 @@ from canopsis.formats import spreadsheets
 from canopsis.formats.entities import cells
 from canopsis.formats.spreadsheets import Header
 
-MOST_COLUMNS = 1000
+MAX_COLUMNS = 1000
 
 _FIELD_ALIASES = {
     "component": "host hostname host_name hote nom_d_hote nom_de_l_hote nom_hote composant",
@@ -86,8 +86,8 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
     """Detect the header and the column layout from the first lines of a CSV file. Raises InputError."""
     header = _find_header(top_lines, host_column.requested)
     names = [*filter(None, header.names)] if header else spreadsheets.likely_columns(top_lines)
-    if len(names) > MOST_COLUMNS:
-        raise InputError("CSV header", f"{len(names)} columns", f"at most {MOST_COLUMNS}")
+    if len(names) > MAX_COLUMNS:
+        raise InputError("CSV header", f"{len(names)} columns", f"at most {MAX_COLUMNS}")
     host_column.available = [name for name in dict.fromkeys(map(_on_one_line, names)) if is_info_name(name)]
     if header is None:
         raise _no_header_error(host_column)
@@ -129,7 +129,7 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
 
 def field_of(column: str) -> str:
     """Map a column name to an entity field. An unrecognised name maps to the custom attribute ``infos.NAME``."""
-    column = cells.text_in(column)
+    column = cells.decode_text(column)
     if column[: len(INFO)].lower() == INFO:
         return INFO + column[len(INFO) :]
     return FIELDS.get(_normalise(column)) or _info_field(column)

@@ -13,9 +13,9 @@ from canopsis.errors import InputError
 from canopsis.formats import encodings, json_items
 from canopsis.formats.entities import icinga, nagios, nagios_objects, objects, sheets
 from canopsis.formats.entities.columns import HostColumn
-from canopsis.formats.entities.sheets import Found
+from canopsis.formats.entities.sheets import ParseResult
 
-PART, MOST_PARTS = 2 << 20, 100
+PART_BYTES, MAX_PARTS = 2 << 20, 100
 """A large file is uploaded to the API in parts. These are the bytes per part and the maximum number of parts."""
 
 _CHUNK_SIZE = 1 << 18
@@ -43,7 +43,7 @@ _LEADING_COMMENTS = re.compile(r"(?:\s+|/\*.*?\*/|(?:#|;|//)[^\r\n]*)*+", re.DOT
 _COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
 
 
-def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Iterator[Found]:
+def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Iterator[ParseResult]:
     """Yield an edit, an error or a warning for each row or item of an entity import file.
 
     ``parts`` are the file's bytes, split anywhere. ``host_column`` is for CSV only. Raises InputError on a fatal error.
@@ -69,7 +69,7 @@ def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Itera
             if re.match(pattern, first_line):
                 raise InputError("file", kind, allowed)
 
-        read_line = partial(text.readline, json_items.LARGEST)
+        read_line = partial(text.readline, json_items.MAX_ITEM_CHARS)
         lines = chain(io.StringIO(head + read_line(), newline=""), iter(read_line, ""))
         if nagios_objects.DEFINE.match(first_line) or first_line.startswith(nagios_objects.INCLUDES):
             yield from nagios.read(map(_without_colours, lines))

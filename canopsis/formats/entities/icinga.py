@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from canopsis.core.entities.edits import located
+from canopsis.core.entities.edits import error_at_position
 from canopsis.errors import InputError
 from canopsis.formats.entities import links
-from canopsis.formats.entities.sheets import Found
+from canopsis.formats.entities.sheets import ParseResult
 
 LISTING = re.compile(r"Object\s'.*'\sof\stype\s'(\w+)':")
 """Matches the first line of an object in the output of ``icinga2 object list``."""
@@ -58,7 +58,7 @@ class Dependencies:
                 "Dependency: ask Icinga for /v1/objects/dependencies, or list with --type Dependency. "
                 "From other tools, export CSV"
             )
-            raise located(place, InputError("type", given.get("type"), allowed))
+            raise error_at_position(place, InputError("type", given.get("type"), allowed))
         self._count += 1
         links.check_count(place, self._count)
 
@@ -72,7 +72,7 @@ class Dependencies:
         dependency = _Dependency(place, parent, links.ON_SERVICE if parent_service else _skip_reason(attributes))
         self._groups.setdefault((host, service), {}).setdefault(group, []).append(dependency)
 
-    def found(self) -> Iterator[Found]:
+    def found(self) -> Iterator[ParseResult]:
         result = links.Links()
         for (host, service), groups in self._groups.items():
             usable = [kept for group in groups.values() if (kept := _usable_dependencies(group, result))]
@@ -115,7 +115,7 @@ def _get_name(place: str, attributes: Mapping[str, object], name: str) -> str:
     value = attributes.get(name, False)
     if value is not None and not isinstance(value, str):
         allowed = "a text; request whole objects, without attrs"
-        raise located(place, InputError(name, attributes.get(name), allowed))
+        raise error_at_position(place, InputError(name, attributes.get(name), allowed))
     return value or ""
 
 
@@ -129,7 +129,7 @@ def _skip_reason(attributes: Mapping[str, object]) -> str:
     return "" if (attributes.get("period") or "") in links.ALWAYS else links.AT_TIMES
 
 
-def read(lines: Iterable[str]) -> Iterator[Found]:
+def read(lines: Iterable[str]) -> Iterator[ParseResult]:
     """Yield parent edits and warnings from the output of ``icinga2 object list``. Raises InputError."""
     dependencies = Dependencies()
     for place, result in _parse_listing(lines):

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from canopsis.core.entities.edits import as_parent, edit_of, located
-from canopsis.core.entities.facts import MOST_PARENTS
+from canopsis.core.entities.edits import as_parent, edit_of, error_at_position
+from canopsis.core.entities.facts import MAX_PARENTS
 from canopsis.errors import InputError
-from canopsis.formats.entities.sheets import Found
+from canopsis.formats.entities.sheets import ParseResult
 
-MOST = 1_000_000
+MAX_LINKS = 1_000_000
 """Maximum number of links or definitions in one file. All are held in memory until the file has been read."""
 
 ON_SERVICE = "the parent is a service, and parents are hosts; write a grouping rule with by: cause"
@@ -38,7 +38,7 @@ class Links:
         check_count(place, self._count)
         _, parents = self._children.setdefault((host, service), (place, []))
         # Keep one parent over the limit, which is enough to trigger the validation error later.
-        if len(parents) <= MOST_PARENTS and parent not in parents:
+        if len(parents) <= MAX_PARENTS and parent not in parents:
             parents.append(parent)
 
     def skip(self, place: str, what: str, reason: str) -> None:
@@ -49,7 +49,7 @@ class Links:
         first, count = self._skipped.get(text, (place, 0))
         self._skipped[text] = first, count + 1
 
-    def found(self) -> Iterator[Found]:
+    def found(self) -> Iterator[ParseResult]:
         """Yield the warnings, then one edit per child. Other entities keep any parents that they already have."""
         for text, (place, count) in self._skipped.items():
             yield f"{place}{f' and {count - 1} more' if count > 1 else ''}: {text}"
@@ -58,11 +58,11 @@ class Links:
             try:
                 yield edit_of(given, "link", place)
             except InputError as error:
-                yield located(place, error)
+                yield error_at_position(place, error)
 
 
 def check_count(place: str, count: int) -> None:
-    if count > MOST:
+    if count > MAX_LINKS:
         raise InputError(
-            place, f"more than {MOST} parents or definitions", "fewer: split the file, with one origin each"
+            place, f"more than {MAX_LINKS} parents or definitions", "fewer: split the file, with one origin each"
         )

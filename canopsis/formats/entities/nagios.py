@@ -17,7 +17,7 @@ from canopsis.formats.entities.links import (
     check_count,
 )
 from canopsis.formats.entities.nagios_objects import Definition, Templates, definitions, names_in
-from canopsis.formats.entities.sheets import Found
+from canopsis.formats.entities.sheets import ParseResult
 
 _SPELLINGS = {
     "host_name": "host master_host master_host_name",
@@ -35,7 +35,7 @@ _NEVER = frozenset({"n", "none"})
 _USE_OBJECTS_CACHE = "import objects.cache, which has everything"
 
 
-def read(lines: Iterable[str]) -> Iterator[Found]:
+def read(lines: Iterable[str]) -> Iterator[ParseResult]:
     """Yield parent edits and warnings from Nagios object definitions. Raises InputError."""
     links = Links()
     kept = _host_definitions(lines, links)

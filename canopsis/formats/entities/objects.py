@@ -7,14 +7,14 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.edits import Action, Edit, edit_of, located
+from canopsis.core.entities.edits import Action, Edit, edit_of, error_at_position
 from canopsis.core.entities.entity import connector_id
 from canopsis.core.entities.facts import INFOS
 from canopsis.errors import InputError
 from canopsis.formats import json_items
 from canopsis.formats.entities import icinga
 from canopsis.formats.entities.columns import FIELDS
-from canopsis.formats.entities.sheets import Found
+from canopsis.formats.entities.sheets import ParseResult
 
 _ACTIONS: Mapping[str, tuple[Action, Mapping[str, bool]]] = {
     "set": ("set", {}),
@@ -28,7 +28,7 @@ _CI_KEYS = frozenset({"_id", "name", "type"})
 _CI_INFO_FIELDS = ("category", "impact_level")
 
 
-def read(chunks: Iterator[str]) -> Iterator[Found]:
+def read(chunks: Iterator[str]) -> Iterator[ParseResult]:
     """Yield an edit, an error or a warning for each item of a JSON file. Raises InputError for invalid JSON."""
     links, dependencies = 0, icinga.Dependencies()
     for number, item in enumerate(json_items.items(chunks, ("entities", "cis", "links", "results")), 1):
@@ -42,13 +42,13 @@ def read(chunks: Iterator[str]) -> Iterator[Found]:
         try:
             yield _parse_item(item, place)
         except InputError as error:
-            yield located(place, error)
+            yield error_at_position(place, error)
     yield from dependencies.found()
     if links:
         yield f"skipped {links} links: a service belongs to its component, and a host has parents"
 
 
-def _parse_item(item: json_items.Item, place: str) -> Edit | str:
+def _parse_item(item: json_items.JsonItem, place: str) -> Edit | str:
     if not isinstance(item.value, dict):
         raise InputError("entity", item.value, 'an object such as {"component": "web1", "team": "web"}')
     given = dict(item.value)

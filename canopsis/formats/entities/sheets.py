@@ -8,14 +8,14 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any
 
-from canopsis.core.entities.edits import GIVEN, INFO, NAMING, Edit, edit_of, located
+from canopsis.core.entities.edits import EDITABLE_FIELDS, IDENTITY_FIELDS, INFO, Edit, edit_of, error_at_position
 from canopsis.core.entities.facts import INFOS
 from canopsis.errors import InputError
 from canopsis.formats import spreadsheets
 from canopsis.formats.entities import cells
 from canopsis.formats.entities.columns import HostColumn, Layout, field_of, find_layout
 
-Found = Edit | InputError | str
+ParseResult = Edit | InputError | str
 """The result of parsing one row or item: an entity edit, an error, or the text of a warning."""
 
 _YES = frozenset({"true", "yes", "y", "1", "on", "enabled", "vrai", "oui", "o"})
@@ -23,10 +23,10 @@ _NO = frozenset({"false", "no", "n", "0", "off", "disabled", "faux", "non"})
 _LIST_FIELDS = ("tags", "parents")
 
 
-def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[Found]:
+def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[ParseResult]:
     """Yield an edit, an error or a warning for each CSV row. Raises InputError for a bad header or broken quoting."""
     remaining = iter(lines)
-    top_lines = list(islice(remaining, spreadsheets.MOST_ABOVE))
+    top_lines = list(islice(remaining, spreadsheets.MAX_HEADER_LINES))
     layout = find_layout(top_lines, host_column)
     header = layout.header
     yield from layout.warnings
@@ -53,10 +53,10 @@ def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[Found]:
         yield f"rows with an empty {host_column.chosen!r} that are named by the column 'name': {fallback_count}"
 
 
-def _parse_row(place: str, given: Mapping[str, str], layout: Layout) -> Found:
+def _parse_row(place: str, given: Mapping[str, str], layout: Layout) -> ParseResult:
     name = given.get("component") or given.get("entity_id")
     label = name or next(filter(None, given.values()), "")
-    if spreadsheets.is_sum(label):
+    if spreadsheets.is_totals_label(label):
         return f"{place}: skipped, because {label} is a row of sums; write '{label} for a host of that name"
     if name == cells.UNNAMED_DEVICE:
         return f"{place}: skipped, because the device has no name"
@@ -66,7 +66,7 @@ def _parse_row(place: str, given: Mapping[str, str], layout: Layout) -> Found:
     try:
         return edit_of(_fields(given), place=place)
     except InputError as error:
-        return located(place, error, f"column {layout.column_name(error.field)}")
+        return error_at_position(place, error, f"column {layout.column_name(error.field)}")
 
 
 def _fields(given: Mapping[str, str]) -> dict[str, object]:
@@ -74,18 +74,18 @@ def _fields(given: Mapping[str, str]) -> dict[str, object]:
     found: dict[str, object] = {INFOS: infos}
     for field, cell in given.items():
         if field.startswith(INFO):
-            infos[field[len(INFO) :]] = cells.value_in(cell) if cell else None
+            infos[field[len(INFO) :]] = cells.decode_value(cell) if cell else None
         elif cell or field != "enabled":
-            found[field] = field_in(field, cell)
+            found[field] = decode_field(field, cell)
     return found
 
 
-def field_in(field: str, cell: str) -> object:
+def decode_field(field: str, cell: str) -> object:
     """Parse the CSV cell of a built-in entity field, such as ``tags`` or ``enabled``. Raises InputError."""
     if field in _LIST_FIELDS:
-        return cells.names_in(cell)
+        return cells.decode_names(cell)
     if field != "enabled":
-        return cells.text_in(cell) or None
+        return cells.decode_text(cell) or None
     if cell.lower() not in _YES | _NO:
         raise InputError(field, cell, "yes or no, true or false, 1 or 0")
     return cell.lower() in _YES
@@ -93,7 +93,7 @@ def field_in(field: str, cell: str) -> object:
 
 def write(pages: Iterable[Sequence[Mapping[str, Any]]], infos: Sequence[str], separator: str) -> Iterator[bytes]:
     """Yield the chunks of a CSV export of entities, with an extra column for each custom attribute in ``infos``."""
-    fields = [*NAMING[:2], *GIVEN[:-1]]
+    fields = [*IDENTITY_FIELDS[:2], *EDITABLE_FIELDS[:-1]]
     # Without the byte order mark, Excel reads the file in a Windows code page.
     yield "\ufeff".encode() + _encode_rows([[*fields, *map(_info_column_name, infos), "entity_id"]], separator)
     for page in pages:
@@ -101,16 +101,18 @@ def write(pages: Iterable[Sequence[Mapping[str, Any]]], infos: Sequence[str], se
 
 
 def _info_column_name(info: str) -> str:
-    return info if field_of(info) == INFO + info and cells.of_value(info) == info else cells.of_value(INFO + info)
+    return (
+        info if field_of(info) == INFO + info and cells.encode_value(info) == info else cells.encode_value(INFO + info)
+    )
 
 
 def _row_cells(entity: Mapping[str, Any], fields: Sequence[str], infos: Sequence[str]) -> list[str]:
     builtin = [
-        cells.of_names(entity.get(each, [])) if each in _LIST_FIELDS else cells.of_value(entity.get(each))
+        cells.encode_names(entity.get(each, [])) if each in _LIST_FIELDS else cells.encode_value(entity.get(each))
         for each in fields
     ]
     others = [*map(entity.get(INFOS, {}).get, infos), entity.get("entity_id")]
-    return [*builtin, *map(cells.of_value, others)]
+    return [*builtin, *map(cells.encode_value, others)]
 
 
 def _encode_rows(rows: Iterable[Sequence[str]], separator: str) -> bytes:

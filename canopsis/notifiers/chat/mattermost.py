@@ -7,10 +7,10 @@ from functools import partial
 from typing import Annotated, Any
 from urllib.parse import quote
 
-from canopsis.core.rules.notification import Message
+from canopsis.core.notifications.message import Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.buttons import ACKNOWLEDGE, buttons_of, fit_links, post_with_fallback
-from canopsis.notifiers.http_call import Answer, HttpSettings, check_url, request
+from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret_url, setting
 from canopsis.notifiers.texts import UNSEEN, color_of, fit_content, fitted, headline_of, without_mentions
 
@@ -64,7 +64,7 @@ def deliver(message: Message, settings: MattermostSettings) -> Receipt:
     return response.confirmed(response.content.strip() == b"ok", "Mattermost").receipt
 
 
-def _may_be_database_failure(response: Answer) -> bool:
+def _may_be_database_failure(response: HttpResponse) -> bool:
     return response.status in (400, 403) and str(response.at("id")) in _AMBIGUOUS_ERRORS
 
 

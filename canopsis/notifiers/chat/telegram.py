@@ -7,10 +7,10 @@ from dataclasses import replace
 from html import escape
 from typing import Annotated, Any
 
-from canopsis.core.rules.notification import Message
+from canopsis.core.notifications.message import Message
 from canopsis.errors import InputError
 from canopsis.notifiers.buttons import buttons_of, fit_links, post_with_fallback
-from canopsis.notifiers.http_call import Answer, HttpSettings, check_url, request
+from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
 from canopsis.notifiers.texts import fit_content, headline_of, utf16_size, without_mentions
 
@@ -58,7 +58,7 @@ def deliver(message: Message, settings: TelegramSettings) -> Receipt:
     return f"sent as message {response.at('result', 'message_id')}"
 
 
-def _with_api_status(response: Answer) -> Answer:
+def _with_api_status(response: HttpResponse) -> HttpResponse:
     """Return the response with the error code and the retry delay that Telegram reports in the JSON body."""
     code, wait = response.at("error_code"), response.at("parameters", "retry_after")
     status = code if isinstance(code, int) else response.status

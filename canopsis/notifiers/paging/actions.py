@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Literal
 
-from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED
-from canopsis.core.rules.notification import Message
+from canopsis.core.notifications.message import Message
 from canopsis.notifiers.notifier import Receipt
 
 Action = Literal["open", "acknowledge", "close"]
@@ -17,7 +17,7 @@ Action = Literal["open", "acknowledge", "close"]
 CRITICAL = 2
 
 _ACK = "ack"
-_STATE_UP, _STATE_DOWN = MOVES["state", True], MOVES["state", False]
+_STATE_UP, _STATE_DOWN = TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPES["state", False]
 _ASK_FOR_ATTENTION = frozenset({OPENED, _STATE_UP, ESCALATED, REPEATED})
 
 

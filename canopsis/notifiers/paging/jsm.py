@@ -7,8 +7,8 @@ from html import escape
 from typing import Annotated, Any
 from urllib.parse import quote
 
+from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.wording import name_of
-from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.http_call import HttpSettings, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting

@@ -10,15 +10,15 @@ from urllib.parse import quote, urlencode, urlsplit
 
 import msgspec
 
+from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.message_subjects import summarize_output
-from canopsis.core.rules.notification import Message
 from canopsis.core.rules.template import Template
 from canopsis.errors import DeliveryError, InputError, RuleFailure, bounded
 from canopsis.notifiers.http_call import HttpSettings, basic, check_headers, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, secret_url, setting
 from canopsis.notifiers.texts import fitted, subject_of
 
-PATIENCE = 20.0
+MAX_ATTEMPT_SECONDS = 20.0
 """Seconds after which a delivery stops, and leaves the remaining phone numbers to the next attempt."""
 
 _MIN_SUBJECT = 50
@@ -81,7 +81,7 @@ def deliver(message: Message, settings: SmsSettings) -> Receipt:
     pending = [number for number in dict.fromkeys(settings.to) if number not in message.reached]
     sent: dict[str, Receipt] = {}
     failed: dict[str, DeliveryError] = {}
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + MAX_ATTEMPT_SECONDS
     for number in pending:
         try:
             sent[number] = _send(settings, values | {"to": number})

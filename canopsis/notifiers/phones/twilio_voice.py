@@ -10,7 +10,7 @@ from urllib.parse import quote, urlencode
 
 import msgspec
 
-from canopsis.core.alarms.change import MOVES
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
 from canopsis.core.notifications.message import Message
@@ -28,7 +28,7 @@ POLL_INTERVAL = 2.0
 _MAX_SPOKEN_LENGTH = 300
 """The maximum number of characters to speak. Even fully escaped, the TwiML stays below Twilio's limit of 4,000."""
 
-_PAGING_WORDS = frozenset({OPENED, MOVES["state", True], FLAPS, NO_EVENTS, ESCALATED, REPEATED})
+_PAGING_WORDS = frozenset({OPENED, TRANSITION_STEP_TYPES["state", True], FLAPS, NO_EVENTS, ESCALATED, REPEATED})
 _UNANSWERED_STATUSES = frozenset({"busy", "no-answer", "failed", "canceled"})
 _ANSWERED_STATUSES = frozenset({"in-progress", "completed"})
 

@@ -4,67 +4,67 @@ from __future__ import annotations
 
 from typing import Protocol, runtime_checkable
 
-from canopsis.core.rules.notification import Filed, Message
+from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.errors import DeliveryError
-from canopsis.notifiers.notifier import Receipt, Ticketed
+from canopsis.notifiers.notifier import Receipt, TicketReceipt
 from canopsis.notifiers.paging.actions import is_page, state_of
 from canopsis.notifiers.texts import content_of
 
 
-class Desk(Protocol):
+class TicketClient(Protocol):
     """The interface of a ticket system. Every method except ``filed`` raises DeliveryError."""
 
-    def filed(self, number: str, handle: str = "") -> Filed:
+    def filed(self, number: str, handle: str = "") -> FiledTicket:
         """Build a reference to a ticket, including its URL, without making a request."""
         ...
 
-    def find(self, mark: str) -> Filed | None:
+    def find(self, mark: str) -> FiledTicket | None:
         """Search for the ticket, open or closed, that carries an alarm's marker (``Message.mark``)."""
         ...
 
-    def create(self, message: Message) -> Filed:
+    def create(self, message: Message) -> FiledTicket:
         """Create a ticket that carries ``message.mark``, so that ``find`` can locate it later."""
         ...
 
-    def is_open(self, ticket: Filed) -> bool:
+    def is_open(self, ticket: FiledTicket) -> bool:
         """Return whether the ticket is neither solved nor closed."""
         ...
 
-    def comment(self, ticket: Filed, message: Message) -> None:
+    def comment(self, ticket: FiledTicket, message: Message) -> None:
         """Add the message to an open ticket as a comment."""
         ...
 
-    def close(self, ticket: Filed, message: Message) -> None:
+    def close(self, ticket: FiledTicket, message: Message) -> None:
         """Close an open ticket, with ``message`` as the reason."""
         ...
 
 
 @runtime_checkable
-class PrioritizingDesk(Protocol):
+class PrioritizingTicketClient(Protocol):
     """An optional interface for ticket systems that can raise the priority of a ticket."""
 
-    def raise_priority(self, ticket: Filed, state: int) -> bool:
+    def raise_priority(self, ticket: FiledTicket, state: int) -> bool:
         """Raise a ticket's priority to match an alarm state. Return whether it changed. Raises DeliveryError."""
         ...
 
 
-def track(desk: Desk, message: Message) -> Ticketed:
+def track(desk: TicketClient, message: Message) -> TicketReceipt:
     """Create, comment on or close the alarm's ticket, as the message requires. Raises DeliveryError."""
     known = message.ticket
     # If the receiver's URL has changed, the stored number may belong to an unrelated ticket.
     is_here = known is not None and known == desk.filed(known.number, known.handle)
     ticket = known if is_here else desk.find(message.mark)
     if message.is_test:
-        return Ticketed(_close_test_ticket(desk, ticket or desk.create(message), message), None)
+        return TicketReceipt(_close_test_ticket(desk, ticket or desk.create(message), message), None)
     if ticket is not None:
-        return Ticketed(_update_ticket(desk, ticket, message), ticket)
+        return TicketReceipt(_update_ticket(desk, ticket, message), ticket)
     if message.is_end:
-        return Ticketed("the alarm has no ticket to close", None)
+        return TicketReceipt("the alarm has no ticket to close", None)
     made = desk.create(message)
-    return Ticketed(f"made {made.number}: {made.url}", made)
+    return TicketReceipt(f"made {made.number}: {made.url}", made)
 
 
-def _update_ticket(desk: Desk, ticket: Filed, message: Message) -> Receipt:
+def _update_ticket(desk: TicketClient, ticket: FiledTicket, message: Message) -> Receipt:
     if not desk.is_open(ticket):
         return f"{ticket.number} is closed already: nothing was added"
     if message.is_end:
@@ -76,9 +76,9 @@ def _update_ticket(desk: Desk, ticket: Filed, message: Message) -> Receipt:
     return f"commented on {ticket.number}{priority_note}"
 
 
-def _raise_priority(desk: Desk, ticket: Filed, message: Message) -> str:
+def _raise_priority(desk: TicketClient, ticket: FiledTicket, message: Message) -> str:
     """Raise the ticket's priority if ``message`` calls for it, and return what to add to the receipt."""
-    if not isinstance(desk, PrioritizingDesk) or not is_page(message):
+    if not isinstance(desk, PrioritizingTicketClient) or not is_page(message):
         return ""
     try:
         is_raised = desk.raise_priority(ticket, state_of(message))
@@ -90,7 +90,7 @@ def _raise_priority(desk: Desk, ticket: Filed, message: Message) -> str:
     return " and raised its priority" if is_raised else ""
 
 
-def _close_test_ticket(desk: Desk, ticket: Filed, message: Message) -> Receipt:
+def _close_test_ticket(desk: TicketClient, ticket: FiledTicket, message: Message) -> Receipt:
     try:
         if desk.is_open(ticket):
             desk.close(ticket, message)
@@ -103,3 +103,11 @@ def _close_test_ticket(desk: Desk, ticket: Filed, message: Message) -> Receipt:
 def text_of(message: Message) -> str:
     """Return the text of a ticket or comment, without the link. It repeats the subject, which a title may truncate."""
     return "\n\n".join(filter(None, (message.subject, content_of(message)))) or message.rule
+
+
+Desk = TicketClient
+"""The former name, which extensions may import."""
+
+
+PrioritizingDesk = PrioritizingTicketClient
+"""The former name, which extensions may import."""

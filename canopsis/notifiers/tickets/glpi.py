@@ -10,10 +10,10 @@ from urllib.parse import urlencode
 
 import msgspec
 
-from canopsis.core.rules.notification import Filed, Message
+from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.errors import DeliveryError
-from canopsis.notifiers.http_call import Answer, HttpSettings, check_token, check_url, request
-from canopsis.notifiers.notifier import Notifier, Ticketed, secret, setting
+from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_token, check_url, request
+from canopsis.notifiers.notifier import Notifier, TicketReceipt, secret, setting
 from canopsis.notifiers.paging.actions import state_of
 from canopsis.notifiers.texts import OPEN, fitted, subject_of
 from canopsis.notifiers.tickets.desk import text_of, track
@@ -61,26 +61,26 @@ class _Glpi:
     settings: GlpiSettings
     login: dict[str, str]
 
-    def filed(self, number: str, handle: str = "") -> Filed:
-        return Filed(number, f"{self.settings.url.rstrip('/')}/front/ticket.form.php?id={number}", handle)
+    def filed(self, number: str, handle: str = "") -> FiledTicket:
+        return FiledTicket(number, f"{self.settings.url.rstrip('/')}/front/ticket.form.php?id={number}", handle)
 
-    def find(self, mark: str) -> Filed | None:
+    def find(self, mark: str) -> FiledTicket | None:
         query = urlencode({"searchText[name]": mark, "range": "0-0", "get_hateoas": "false"})
         found = self.call("GET", f"Ticket?{query}").read(list[_Found], "GLPI")
         return next((self.filed(str(each.id)) for each in found if mark in each.name), None)
 
-    def create(self, message: Message) -> Filed:
+    def create(self, message: Message) -> FiledTicket:
         defaults = {"type": _INCIDENT, "urgency": _URGENCIES[state_of(message)], "content": _html(message)}
         title = f"{fitted(subject_of(message), _MAX_TITLE, _stored_size)} [{message.mark}]"
         return self.filed(str(self._add("Ticket", defaults | self.settings.fields | {"name": title})))
 
-    def is_open(self, ticket: Filed) -> bool:
+    def is_open(self, ticket: FiledTicket) -> bool:
         return self.call("GET", f"Ticket/{ticket.number}").read(int, "GLPI", "status") not in (_SOLVED, _CLOSED)
 
-    def comment(self, ticket: Filed, message: Message) -> None:
+    def comment(self, ticket: FiledTicket, message: Message) -> None:
         self._add("ITILFollowup", _about(ticket, message))
 
-    def raise_priority(self, ticket: Filed, state: int) -> bool:
+    def raise_priority(self, ticket: FiledTicket, state: int) -> bool:
         if "urgency" in self.settings.fields:
             return False
         path = f"Ticket/{ticket.number}"
@@ -91,13 +91,13 @@ class _Glpi:
         self.call("PUT", path, {"input": {"urgency": _URGENCIES[state], "impact": current.impact}}).accepted()
         return True
 
-    def close(self, ticket: Filed, message: Message) -> None:
+    def close(self, ticket: FiledTicket, message: Message) -> None:
         self._add("ITILSolution", _about(ticket, message))
 
     def _add(self, kind: str, fields: dict[str, Any]) -> int:
         return self.call("POST", kind, {"input": fields}).read(int, "GLPI", "id")
 
-    def call(self, method: str, path: str, body: object = None) -> Answer:
+    def call(self, method: str, path: str, body: object = None) -> HttpResponse:
         settings = self.settings
         client = {"App-Token": settings.app_token} if settings.app_token else {}
         headers = {"Content-Type": "application/json", **client, **self.login}
@@ -109,7 +109,7 @@ def _stored_size(text: str) -> int:
     return len(text) + 4 * sum(map(text.count, "<>&"))
 
 
-def _about(ticket: Filed, message: Message) -> dict[str, Any]:
+def _about(ticket: FiledTicket, message: Message) -> dict[str, Any]:
     return {"itemtype": "Ticket", "items_id": int(ticket.number), "content": _html(message)}
 
 
@@ -119,7 +119,7 @@ def _html(message: Message) -> str:
     return f"<p>{'<br>'.join(lines)}</p>{link}"
 
 
-def deliver(message: Message, settings: GlpiSettings) -> Ticketed:
+def deliver(message: Message, settings: GlpiSettings) -> TicketReceipt:
     """Create, follow up or solve the alarm's GLPI ticket, in a new API session. Raises DeliveryError."""
     session = _Glpi(settings, {"Authorization": f"user_token {settings.user_token}"}).call("GET", "initSession")
     token = session.read(str, "GLPI", "session_token")

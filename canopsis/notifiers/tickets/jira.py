@@ -11,15 +11,15 @@ from urllib.parse import quote
 import msgspec
 
 from canopsis.core.alarms.status import STATES, WEIGHTS
-from canopsis.core.rules.notification import Filed, Message
+from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.http_call import Answer, HttpSettings, basic, check_token, check_url, request
-from canopsis.notifiers.notifier import Notifier, Ticketed, secret, setting
+from canopsis.notifiers.http_call import HttpResponse, HttpSettings, basic, check_token, check_url, request
+from canopsis.notifiers.notifier import Notifier, TicketReceipt, secret, setting
 from canopsis.notifiers.paging.actions import CRITICAL, state_of
 from canopsis.notifiers.texts import OPEN, UNSEEN, fitted, json_size, subject_of, utf16_size
 from canopsis.notifiers.tickets.desk import text_of, track
 
-INDEXED_IN = 30.0
+SEARCH_INDEX_DELAY = 30.0
 """Seconds before a failed creation is retried. The issue may exist already, and Jira's search index lags behind."""
 
 _MAX_SUMMARY = 255
@@ -104,18 +104,18 @@ class _Transition(_Named):
 class _Jira:
     settings: JiraSettings
 
-    def filed(self, number: str, handle: str = "") -> Filed:
+    def filed(self, number: str, handle: str = "") -> FiledTicket:
         site = self.settings.site_url or self.settings.url
-        return Filed(number, f"{site.rstrip('/')}/browse/{quote(number, safe='')}", handle)
+        return FiledTicket(number, f"{site.rstrip('/')}/browse/{quote(number, safe='')}", handle)
 
-    def find(self, mark: str) -> Filed | None:
+    def find(self, mark: str) -> FiledTicket | None:
         query = {"jql": f'labels = "{mark}" ORDER BY created ASC', "fields": ["labels"], "maxResults": 1}
         response = self._call("POST", "search/jql" if self._is_cloud else "search", query)
         if not response.read(list[Any], "Jira", "issues"):
             return None
         return self.filed(response.read(str, "Jira", "issues", 0, "key"))
 
-    def create(self, message: Message) -> Filed:
+    def create(self, message: Message) -> FiledTicket:
         settings = self.settings
         fields = {
             "project": {"key": settings.project},
@@ -130,16 +130,16 @@ class _Jira:
         try:
             return self.filed(self._call("POST", "issue", {"fields": fields}).read(str, "Jira", "key"))
         except DeliveryError as error:
-            raise DeliveryError(str(error), again=error.again, after=max(error.after, INDEXED_IN)) from None
+            raise DeliveryError(str(error), again=error.again, after=max(error.after, SEARCH_INDEX_DELAY)) from None
 
-    def is_open(self, ticket: Filed) -> bool:
+    def is_open(self, ticket: FiledTicket) -> bool:
         response = self._call("GET", f"{_path(ticket)}?fields=status")
         return not response.read(_Status, "Jira", "fields", "status").is_done
 
-    def comment(self, ticket: Filed, message: Message) -> None:
+    def comment(self, ticket: FiledTicket, message: Message) -> None:
         self._call("POST", f"{_path(ticket)}/comment", {"body": self._rich(message)}).read(str, "Jira", "id")
 
-    def raise_priority(self, ticket: Filed, state: int) -> bool:
+    def raise_priority(self, ticket: FiledTicket, state: int) -> bool:
         priorities = self.settings.priorities
         wanted = priorities.get(STATES[state])
         if not wanted:
@@ -152,7 +152,7 @@ class _Jira:
             self._call("PUT", _path(ticket), {"fields": {"priority": {"name": wanted}}}).accepted()
         return is_too_low
 
-    def close(self, ticket: Filed, message: Message) -> None:
+    def close(self, ticket: FiledTicket, message: Message) -> None:
         path = f"{_path(ticket)}/transitions"
         offered = self._call("GET", f"{path}?expand=transitions.fields").read(list[_Transition], "Jira", "transitions")
         # Comment first, and separately: a transition without a screen drops its comment, and a closed issue may not
@@ -165,7 +165,7 @@ class _Jira:
             raise DeliveryError(response.receipt, again=True)
         response.accepted()
 
-    def _closing(self, ticket: Filed, offered: list[_Transition]) -> _Transition:
+    def _closing(self, ticket: FiledTicket, offered: list[_Transition]) -> _Transition:
         wanted = self.settings.transition.casefold()
         found = [each for each in offered if (each.name.casefold() == wanted if wanted else each.to.is_done)]
         if not found:
@@ -191,7 +191,7 @@ class _Jira:
         text = fitted(text_of(message), _MAX_TEXT, json_size)
         return _document(text, message.link) if self._is_cloud else _wiki(text, message.link)
 
-    def _call(self, method: str, path: str, body: object = None) -> Answer:
+    def _call(self, method: str, path: str, body: object = None) -> HttpResponse:
         settings = self.settings
         login = basic(settings.user, settings.token) if settings.user else {"Authorization": f"Bearer {settings.token}"}
         url = f"{settings.url.rstrip('/')}/rest/api/{3 if self._is_cloud else 2}/{path}"
@@ -204,7 +204,7 @@ class _Jira:
         return response
 
 
-def _path(ticket: Filed) -> str:
+def _path(ticket: FiledTicket) -> str:
     return f"issue/{quote(ticket.number, safe='')}"
 
 
@@ -227,7 +227,7 @@ def _wiki(text: str, link: str) -> str:
     return f"{{noformat}}\n{block}\n{{noformat}}" + (f"\n[{OPEN}|{link}]" if link else "")
 
 
-def deliver(message: Message, settings: JiraSettings) -> Ticketed:
+def deliver(message: Message, settings: JiraSettings) -> TicketReceipt:
     """Create, comment on or close the alarm's Jira issue. Raises DeliveryError."""
     return track(_Jira(settings), message)
 

@@ -10,10 +10,10 @@ from urllib.parse import quote, urlencode
 
 import msgspec
 
-from canopsis.core.rules.notification import Filed, Message
+from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.http_call import Answer, HttpSettings, basic, check_token, check_url, request
-from canopsis.notifiers.notifier import MASK, Notifier, Ticketed, secret, setting
+from canopsis.notifiers.http_call import HttpResponse, HttpSettings, basic, check_token, check_url, request
+from canopsis.notifiers.notifier import MASK, Notifier, TicketReceipt, secret, setting
 from canopsis.notifiers.paging.actions import state_of
 from canopsis.notifiers.texts import UNSEEN, fitted, subject_of, utf16_size
 from canopsis.notifiers.tickets.desk import text_of, track
@@ -74,17 +74,17 @@ class _Record(msgspec.Struct):
 class _ServiceNow:
     settings: ServiceNowSettings
 
-    def filed(self, number: str, handle: str = "") -> Filed:
+    def filed(self, number: str, handle: str = "") -> FiledTicket:
         page = f"{self.settings.table}.do?{urlencode({'sys_id': handle})}"
-        return Filed(number, f"{self.settings.url.rstrip('/')}/{page}", handle)
+        return FiledTicket(number, f"{self.settings.url.rstrip('/')}/{page}", handle)
 
-    def find(self, mark: str) -> Filed | None:
+    def find(self, mark: str) -> FiledTicket | None:
         response = self._call("GET", sysparm_query=f"correlation_id={mark}", sysparm_limit="1")
         # ServiceNow ignores a condition on a field that the table lacks, and returns every record.
         ours = (each for each in response.read(list[_Record], _NAME, "result") if each.correlation_id == mark)
         return next((self.filed(each.number, each.sys_id) for each in ours), None)
 
-    def create(self, message: Message) -> Filed:
+    def create(self, message: Message) -> FiledTicket:
         fields = {
             "short_description": fitted(subject_of(message), _MAX_TITLE, utf16_size),
             "description": _text(message),
@@ -96,13 +96,13 @@ class _ServiceNow:
         made = self._call("POST", body=fields).read(_Record, _NAME, "result")
         return self.filed(made.number, made.sys_id)
 
-    def is_open(self, ticket: Filed) -> bool:
+    def is_open(self, ticket: FiledTicket) -> bool:
         return self._is_open(self._record("GET", ticket))
 
-    def comment(self, ticket: Filed, message: Message) -> None:
+    def comment(self, ticket: FiledTicket, message: Message) -> None:
         self._record("PATCH", ticket, {"work_notes": _text(message)})
 
-    def raise_priority(self, ticket: Filed, state: int) -> bool:
+    def raise_priority(self, ticket: FiledTicket, state: int) -> bool:
         changes = self._missing_ratings(self._record("GET", ticket), state)
         if not changes:
             return False
@@ -111,7 +111,7 @@ class _ServiceNow:
             raise DeliveryError(reason, again=False)
         return True
 
-    def close(self, ticket: Filed, message: Message) -> None:
+    def close(self, ticket: FiledTicket, message: Message) -> None:
         after = self._record("PATCH", ticket, {"close_notes": _text(message), **self._closing})
         # ServiceNow silently ignores fields that the user may not write.
         if self._is_open(after):
@@ -140,10 +140,10 @@ class _ServiceNow:
         """Return whether an incident is unresolved. ServiceNow keeps ``active`` set on resolved incidents."""
         return record.active == "true" and record.state != self._closing["state"]
 
-    def _record(self, method: str, ticket: Filed, body: object = None) -> _Record:
+    def _record(self, method: str, ticket: FiledTicket, body: object = None) -> _Record:
         return self._call(method, f"/{quote(ticket.handle, safe='')}", body).read(_Record, _NAME, "result")
 
-    def _call(self, method: str, path: str = "", body: object = None, **query: str) -> Answer:
+    def _call(self, method: str, path: str = "", body: object = None, **query: str) -> HttpResponse:
         settings = self.settings
         login = {"x-sn-apikey": settings.api_key} if settings.api_key else basic(settings.user, settings.password)
         query_string = urlencode({**query, "sysparm_fields": ",".join(_Record.__struct_fields__)})
@@ -159,7 +159,7 @@ def _text(message: Message) -> str:
     return fitted(_CODE.sub(f"[{UNSEEN}", text_of(message)), _MAX_TEXT - len(link), utf16_size) + link
 
 
-def deliver(message: Message, settings: ServiceNowSettings) -> Ticketed:
+def deliver(message: Message, settings: ServiceNowSettings) -> TicketReceipt:
     """Create, annotate or resolve the alarm's ServiceNow incident. Raises DeliveryError."""
     return track(_ServiceNow(settings), message)
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Annotated, Literal
 
+from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.core.rules.jsonpath import Path
-from canopsis.core.rules.notification import Filed, Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.http_call import Answer, check_url, request
-from canopsis.notifiers.notifier import Notifier, Ticketed, setting
+from canopsis.notifiers.http_call import HttpResponse, check_url, request
+from canopsis.notifiers.notifier import Notifier, TicketReceipt, setting
 from canopsis.notifiers.webhook import WebhookSettings, taken, webhook_subject_of
 
 _MAX_NUMBER, _MAX_URL = 255, 1024
@@ -28,12 +28,12 @@ class TicketWebhookSettings(WebhookSettings, frozen=True):
         Path(self.url_path, "url_path")
 
 
-def deliver(message: Message, settings: TicketWebhookSettings) -> Ticketed:
+def deliver(message: Message, settings: TicketWebhookSettings) -> TicketReceipt:
     """Ask the webhook to open, comment on or close the ticket of the alarm. Raises DeliveryError."""
     ticket = message.ticket
     # Send "close" even without a ticket number, because the response to "open" may have been lost.
     if ticket is not None or message.is_end:
-        return Ticketed(_post("close" if message.is_end else "comment", ticket, message, settings).receipt, ticket)
+        return TicketReceipt(_post("close" if message.is_end else "comment", ticket, message, settings).receipt, ticket)
     response = _post("open", None, message, settings)
     made = _ticket_in(response, settings)
     if message.is_test:
@@ -42,13 +42,16 @@ def deliver(message: Message, settings: TicketWebhookSettings) -> Ticketed:
         reason = f"{response.receipt} (no ticket number at {settings.number_path}: set number_path)"
         raise DeliveryError(reason, again=False)
     if message.is_test:
-        return Ticketed(f"made and closed {made.number}", None)
-    return Ticketed(": ".join(filter(None, (f"made {made.number}", made.url))), made)
+        return TicketReceipt(f"made and closed {made.number}", None)
+    return TicketReceipt(": ".join(filter(None, (f"made {made.number}", made.url))), made)
 
 
 def _post(
-    action: Literal["open", "comment", "close"], ticket: Filed | None, message: Message, settings: TicketWebhookSettings
-) -> Answer:
+    action: Literal["open", "comment", "close"],
+    ticket: FiledTicket | None,
+    message: Message,
+    settings: TicketWebhookSettings,
+) -> HttpResponse:
     body = {
         "action": action,
         "mark": message.mark,
@@ -63,13 +66,13 @@ def _post(
     return taken(request(settings, "POST", settings.url, body, headers))
 
 
-def _ticket_in(response: Answer, settings: TicketWebhookSettings) -> Filed | None:
+def _ticket_in(response: HttpResponse, settings: TicketWebhookSettings) -> FiledTicket | None:
     document = response.json
     number, url = (Path(each, "path").find(document, document) for each in (settings.number_path, settings.url_path))
     text = str(number).strip() if type(number) in (str, int) else ""
     if not text or len(text) > _MAX_NUMBER or not text.isprintable():
         return None
-    return Filed(text, _link(url))
+    return FiledTicket(text, _link(url))
 
 
 def _link(url: object) -> str:

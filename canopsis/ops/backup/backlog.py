@@ -26,7 +26,7 @@ from canopsis.transport.topology import queue_name
 _RESEND_SECONDS = 10.0
 
 
-def obstacle(db: Store) -> str:
+def marker_obstacle(db: Store) -> str:
     """Return why the engines cannot process marker messages, or an empty string if they can. Raises StoreError."""
     running = leases.instances(db, leases.ALIVE_SECONDS)
     if not running:

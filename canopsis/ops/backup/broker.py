@@ -48,7 +48,7 @@ def missing(
     return found
 
 
-def complete(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES) -> int:
+def import_missing(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES) -> int:
     """Import the definitions that RabbitMQ does not have yet, and return how many were added. Raises SiteError."""
 
     def lacking() -> dict[str, list[Any]]:

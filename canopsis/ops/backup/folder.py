@@ -21,7 +21,7 @@ from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.prefix import current_user
 from canopsis.whole_files import sync_folder
 
-RESERVE = 2 * free_disk.FULL
+RESERVE = 2 * free_disk.MIN_FREE_BYTES
 """Bytes that a backup must leave free, because MongoDB and RabbitMQ may share the disk."""
 
 NAME = re.compile(r"canopsis-(\w{8})-\d{8}T\d{6}\.\d{3}Z\.tar(?:\.enc)?")
@@ -38,7 +38,7 @@ class Destination:
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class WrittenArchive:
     """A newly written backup: its location, size in bytes and manifest, and the old archives that were pruned."""
 
     address: str
@@ -47,24 +47,24 @@ class Written:
     deleted: list[str]
 
 
-def write(to: Destination, fill: Callable[[Writer], Origin]) -> Written:
+def write(to: Destination, fill: Callable[[Writer], Origin]) -> WrittenArchive:
     """Write and verify a backup archive, then prune old ones. ``fill`` adds the content. Raises SiteError."""
     try:
         to.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         with _temporary_archive(to.folder) as (unfinished, file):
-            manifest = fill_checked(file, to, fill)
-            path = unfinished.rename(to.folder / name_of(manifest.origin, to.passphrase))
+            manifest = write_and_verify(file, to, fill)
+            path = unfinished.rename(to.folder / archive_name(manifest.origin, to.passphrase))
         sync_folder(to.folder)
         names = (each.name for each in to.folder.iterdir())
         old = [to.folder / name for name in outdated(names, manifest.origin, to.keep, path.name)]
         for each in old:
             each.unlink(missing_ok=True)
-        return Written(str(path), path.stat().st_size, manifest, list(map(str, old)))
+        return WrittenArchive(str(path), path.stat().st_size, manifest, list(map(str, old)))
     except OSError as error:
         raise SiteError(f"{current_user()} cannot write a backup to {to.folder}: {error}") from error
 
 
-def fill_checked(file: IO[bytes], to: Destination, fill: Callable[[Writer], Origin]) -> Manifest:
+def write_and_verify(file: IO[bytes], to: Destination, fill: Callable[[Writer], Origin]) -> Manifest:
     """Write a backup archive into ``file``, then read it back to verify it. Raises SiteError and OSError."""
     writer = Writer(partial(_append, file, to.folder), to.passphrase)
     writer.finish(fill(writer))
@@ -72,7 +72,7 @@ def fill_checked(file: IO[bytes], to: Destination, fill: Callable[[Writer], Orig
     return Archive(f"the new archive in {to.folder}", file, to.passphrase).manifest
 
 
-def name_of(origin: Origin, passphrase: bytes) -> str:
+def archive_name(origin: Origin, passphrase: bytes) -> str:
     stamp = f"{origin.moment:%Y%m%dT%H%M%S.%f}"[:-3]
     return f"canopsis-{origin.site[:8]}-{stamp}Z.tar{'.enc' if passphrase else ''}"
 
@@ -84,7 +84,7 @@ def outdated(names: Iterable[str], origin: Origin, keep: int, new: str) -> list[
 
 
 @contextmanager
-def alone(path: Path) -> Iterator[IO[bytes]]:
+def open_locked(path: Path) -> Iterator[IO[bytes]]:
     """Open ``path`` with an exclusive lock. Raises SiteError if another process holds the lock."""
     with open(path, "a+b", opener=_private_opener) as file:
         try:
@@ -112,7 +112,7 @@ def _private_opener(path: str, flags: int) -> int:
 def _temporary_archive(folder: Path) -> Iterator[tuple[Path, IO[bytes]]]:
     """Open and lock a temporary archive. Its name is fixed per host, so a killed run's leftover is overwritten."""
     path = folder / f".unfinished-{socket.gethostname()}"
-    with alone(path) as file:
+    with open_locked(path) as file:
         try:
             file.truncate(0)
             yield path, file

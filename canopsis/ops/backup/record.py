@@ -15,7 +15,7 @@ _RETRY_SECONDS = 600.0
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class BackupRecord:
     """The result of this host's latest backups. Times are Unix timestamps.
 
     Attributes:
@@ -59,9 +59,9 @@ def path(prefix: Prefix) -> Path:
     return prefix.path / "var" / "lib" / "backup.json"
 
 
-def read(prefix: Prefix) -> Record:
+def read(prefix: Prefix) -> BackupRecord:
     """Load the result of the latest backup, or an empty one if the file is missing or invalid."""
     try:
-        return msgspec.json.decode(path(prefix).read_bytes(), type=Record)
+        return msgspec.json.decode(path(prefix).read_bytes(), type=BackupRecord)
     except (OSError, msgspec.DecodeError):
-        return Record()
+        return BackupRecord()

@@ -19,7 +19,7 @@ from canopsis.ops.backup.archive import Archive, Writer, opened
 from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.host import programs, services
-from canopsis.ops.host.daemon import Say
+from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.prefix import Prefix
 from canopsis.store.backup import load, oplog
 from canopsis.store.coordination import leases
@@ -42,7 +42,7 @@ def check(db: Store, manifest: Manifest, consent: Collection[str]) -> None:
             f"the backup is from Canopsis {origin.release} with database version {origin.schema}, and this release "
             f"knows {migrations.VERSION}: install that release or a newer one first"
         )
-    target = load.look(db)
+    target = load.inspect_target(db)
     if target.restoring == origin.id or not target.has_data:
         return
     needed = {REPLACE: "this site has data, which the restore deletes"}
@@ -75,7 +75,7 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
         raise InputError("--until", until.isoformat(), allowed)
     to = Destination(prefix.path / "var" / "backups" / "changes", 1, passphrase)
     later = msgspec.structs.replace(origin, moment=until)
-    if (saved := to.folder / folder.name_of(later, passphrase)).exists():
+    if (saved := to.folder / folder.archive_name(later, passphrase)).exists():
         with suppress(SiteError), opened(saved, passphrase) as found:
             if found.manifest.origin == later:
                 return saved
@@ -87,7 +87,7 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
     return Path(folder.write(to, fill).address)
 
 
-def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: Say) -> list[str]:
+def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: ProgressCallback) -> list[str]:
     """Stop the engines and web server, restore the backup, and return the changed files. Raises CanopsisError."""
     _require_no_remote_engines(db)
     files, origin, retention = archive.files(), archive.manifest.origin, settings.retention(prefix)
@@ -98,10 +98,10 @@ def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None
             say(outcome.text)
     say("restoring the database")
     load.load(db, origin.id, chain(archive.parts(), changes.parts() if changes else ()), retention)
-    return site_files.put_back(prefix, files, prefix.path / "var" / "backups" / f"replaced-by-{origin.id}")
+    return site_files.restore_files(prefix, files, prefix.path / "var" / "backups" / f"replaced-by-{origin.id}")
 
 
-def start(prefix: Prefix, say: Say) -> None:
+def start(prefix: Prefix, say: ProgressCallback) -> None:
     """Start the engines and the web server after a restore. Raises SiteError."""
     for service in _writers(prefix):
         for outcome in services.start(prefix, service, say):
@@ -121,6 +121,6 @@ def _require_no_remote_engines(db: Store) -> None:
 def _restore_broker(prefix: Prefix, files: Mapping[str, bytes]) -> str:
     if broker.FILE not in files:
         return "broker: left as it is, the backup has no definitions"
-    if not rabbitmqctl.is_here(prefix):
+    if not rabbitmqctl.is_installed(prefix):
         return "broker: left as it is, this host has none"
-    return f"broker: {broker.complete(prefix, json.loads(files[broker.FILE]))} definitions added"
+    return f"broker: {broker.import_missing(prefix, json.loads(files[broker.FILE]))} definitions added"

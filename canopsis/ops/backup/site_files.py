@@ -63,7 +63,7 @@ def is_local(prefix: Prefix) -> bool:
     return (prefix.path / _SECRETS).exists()
 
 
-def put_back(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> list[str]:
+def restore_files(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> list[str]:
     """Restore deployment variables, custom packages and login secrets, and return the names of the changed files.
 
     This applies only if neither the site nor the backup's source is deployed from an Ansible controller. Replaced files

@@ -17,15 +17,15 @@ from typing import IO
 from canopsis.errors import SiteError
 from canopsis.ops.backup import archive, folder
 from canopsis.ops.backup.archive import Archive, Writer
-from canopsis.ops.backup.folder import Destination, Written
+from canopsis.ops.backup.folder import Destination, WrittenArchive
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.remote import address as remote
-from canopsis.ops.backup.remote.place import Place
+from canopsis.ops.backup.remote.place import RemoteStorage
 from canopsis.ops.prefix import current_user
 
 
 @dataclass(frozen=True, slots=True)
-class Access:
+class ArchiveAccess:
     """The passphrase and credentials for backup archives. ``spool`` is the staging folder for remote ones."""
 
     passphrase: bytes
@@ -33,30 +33,30 @@ class Access:
     spool: Path
 
 
-def write(address: str, keep: int, access: Access, fill: Callable[[Writer], Origin]) -> Written:
+def write(address: str, keep: int, access: ArchiveAccess, fill: Callable[[Writer], Origin]) -> WrittenArchive:
     """Write and verify a backup, then keep the newest ``keep``. ``fill`` adds the content. Raises CanopsisError."""
     if not remote.is_remote(address):
         return folder.write(Destination(Path(address).absolute(), keep, access.passphrase), fill)
-    place = remote.place_of(address, access.credentials)
+    place = remote.open_remote_storage(address, access.credentials)
     with _staging_file(access.spool) as file:
-        manifest = folder.fill_checked(file, Destination(access.spool, keep, access.passphrase), fill)
-        name, size = folder.name_of(manifest.origin, access.passphrase), file.seek(0, os.SEEK_END)
+        manifest = folder.write_and_verify(file, Destination(access.spool, keep, access.passphrase), fill)
+        name, size = folder.archive_name(manifest.origin, access.passphrase), file.seek(0, os.SEEK_END)
         _upload_and_verify(place, name, file)
     old = folder.outdated(place.names(), manifest.origin, keep, name) if keep else []
     for each in old:
         place.delete(each)
-    return Written(f"{place.url}/{name}", size, manifest, [f"{place.url}/{each}" for each in old])
+    return WrittenArchive(f"{place.url}/{name}", size, manifest, [f"{place.url}/{each}" for each in old])
 
 
-def opened(address: str, access: Access) -> AbstractContextManager[Archive]:
+def opened(address: str, access: ArchiveAccess) -> AbstractContextManager[Archive]:
     """Open and verify the backup archive at a local path or a remote URL. Raises CanopsisError."""
     return _download(address, access) if remote.is_remote(address) else archive.opened(Path(address), access.passphrase)
 
 
-def listed(address: str, access: Access) -> list[str]:
+def list_archives(address: str, access: ArchiveAccess) -> list[str]:
     """List the backup archives in a folder or at a remote URL, sorted by site and time. Raises CanopsisError."""
     if remote.is_remote(address):
-        names = remote.place_of(address, access.credentials).names()
+        names = remote.open_remote_storage(address, access.credentials).names()
     else:
         try:
             names = [path.name for path in Path(address).iterdir()]
@@ -66,8 +66,8 @@ def listed(address: str, access: Access) -> list[str]:
 
 
 @contextmanager
-def _download(address: str, access: Access) -> Iterator[Archive]:
-    place, name = remote.file_of(address, access.credentials)
+def _download(address: str, access: ArchiveAccess) -> Iterator[Archive]:
+    place, name = remote.split_archive_url(address, access.credentials)
     with _staging_file(access.spool) as file:
         place.get(name, file)
         yield Archive(address, file, access.passphrase)
@@ -83,7 +83,7 @@ def _staging_file(spool: Path) -> Iterator[IO[bytes]]:
         raise SiteError(f"{current_user()} cannot keep a working copy in {spool}: {error}") from error
 
 
-def _upload_and_verify(place: Place, name: str, file: IO[bytes]) -> None:
+def _upload_and_verify(place: RemoteStorage, name: str, file: IO[bytes]) -> None:
     """Upload ``file``, then download it to verify it. The download overwrites ``file`` to save disk space."""
     sent, stored = _digest(file), place.put(name, file)
     file.seek(0)

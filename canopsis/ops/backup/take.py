@@ -21,11 +21,11 @@ from canopsis.ids import new_id
 from canopsis.ops import rabbitmqctl, settings
 from canopsis.ops.backup import backlog, broker, cipher, folder, record, site_files, storage
 from canopsis.ops.backup.archive import Archive, Writer
-from canopsis.ops.backup.folder import Written
+from canopsis.ops.backup.folder import WrittenArchive
 from canopsis.ops.backup.manifest import Origin
-from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.backup.remote.address import is_remote
-from canopsis.ops.backup.storage import Access
+from canopsis.ops.backup.storage import ArchiveAccess
 from canopsis.ops.configuration import files
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
@@ -44,26 +44,29 @@ def database(prefix: Prefix) -> Iterator[client.Store]:
     config = settings.storage(prefix, "engines")
     with client.opened(config) as db:
         client.ping(db)
-    with folder.alone(prefix.run / "backup.lock"), client.opened(replace(config, timeout=_DATABASE_TIMEOUT)) as db:
+    with (
+        folder.open_locked(prefix.run / "backup.lock"),
+        client.opened(replace(config, timeout=_DATABASE_TIMEOUT)) as db,
+    ):
         yield db
 
 
-def own_access(prefix: Prefix, passphrase: bytes | None, credentials: Path | None) -> Access:
+def configured_access(prefix: Prefix, passphrase: bytes | None, credentials: Path | None) -> ArchiveAccess:
     """Return the backup credentials, using etc/backup.conf for None arguments. Raises ConfigError and InputError."""
     config = files.backup(prefix)
     if passphrase is None:
         passphrase = cipher.read_passphrase(prefix.path / config.passphrase_file) if config.passphrase_file else b""
     own = prefix.path / config.credentials_file if config.credentials_file else None
-    return Access(passphrase, credentials or own, prefix.path / "var" / "backups")
+    return ArchiveAccess(passphrase, credentials or own, prefix.path / "var" / "backups")
 
 
-def own_address(prefix: Prefix) -> str:
+def configured_address(prefix: Prefix) -> str:
     """Return the backup folder or URL configured for this host. Raises ConfigError."""
     config = files.backup(prefix).folder
     return config if is_remote(config) else str(prefix.path / config)
 
 
-def take(prefix: Prefix, address: str, keep: int, access: Access) -> Written:
+def take(prefix: Prefix, address: str, keep: int, access: ArchiveAccess) -> WrittenArchive:
     """Back up the running site to the folder or URL ``address``. Raises CanopsisError."""
     with database(prefix) as db:
         return storage.write(address, keep, access, partial(_fill_archive, prefix, db, Path(address)))
@@ -71,20 +74,20 @@ def take(prefix: Prefix, address: str, keep: int, access: Access) -> Written:
 
 def take_as_configured(
     prefix: Prefix, keep: int | None = None, passphrase: bytes | None = None, credentials: Path | None = None
-) -> Written:
+) -> WrittenArchive:
     """Back up to the location in etc/backup.conf, and record the success or failure. Raises CanopsisError."""
     try:
         kept = files.backup(prefix).keep if keep is None else keep
-        written = take(prefix, own_address(prefix), kept, own_access(prefix, passphrase, credentials))
+        written = take(prefix, configured_address(prefix), kept, configured_access(prefix, passphrase, credentials))
     except CanopsisError as error:
         _save_record(prefix, replace(record.read(prefix), failure=str(error), failed_at=time.time()))
         raise
     origin = written.manifest.origin
-    _save_record(prefix, Record(written.address, origin.moment.timestamp(), doubt=origin.doubt))
+    _save_record(prefix, BackupRecord(written.address, origin.moment.timestamp(), doubt=origin.doubt))
     return written
 
 
-def copy(source: Archive, address: str, keep: int, access: Access, controller: Path | None) -> Written:
+def copy(source: Archive, address: str, keep: int, access: ArchiveAccess, controller: Path | None) -> WrittenArchive:
     """Copy a backup, replacing its Ansible controller files with those in ``controller``. Raises CanopsisError."""
 
     def fill(writer: Writer) -> Origin:
@@ -98,7 +101,7 @@ def copy(source: Archive, address: str, keep: int, access: Access, controller: P
     return storage.write(address, keep, access, fill)
 
 
-def _save_record(prefix: Prefix, last: Record) -> None:
+def _save_record(prefix: Prefix, last: BackupRecord) -> None:
     # If the disk is full, do not hide the backup's own error behind this one.
     with suppress(OSError):
         folder.write_private(record.path(prefix), msgspec.json.encode(last))
@@ -131,7 +134,7 @@ def _fill_archive(prefix: Prefix, db: client.Store, target: Path, writer: Writer
 def _await_backlog(prefix: Prefix, db: client.Store, seconds: float) -> str:
     """Wait for queued events to be stored. Return an error text instead of raising, so that the backup continues."""
     try:
-        return backlog.obstacle(db) or backlog.await_stored(
+        return backlog.marker_obstacle(db) or backlog.await_stored(
             db, settings.amqp(prefix, "engines"), backlog.stages(_chain(prefix), registry()), seconds
         )
     except ConfigError as error:
@@ -146,7 +149,7 @@ def _chain(prefix: Prefix) -> ChainSettings:
 
 def _add_broker(prefix: Prefix, writer: Writer) -> None:
     """Add the RabbitMQ definitions to the archive. If RabbitMQ is down, the backup continues without them."""
-    if rabbitmqctl.is_here(prefix):
+    if rabbitmqctl.is_installed(prefix):
         try:
             definitions = rabbitmqctl.export_definitions(prefix)
         except SiteError:

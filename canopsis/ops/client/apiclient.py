@@ -23,7 +23,7 @@ _CONNECT_TIMEOUT = 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class ApiResponse:
     """An HTTP response from the API. ``retry_after`` is in seconds, or 0 without a Retry-After header."""
 
     status: int
@@ -72,7 +72,7 @@ class Api:
         *,
         query: Mapping[str, object] | None = None,
         content_type: str = _JSON,
-    ) -> Answer:
+    ) -> ApiResponse:
         """Send a request and return the response, even for an error status. None values in ``query`` are omitted.
 
         Raises SiteAwayError if no server responds in time, and SiteError if the key or a certificate is rejected.
@@ -108,7 +108,7 @@ class Api:
                 found[url] = self._reason(url, error)
         return found
 
-    def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> Answer:
+    def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> ApiResponse:
         """Send a request with failover. Once a server has received it, do not retry: it may have been executed."""
         failures = {}
         for url in tuple(self._urls):
@@ -124,7 +124,7 @@ class Api:
             else:
                 self._urls.sort(key=lambda each: each != url)
                 wait = 0.0 if got.retry_after is None else max(got.retry_after, 1.0)
-                return Answer(got.status, got.reason, got.content, got.content_type, wait)
+                return ApiResponse(got.status, got.reason, got.content, got.content_type, wait)
         raise self._failure(failures)
 
     def _failure(self, failures: Mapping[str, HttpError]) -> SiteError:

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import IO, Any
 
 from canopsis.errors import SiteError
-from canopsis.formats.entities.files import MOST_PARTS, PART
+from canopsis.formats.entities.files import MAX_PARTS, PART_BYTES
 from canopsis.ops.client.apiclient import PREFIX, Api
 
 Report = Mapping[str, Any]
@@ -32,16 +32,16 @@ def reports(api: Api, file: IO[bytes], options: Mapping[str, object]) -> Iterato
 
 
 def _send(api: Api, file: IO[bytes], options: Mapping[str, object]) -> Report:
-    part = file.read(PART)
-    if len(part) < PART:
+    part = file.read(PART_BYTES)
+    if len(part) < PART_BYTES:
         return _report(api, "POST", _IMPORTS, part, options)
     name, count = uuid.uuid4().hex, 0
     while part:
         count += 1
-        if count > MOST_PARTS:
-            raise SiteError(f"the file has more than {MOST_PARTS * PART >> 20} MB: split it, an origin for each")
+        if count > MAX_PARTS:
+            raise SiteError(f"the file has more than {MAX_PARTS * PART_BYTES >> 20} MB: split it, an origin for each")
         _report(api, "PUT", f"{PREFIX}/entity-uploads/{name}/{count}", part)
-        part = file.read(PART)
+        part = file.read(PART_BYTES)
     return _report(api, "POST", _IMPORTS, None, {**options, "upload": name, "parts": count})
 
 

@@ -14,12 +14,12 @@ from itertools import islice
 from typing import Any, TypeVar
 
 from canopsis.errors import SiteAwayError
-from canopsis.ops.client.apiclient import PREFIX, Answer, Api
+from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
 
 Event = dict[str, Any]
 T = TypeVar("T")
 
-PATIENCE = 30.0
+DEFAULT_RETRY_SECONDS = 30.0
 """The default time limit, in seconds, for retrying a request after a Retry-After response."""
 
 _PAUSE = 2.0
@@ -30,7 +30,7 @@ _RETRY_STATUSES = (408, 429, 502, 503, 504)
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class SendResult:
     """The result of sending one event.
 
     Attributes:
@@ -56,7 +56,7 @@ def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
         yield chunk
 
 
-def completed(event: Mapping[str, Any], **defaults: object) -> Event:
+def with_defaults(event: Mapping[str, Any], **defaults: object) -> Event:
     """Fill in a missing ``event_id`` and the ``defaults``. The id lets the server deduplicate a retry."""
     wanted = {"event_id": uuid.uuid4().hex, **defaults}
     return {**event, **{name: value for name, value in wanted.items() if event.get(name) in (None, "")}}
@@ -72,14 +72,14 @@ class Sender:
         self._api = api
         self._patience = patience
 
-    def send(self, events: Sequence[Mapping[str, Any]]) -> list[Result]:
+    def send(self, events: Sequence[Mapping[str, Any]]) -> list[SendResult]:
         """Send ``events``; return a result for each. Raises SiteAwayError, SiteError."""
-        ready = [completed(event) for event in events]
-        results: dict[int, Result] = {}
+        ready = [with_defaults(event) for event in events]
+        results: dict[int, SendResult] = {}
         self._send(dict(enumerate(ready)), results)
         return [results[index] for index in range(len(ready))]
 
-    def _send(self, pending: dict[int, Event], results: dict[int, Result]) -> None:
+    def _send(self, pending: dict[int, Event], results: dict[int, SendResult]) -> None:
         """Send the ``pending`` events, and store each result in ``results`` under the event's index."""
         if not pending:
             return
@@ -91,11 +91,11 @@ class Sender:
         for position, (index, event) in enumerate(pending.items()):
             results[index] = _result(str(event["event_id"]), entry.get(position, {}), response)
 
-    def _send_halves(self, pending: dict[int, Event], results: dict[int, Result]) -> None:
+    def _send_halves(self, pending: dict[int, Event], results: dict[int, SendResult]) -> None:
         for half in chunks(pending.items(), (len(pending) + 1) // 2):
             self._send(dict(half), results)
 
-    def _post(self, events: Sequence[Event]) -> Answer:
+    def _post(self, events: Sequence[Event]) -> ApiResponse:
         response = self.post(f"{PREFIX}/events", _encoded(events))
         if response.status in _RETRY_STATUSES:
             raise SiteAwayError(_unconfirmed_message(events, response))
@@ -103,9 +103,9 @@ class Sender:
 
     def post(
         self, path: str, body: bytes, query: Mapping[str, object] | None = None, content_type: str = "application/json"
-    ) -> Answer:
+    ) -> ApiResponse:
         """POST an idempotent request with retries, and return the last response. Raises SiteAwayError and SiteError."""
-        deadline = time.monotonic() + (PATIENCE if self._patience is None else self._patience)
+        deadline = time.monotonic() + (DEFAULT_RETRY_SECONDS if self._patience is None else self._patience)
         while True:
             try:
                 response = self._api.call("POST", path, body, query=query, content_type=content_type)
@@ -127,7 +127,7 @@ class Sender:
         return True
 
 
-def _unconfirmed_message(events: Sequence[Event], response: Answer) -> str:
+def _unconfirmed_message(events: Sequence[Event], response: ApiResponse) -> str:
     others = f" and {len(events) - 1} more" if len(events) > 1 else ""
     return (
         f"event {events[0]['event_id']}{others} may or may not be stored: {response.problem()}; "
@@ -143,7 +143,7 @@ def _encoded(events: Sequence[Event]) -> bytes:
         return json.dumps(events).encode()
 
 
-def _results_by_index(response: Answer) -> dict[int, Mapping[str, Any]]:
+def _results_by_index(response: ApiResponse) -> dict[int, Mapping[str, Any]]:
     """Return the per-event results of a response, keyed by the event's index in the request."""
     try:
         found = json.loads(response.content)
@@ -153,11 +153,11 @@ def _results_by_index(response: Answer) -> dict[int, Mapping[str, Any]]:
         return {}
 
 
-def _result(event_id: str, entry: Mapping[str, Any], response: Answer) -> Result:
+def _result(event_id: str, entry: Mapping[str, Any], response: ApiResponse) -> SendResult:
     """Build one event's result. If an error response has no entry for the event, use the request's error."""
     if response.status in _ACCEPTED_STATUSES and entry.get("status") != "refused":
         warnings = tuple(str(text) for text in entry.get("warnings", ()))
-        return Result(str(entry.get("event_id", event_id)), warnings=warnings)
+        return SendResult(str(entry.get("event_id", event_id)), warnings=warnings)
     hint = ", which is not a response of the event API: check url in client.conf" if response.good and not entry else ""
     error = str(entry.get("detail") or response.problem() + hint)
-    return Result(event_id, error, str(entry.get("field", "")), unread=response.status not in _VALIDATED_STATUSES)
+    return SendResult(event_id, error, str(entry.get("field", "")), unread=response.status not in _VALIDATED_STATUSES)

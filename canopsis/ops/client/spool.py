@@ -21,13 +21,13 @@ from typing import Any, BinaryIO
 import msgspec
 
 from canopsis.errors import SiteAwayError, SiteError
-from canopsis.ops.client.sending import Event, Result, Sender, completed
+from canopsis.ops.client.sending import Event, Sender, SendResult, with_defaults
 from canopsis.whole_files import sync_folder
 
-TURN = 30.0
+LOCK_TIMEOUT = 30.0
 """Seconds to wait for other processes to send older files. After that, the events stay spooled for a later run."""
 
-REST = 10.0
+COOLDOWN_SECONDS = 10.0
 """Seconds after a failure during which events are only spooled, so that each request does not wait for a timeout."""
 
 _NAME = re.compile(r"[0-9]{20}-[0-9a-f]{8}\.json")
@@ -43,13 +43,13 @@ class Spool:
         self._cooldown_until = 0.0
         self._permanent_error = ""
 
-    def send(self, events: Sequence[Mapping[str, Any]]) -> list[Result]:
+    def send(self, events: Sequence[Mapping[str, Any]]) -> list[SendResult]:
         """Send the events, or spool them on failure. A spooled event's result has an error if retrying cannot help.
 
         Raises SiteError if the events can be neither spooled nor sent.
         """
         now = time.time()
-        ready = [completed(event, timestamp=now) for event in events]
+        ready = [with_defaults(event, timestamp=now) for event in events]
         with ExitStack() as stack:
             try:
                 own = stack.enter_context(self._write_locked(ready))
@@ -57,22 +57,22 @@ class Spool:
                 self._warn(f"--spool {self._folder} cannot keep events ({error.strerror}): sending without it")
                 return self._sender.send(ready)
             results = self._attempt(own, ready) if time.monotonic() >= self._cooldown_until else None
-        return results or [Result(str(event["event_id"]), self._permanent_error, spooled=True) for event in ready]
+        return results or [SendResult(str(event["event_id"]), self._permanent_error, spooled=True) for event in ready]
 
     def flush(self, before: Path | None = None) -> int:
         """Send the spool files (older than ``before``, if given) and count the accepted events. Raises SiteError."""
-        deadline = time.monotonic() + TURN
+        deadline = time.monotonic() + LOCK_TIMEOUT
         try:
             return sum(self._resend(path, deadline) for path in self._files() if before is None or path < before)
         except OSError as error:
             raise SiteError(f"--spool {self._folder}: {error}; give a folder that this user may write") from None
 
-    def _attempt(self, own: Path, events: Sequence[Event]) -> list[Result] | None:
+    def _attempt(self, own: Path, events: Sequence[Event]) -> list[SendResult] | None:
         try:
             self.flush(own)
             results = self._deliver(own, events)
         except SiteError as error:
-            self._cooldown_until = time.monotonic() + REST
+            self._cooldown_until = time.monotonic() + COOLDOWN_SECONDS
             self._permanent_error = "" if isinstance(error, SiteAwayError) else str(error)
             if not self._permanent_error:
                 self._warn(f"{self._folder} keeps the events for the next run: {error}")
@@ -80,7 +80,7 @@ class Spool:
         own.unlink(missing_ok=True)
         return results
 
-    def _deliver(self, path: Path, events: Sequence[Event]) -> list[Result]:
+    def _deliver(self, path: Path, events: Sequence[Event]) -> list[SendResult]:
         results = self._sender.send(events)
         for result in results:
             if result.unread:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError
-from canopsis.ops.configuration.ini import Values, nearest
+from canopsis.ops.configuration.ini import ParsedFile, suggest_names
 from canopsis.ops.configuration.model import (
     CHAIN,
     ENGINE,
@@ -25,7 +25,7 @@ MASK = "********"
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class DocumentedKey:
     """A configuration key with its file and section title, such as ``engine:NAME``."""
 
     file: File
@@ -57,16 +57,16 @@ class Entry:
         }
 
 
-def entries() -> Iterator[Entry]:
+def entries() -> Iterator[DocumentedKey]:
     for file in FILES.values():
         for section in file.sections:
-            yield from (Entry(file, section.title(), key) for key in section.keys)
+            yield from (DocumentedKey(file, section.title(), key) for key in section.keys)
             if section.name == ENGINE:
                 for engine, options in engine_options().items():
-                    yield from (Entry(file, f"{ENGINE}{engine}", key) for key in options)
+                    yield from (DocumentedKey(file, f"{ENGINE}{engine}", key) for key in options)
 
 
-def find(wanted: str) -> list[Entry]:
+def find(wanted: str) -> list[DocumentedKey]:
     """Return the configuration keys that match a key name, ``SECTION.KEY``, a section or a file name.
 
     Raises ConfigError, with a spelling suggestion, if nothing matches.
@@ -75,12 +75,12 @@ def find(wanted: str) -> list[Entry]:
     general = f"{ENGINE}NAME.{key}" if dot and section.startswith(ENGINE) else wanted
     found = [entry for entry in entries() if {wanted, general} & entry.names()]
     if not found:
-        hint = nearest(wanted, {entry.key.name for entry in entries()}, what="keys")
+        hint = suggest_names(wanted, {entry.key.name for entry in entries()}, what="keys")
         raise ConfigError(f"{wanted}: no such key, section or file; {hint}")
     return found
 
 
-def explain(entry: Entry) -> str:
+def explain(entry: DocumentedKey) -> str:
     key = entry.key
     return "\n".join(
         (
@@ -121,7 +121,7 @@ def _section_of_engines() -> Section:
     return next(section for section in CHAIN.sections if section.name == ENGINE)
 
 
-def effective(values: Values) -> dict[str, dict[str, dict[str, str]]]:
+def effective(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]:
     """Return ``{section: {key: {"value": text, "from": "file" or "default"}}}`` for a file, with secrets masked."""
     shown: dict[str, dict[str, dict[str, str]]] = {}
     for name, found in values.sections.items():

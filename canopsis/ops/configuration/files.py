@@ -10,17 +10,17 @@ import os
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops.backup.settings import BackupSettings
 from canopsis.ops.client.settings import ClientSettings
-from canopsis.ops.configuration.ini import Values, demand, nearest, read
+from canopsis.ops.configuration.ini import ParsedFile, read, require_valid, suggest_names
 from canopsis.ops.configuration.model import AMQP, BACKUP, CLIENT, FILES, HYPCONTROL, File, fields_of
 from canopsis.ops.prefix import Prefix, user_name
 
 
-def load(prefix: Prefix, file: File) -> Values:
+def load(prefix: Prefix, file: File) -> ParsedFile:
     """Read and validate a configuration file. Raises a ConfigError that lists all of its errors."""
-    return demand(look(prefix, file))
+    return require_valid(load_unchecked(prefix, file))
 
 
-def look(prefix: Prefix, file: File) -> Values:
+def load_unchecked(prefix: Prefix, file: File) -> ParsedFile:
     """Read a configuration file. Errors are collected in the result's ``problems`` instead of being raised."""
     path = prefix.etc(file.name)
     return read(path, file, prefix.shown(path))
@@ -29,7 +29,7 @@ def look(prefix: Prefix, file: File) -> Values:
 def file_named(name: str) -> File:
     """Return the schema of the configuration file ``name``. Raises ConfigError with a spelling suggestion."""
     if name not in FILES:
-        raise ConfigError(f"{name}: no such file; {nearest(name, FILES, what='files')}")
+        raise ConfigError(f"{name}: no such file; {suggest_names(name, FILES, what='files')}")
     return FILES[name]
 
 

@@ -24,7 +24,7 @@ _QUOTED = re.compile(r"\"([^\"]*)\"|'([^']*)'")
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class ConfigProblem:
     """An error in a configuration file. ``section`` and ``key`` are empty if it is not specific to one."""
 
     file: str
@@ -38,7 +38,7 @@ class Problem:
 
 
 @dataclass(slots=True)
-class Values:
+class ParsedFile:
     """A parsed configuration file.
 
     Attributes:
@@ -49,7 +49,7 @@ class Values:
     file: File
     sections: dict[str, SectionValues] = field(default_factory=dict)
     given: set[tuple[str, str]] = field(default_factory=set)
-    problems: list[Problem] = field(default_factory=list)
+    problems: list[ConfigProblem] = field(default_factory=list)
 
     def section(self, name: str, shown: str) -> SectionValues:
         """Return a section's values. Raises ConfigError if it is missing, using ``shown`` as the file name."""
@@ -59,35 +59,35 @@ class Values:
         return self.sections[name]
 
 
-def read(path: Path, model: File, shown: str) -> Values:
+def read(path: Path, model: File, shown: str) -> ParsedFile:
     """Parse and validate a configuration file. All errors, including I/O errors, go into the result's ``problems``.
 
     ``shown`` is the file name to use in error messages.
     """
-    values = Values(model)
+    values = ParsedFile(model)
     try:
         raw = _parse(_read_text(path))
     except FileNotFoundError:
-        values.problems.append(Problem(shown, "", "", "missing; site.yml writes it"))
+        values.problems.append(ConfigProblem(shown, "", "", "missing; site.yml writes it"))
     except OSError as error:
-        values.problems.append(Problem(shown, "", "", f"cannot be read: {error.strerror}"))
+        values.problems.append(ConfigProblem(shown, "", "", f"cannot be read: {error.strerror}"))
     except UnicodeDecodeError as error:
-        values.problems.append(Problem(shown, "", "", f"byte {error.start} is not UTF-8"))
+        values.problems.append(ConfigProblem(shown, "", "", f"byte {error.start} is not UTF-8"))
     except configparser.Error as error:
-        values.problems.append(Problem(shown, "", "", _describe_syntax_error(error)))
+        values.problems.append(ConfigProblem(shown, "", "", _describe_syntax_error(error)))
     else:
         _fill(values, raw, shown)
     return values
 
 
-def demand(values: Values) -> Values:
+def require_valid(values: ParsedFile) -> ParsedFile:
     """Return ``values`` if the file was valid. Otherwise raise a ConfigError that lists all of its errors."""
     if values.problems:
         raise ConfigError("\n".join(map(str, values.problems)))
     return values
 
 
-def nearest(name: str, allowed: Iterable[str], *, what: str = "") -> str:
+def suggest_names(name: str, allowed: Iterable[str], *, what: str = "") -> str:
     """Return a hint that lists the ``allowed`` names and suggests the closest match. ``what`` labels the list."""
     names = sorted(allowed)
     near = difflib.get_close_matches(name, names, n=1, cutoff=0.5)
@@ -141,12 +141,12 @@ def _describe_syntax_error(error: configparser.Error) -> str:
     )
 
 
-def _fill(values: Values, raw: Mapping[str, Mapping[str, str]], shown: str) -> None:
+def _fill(values: ParsedFile, raw: Mapping[str, Mapping[str, str]], shown: str) -> None:
     for name, given in raw.items():
         section = section_of(values.file, name)
         if section is None:
-            hint = nearest(name, (s.title() for s in values.file.sections), what="allowed sections")
-            values.problems.append(Problem(shown, name, "", f"unknown section; {hint}"))
+            hint = suggest_names(name, (s.title() for s in values.file.sections), what="allowed sections")
+            values.problems.append(ConfigProblem(shown, name, "", f"unknown section; {hint}"))
             continue
         _fill_section(values, name, keys_of(section, name), given, shown)
     values.problems += _ambiguous_secrets(values.file, raw, shown)
@@ -155,7 +155,7 @@ def _fill(values: Values, raw: Mapping[str, Mapping[str, str]], shown: str) -> N
             _fill_absent(values, section.name, section.required, keys_of(section, section.name), shown)
 
 
-def _ambiguous_secrets(file: File, raw: Mapping[str, Mapping[str, str]], shown: str) -> list[Problem]:
+def _ambiguous_secrets(file: File, raw: Mapping[str, Mapping[str, str]], shown: str) -> list[ConfigProblem]:
     """Report quoted secrets if non-secret values are quoted too. Secrets are read literally, with their quotes."""
     quoted = [
         (name, key)
@@ -167,18 +167,18 @@ def _ambiguous_secrets(file: File, raw: Mapping[str, Mapping[str, str]], shown: 
     if all(key.secret for _, key in quoted):
         return []
     advice = "a secret is read exactly as written: remove its quotes, or those of the other values if they belong to it"
-    return [Problem(shown, name, key.name, advice) for name, key in quoted if key.secret]
+    return [ConfigProblem(shown, name, key.name, advice) for name, key in quoted if key.secret]
 
 
-def _fill_section(values: Values, name: str, keys: Mapping[str, Key], given: Mapping[str, str], shown: str) -> None:
+def _fill_section(values: ParsedFile, name: str, keys: Mapping[str, Key], given: Mapping[str, str], shown: str) -> None:
     found = values.sections.setdefault(name, {})
     for unknown in given.keys() - keys.keys():
-        hint = nearest(unknown, keys, what="allowed keys")
-        values.problems.append(Problem(shown, name, unknown, f"unknown key; {hint}"))
+        hint = suggest_names(unknown, keys, what="allowed keys")
+        values.problems.append(ConfigProblem(shown, name, unknown, f"unknown key; {hint}"))
     for key in keys.values():
         content = given.get(key.name, key.default)
         if content is None:
-            values.problems.append(Problem(shown, name, key.name, f"missing; allowed: {key.kind.allowed}"))
+            values.problems.append(ConfigProblem(shown, name, key.name, f"missing; allowed: {key.kind.allowed}"))
             continue
         try:
             found[key.name] = _read_value(key, content.strip())
@@ -186,13 +186,13 @@ def _fill_section(values: Values, name: str, keys: Mapping[str, Key], given: Map
             # A value with an @ may be a URL with a password, even if the key is not a secret.
             value = "the value" if key.secret or "@" in content else shorten(content)
             allowed = error if isinstance(error, AmbiguousDurationError) else key.kind.allowed
-            values.problems.append(Problem(shown, name, key.name, f"{value} is refused; allowed: {allowed}"))
+            values.problems.append(ConfigProblem(shown, name, key.name, f"{value} is refused; allowed: {allowed}"))
     values.given |= {(name, key) for key in given}
 
 
-def _fill_absent(values: Values, name: str, required: bool, keys: Mapping[str, Key], shown: str) -> None:
+def _fill_absent(values: ParsedFile, name: str, required: bool, keys: Mapping[str, Key], shown: str) -> None:
     missing = [key.name for key in keys.values() if key.default is None]
     if required and missing:
-        values.problems.append(Problem(shown, name, "", f"section missing; it must give {', '.join(missing)}"))
+        values.problems.append(ConfigProblem(shown, name, "", f"section missing; it must give {', '.join(missing)}"))
     elif not missing:
         values.sections[name] = {key.name: key.kind.read(key.default or "") for key in keys.values()}

@@ -9,7 +9,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any
 from urllib.parse import urlsplit
 
-from canopsis.core.addresses import keeps_secrets
+from canopsis.core.addresses import is_safe_for_secrets
 from canopsis.core.schedules.durations import parse_duration
 
 _UNITS = {"m": 60, "h": 3600, "d": 86400}
@@ -283,7 +283,7 @@ def _url(value: str) -> str:
 
 def _server(value: str) -> str:
     url = _url(value)
-    if not keeps_secrets(url):
+    if not is_safe_for_secrets(url):
         raise ValueError(value)
     return url
 

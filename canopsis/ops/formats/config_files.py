@@ -11,11 +11,11 @@ from typing import NamedTuple
 
 import yaml
 
-from canopsis.core.config.items import USUAL_KIND, Item, item_of
+from canopsis.core.config.items import DEFAULT_KIND, Item, item_of
 from canopsis.core.config.references import ENV, resolved
 from canopsis.errors import InputError, SiteError, bounded
 from canopsis.formats import spreadsheets
-from canopsis.formats.encodings import lines_of
+from canopsis.formats.encodings import read_lines
 from canopsis.ops.formats import yaml12
 
 _SHEETS = (".csv", ".tsv")
@@ -37,16 +37,16 @@ class Located(NamedTuple):
     file: str
 
 
-def items_in(names: Iterable[str], default_kind: str = USUAL_KIND) -> list[Located]:
+def items_in(names: Iterable[str], default_kind: str = DEFAULT_KIND) -> list[Located]:
     """Read configuration items from files, folders or standard input (``-``). Raises InputError and SiteError.
 
     ``usual`` is the default for items without a ``kind`` field.
     """
     files = [file for name in names for file in _files(name)]
-    return [each for file in files for each in items_of(file, documents_of(file, lines_of(file)), default_kind)]
+    return [each for file in files for each in items_of(file, documents_of(file, read_lines(file)), default_kind)]
 
 
-def items_of(file: str, documents: Iterable[object], default_kind: str = USUAL_KIND) -> list[Located]:
+def items_of(file: str, documents: Iterable[object], default_kind: str = DEFAULT_KIND) -> list[Located]:
     """Convert parsed documents, each one item or a list of items, to configuration items. Raises InputError."""
     return [Located(item_of(each, file, default_kind), file) for document in documents for each in listed(document)]
 
@@ -57,7 +57,7 @@ def listed(document: object) -> list[object]:
 
 def documents_in(name: str) -> list[object]:
     """Parse the YAML, JSON or CSV in a file, a folder or standard input (``-``). Raises InputError and SiteError."""
-    return [document for file in _files(name) for document in documents_of(file, lines_of(file))]
+    return [document for file in _files(name) for document in documents_of(file, read_lines(file))]
 
 
 def _files(name: str) -> Iterator[str]:
@@ -119,7 +119,7 @@ def _secret(owner: Located, variables: Mapping[str, str], field: str, source: st
     else:
         path = Path(owner.file).parent / name
         try:
-            found, allowed = "".join(lines_of(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
+            found, allowed = "".join(read_lines(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
         except OSError as error:
             found, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
     # CI systems pass an empty value for an undefined secret.

@@ -20,17 +20,17 @@ _FIELDS = frozenset({*Declared.__struct_fields__, *FIELDS, "event_type", "perf_d
 
 
 @dataclass(frozen=True, slots=True)
-class Unreadable:
+class UnreadableLine:
     """An input line that could not be parsed as an event. Line numbers start at 1."""
 
     line: int
     reason: str
 
 
-Found = Event | Unreadable
+ParsedEvent = Event | UnreadableLine
 
 
-def read_json(lines: Iterable[str]) -> Iterator[Found]:
+def read_json(lines: Iterable[str]) -> Iterator[ParsedEvent]:
     """Yield the events in a JSON object or array, JSON Lines or NSCA lines. Line-based input is streamed."""
     iterator = enumerate(lines, 1)
     first = next(((number, line) for number, line in iterator if line.strip()), None)
@@ -48,27 +48,27 @@ def read_json(lines: Iterable[str]) -> Iterator[Found]:
             yield from _parse_line(number, line)
 
 
-def _parse_nsca(number: int, line: str) -> Found:
+def _parse_nsca(number: int, line: str) -> ParsedEvent:
     try:
         return check_of(line)
     except InputError as error:
-        return Unreadable(number, str(error))
+        return UnreadableLine(number, str(error))
 
 
-def read_csv(lines: Iterable[str]) -> Iterator[Found]:
+def read_csv(lines: Iterable[str]) -> Iterator[ParsedEvent]:
     """Yield one event per CSV row. The header names the fields, and empty cells are omitted.
 
     The ``tags`` column is split on whitespace. Raises InputError if there is no header.
     """
     allowed = "a line of unique field names that includes component"
     for row in spreadsheets.rows(lines, lambda names: "component" in map(_field, names), allowed):
-        yield Unreadable(row.line, row.problem) if row.problem else _parse_row(row)
+        yield UnreadableLine(row.line, row.problem) if row.problem else _parse_row(row)
 
 
-def _parse_row(row: spreadsheets.Row) -> Found:
+def _parse_row(row: spreadsheets.Row) -> ParsedEvent:
     event: Event = {_field(name): cell for name, cell in row.cells.items() if cell}
-    if spreadsheets.is_sum(str(event.get("component"))):
-        return Unreadable(row.line, f"{event['component']} looks like the sum of a column, not like a component")
+    if spreadsheets.is_totals_label(str(event.get("component"))):
+        return UnreadableLine(row.line, f"{event['component']} looks like the sum of a column, not like a component")
     if "tags" in event:
         event["tags"] = event["tags"].split()
     return event
@@ -80,25 +80,25 @@ def _field(name: str) -> str:
     return known if known in _FIELDS else name
 
 
-def _parse_line(number: int, line: str) -> Iterator[Found]:
+def _parse_line(number: int, line: str) -> Iterator[ParsedEvent]:
     value = _decode(line)
     items = value if isinstance(value, list) else [value]
     for item in items:
-        yield item if isinstance(item, dict) else Unreadable(number, "not a JSON object, nor an array of them")
+        yield item if isinstance(item, dict) else UnreadableLine(number, "not a JSON object, nor an array of them")
 
 
-def _parse_multiline(text: str) -> Iterator[Found]:
+def _parse_multiline(text: str) -> Iterator[ParsedEvent]:
     """Yield the events in a multi-line JSON value, or in several concatenated values."""
     decoder, at = json.JSONDecoder(parse_constant=_reject_constant), 0
     while at < len(text):
         try:
             value, at = decoder.raw_decode(text, at)
         except (ValueError, RecursionError) as error:
-            yield Unreadable(text.count("\n", 0, at) + 1, f"not JSON: {error}")
+            yield UnreadableLine(text.count("\n", 0, at) + 1, f"not JSON: {error}")
             return
         line = text.count("\n", 0, at) + 1
         for item in value if isinstance(value, list) else [value]:
-            yield item if isinstance(item, dict) else Unreadable(line, "not a JSON object, nor an array of them")
+            yield item if isinstance(item, dict) else UnreadableLine(line, "not a JSON object, nor an array of them")
         at += len(text[at:]) - len(text[at:].lstrip())
 
 

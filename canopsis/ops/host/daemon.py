@@ -20,7 +20,7 @@ from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import VARIABLE, Prefix, account, user_name
 from canopsis.ops.wait import until
 
-Say = Callable[[str], None]
+ProgressCallback = Callable[[str], None]
 
 AUTOSTART = "CANOPSIS_AUTOSTART"
 """The environment variable that sets ``autostart`` in supervisord's program files."""
@@ -31,8 +31,8 @@ _KEEPER = "canopsis.cli.keeper"
 UMASK = 0o027
 """Restricts log files to the site's user and group, because they may contain sensitive data."""
 _MAX_SOCKET_PATH_BYTES = 107
-_LONGEST_STOP = 300.0
-_PATIENCE = 30.0
+_MAX_STOP_SECONDS = 300.0
+_START_TIMEOUT = 30.0
 _KEEPER_START_TIMEOUT = 5.0
 
 
@@ -41,7 +41,7 @@ def answers(prefix: Prefix) -> bool:
     return prefix.socket.exists() and Supervisor(prefix.socket).answers()
 
 
-def ensure(prefix: Prefix, say: Say, *, everything: bool) -> bool:
+def ensure(prefix: Prefix, say: ProgressCallback, *, everything: bool) -> bool:
     """Start supervisord and its watchdog (the keeper) if needed. Return whether supervisord had to be started.
 
     With ``everything``, supervisord also starts all of its programs. Orphans of an earlier supervisord are stopped
@@ -56,7 +56,7 @@ def ensure(prefix: Prefix, say: Say, *, everything: bool) -> bool:
         return fresh
 
 
-def _start(prefix: Prefix, say: Say, *, everything: bool) -> bool:
+def _start(prefix: Prefix, say: ProgressCallback, *, everything: bool) -> bool:
     if answers(prefix):
         return False
     _await_transition(prefix, say)
@@ -70,11 +70,11 @@ def _start(prefix: Prefix, say: Say, *, everything: bool) -> bool:
     return True
 
 
-def shutdown(prefix: Prefix, say: Say) -> bool:
+def shutdown(prefix: Prefix, say: ProgressCallback) -> bool:
     """Stop supervisord, its programs and any orphaned processes. Return whether anything was running."""
     with _lock(prefix, say):
         # Stop the keeper first, so that it does not restart supervisord.
-        processes.end([keeper.pid for keeper in keepers(prefix)], signal.SIGTERM, _PATIENCE)
+        processes.end([keeper.pid for keeper in keepers(prefix)], signal.SIGTERM, _START_TIMEOUT)
         was_running = running(prefix) is not None
         settle(prefix, say)
         if answers(prefix):
@@ -87,13 +87,13 @@ def shutdown(prefix: Prefix, say: Say) -> bool:
         return was_running or bool(left)
 
 
-def settle(prefix: Prefix, say: Say) -> None:
+def settle(prefix: Prefix, say: ProgressCallback) -> None:
     """Wait until supervisord has finished starting or stopping. Raises SiteError if it hangs."""
     if not answers(prefix):
         _await_transition(prefix, say)
 
 
-def hanging(prefix: Prefix) -> int:
+def unresponsive_pid(prefix: Prefix) -> int:
     """Return the pid of supervisord if it is running but unresponsive, else 0."""
     found = running(prefix)
     return found.pid if found is not None and not answers(prefix) else 0
@@ -109,7 +109,7 @@ def all_running(prefix: Prefix) -> list[Process]:
 
     A forked child that has not called exec yet looks like supervisord, so children are excluded.
     """
-    candidates = {p.pid: p for p in processes.all_processes() if _serves(p, prefix)}
+    candidates = {p.pid: p for p in processes.all_processes() if _is_supervisord_of(p, prefix)}
     return [p for p in candidates.values() if p.parent not in candidates]
 
 
@@ -119,7 +119,7 @@ def keepers(prefix: Prefix) -> list[Process]:
     return [p for p in found if any(_is_same_file(p, value, prefix.path) for value in p.command[3:])]
 
 
-def _serves(process: Process, prefix: Prefix) -> bool:
+def _is_supervisord_of(process: Process, prefix: Prefix) -> bool:
     command = process.command
     is_supervisord = any(
         part.endswith(("/supervisord", "supervisor.supervisord")) or part == "supervisord" for part in command[:3]
@@ -137,17 +137,17 @@ def _is_same_file(process: Process, value: str, path: Path) -> bool:
         return False
 
 
-def _await_transition(prefix: Prefix, say: Say) -> None:
+def _await_transition(prefix: Prefix, say: ProgressCallback) -> None:
     """Wait until supervisord has finished starting or stopping. Raises SiteError if it hangs."""
     found = running(prefix)
     if found is None:
         return
     say(f"waiting for supervisord (pid {found.pid}), which is starting or stopping")
     # Search again on each poll: the process may be a dead supervisord's forked child that is about to exec.
-    until(lambda: answers(prefix) or running(prefix) is None, _PATIENCE)
-    if Supervisor(prefix.socket).is_ending():
+    until(lambda: answers(prefix) or running(prefix) is None, _START_TIMEOUT)
+    if Supervisor(prefix.socket).is_shutting_down():
         _await_exit(prefix)
-    hung_pid = hanging(prefix)
+    hung_pid = unresponsive_pid(prefix)
     if hung_pid:
         raise SiteError(
             f"supervisord (pid {hung_pid}) runs but does not answer on {prefix.socket}; see {_log(prefix)}; "
@@ -157,7 +157,7 @@ def _await_transition(prefix: Prefix, say: Say) -> None:
 
 def _await_exit(prefix: Prefix) -> Process | None:
     """Wait for supervisord to exit. Return its process if it is still running after the timeout."""
-    until(lambda: running(prefix) is None, _LONGEST_STOP)
+    until(lambda: running(prefix) is None, _MAX_STOP_SECONDS)
     return running(prefix)
 
 
@@ -166,9 +166,9 @@ def _launch(prefix: Prefix, *, everything: bool) -> None:
     with tempfile.TemporaryFile("w+") as output:
         process = _spawn(prefix, output, _environment(prefix, everything=everything))
         # supervisord daemonizes before it is ready, so the exit of this process does not mean success or failure.
-        found = until(lambda: _startup_state(process, prefix), _PATIENCE)
+        found = until(lambda: _startup_state(process, prefix), _START_TIMEOUT)
         if found != "up":
-            raise SiteError(_why_not(prefix, output))
+            raise SiteError(_describe_start_failure(prefix, output))
 
 
 def _startup_state(process: subprocess.Popen[bytes], prefix: Prefix) -> str:
@@ -249,7 +249,7 @@ def _checkout_environment() -> dict[str, str]:
     return {} if root.is_relative_to(sys.prefix) else {"PYTHONPATH": str(root)}
 
 
-def _why_not(prefix: Prefix, output: IO[str]) -> str:
+def _describe_start_failure(prefix: Prefix, output: IO[str]) -> str:
     output.seek(0)
     lines = [line for line in output.read().splitlines() if not line.startswith("For help, use")]
     reason = " ".join(lines) or "it said nothing"
@@ -261,15 +261,15 @@ def _log(prefix: Prefix) -> Path:
 
 
 @contextmanager
-def _lock(prefix: Prefix, say: Say) -> Iterator[None]:
+def _lock(prefix: Prefix, say: ProgressCallback) -> Iterator[None]:
     """Hold the service lock, so that concurrent commands cannot start two instances of supervisord."""
     prefix.run.mkdir(parents=True, exist_ok=True)
     with (prefix.run / "service.lock").open("a") as file:
         if not _try_lock(file):
             say("waiting for another command that starts or stops supervisord")
-            if not until(lambda: _try_lock(file), _LONGEST_STOP):
+            if not until(lambda: _try_lock(file), _MAX_STOP_SECONDS):
                 raise SiteError(
-                    f"another command has held {file.name} for {_LONGEST_STOP:g} s; find it with: fuser {file.name}"
+                    f"another command has held {file.name} for {_MAX_STOP_SECONDS:g} s; find it with: fuser {file.name}"
                 )
         yield
 

@@ -9,13 +9,13 @@ from functools import partial
 
 from canopsis.errors import CanopsisError, ConfigError
 from canopsis.ops.configuration import files
-from canopsis.ops.configuration.ini import nearest
+from canopsis.ops.configuration.ini import suggest_names
 from canopsis.ops.host import daemon, services
-from canopsis.ops.host.daemon import Say
-from canopsis.ops.host.services import Outcome
+from canopsis.ops.host.daemon import ProgressCallback
+from canopsis.ops.host.services import ProgramOutcome
 from canopsis.ops.prefix import Prefix
 
-Work = Callable[[str], list[Outcome]]
+Work = Callable[[str], list[ProgramOutcome]]
 """A function that starts or stops the named service."""
 
 _BACKUP = "backup"
@@ -30,11 +30,11 @@ class ServiceGroup:
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class ServiceResult:
     """The result of starting or stopping a service: one outcome per program, or an error message."""
 
     service: str
-    outcomes: Sequence[Outcome] = ()
+    outcomes: Sequence[ProgramOutcome] = ()
     error: str = ""
 
 
@@ -46,7 +46,7 @@ def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) ->
     for step in steps:
         for service in step.services:
             if service not in known:
-                hint = nearest(service, known, what="services of this host")
+                hint = suggest_names(service, known, what="services of this host")
                 raise ConfigError(
                     f"etc/hypcontrol.conf [{step.section}] services: {service} has no program file; {hint}"
                 )
@@ -74,7 +74,7 @@ def steps_of_host(prefix: Prefix) -> list[ServiceGroup]:
     return plan(sections_of_host(prefix), services.known(prefix))
 
 
-def start(prefix: Prefix, say: Say, timeout: float = services.START_TIMEOUT) -> bool:
+def start(prefix: Prefix, say: ProgressCallback, timeout: float = services.START_TIMEOUT) -> bool:
     """Start this host's services group by group, aborting after a failed group. Return whether all started."""
     steps = steps_of_host(prefix)
     fresh = daemon.ensure(prefix, say, everything=True)
@@ -82,7 +82,7 @@ def start(prefix: Prefix, say: Say, timeout: float = services.START_TIMEOUT) -> 
     return all(_run_and_report(step, work, "Starting", say) for step in steps)
 
 
-def stop(prefix: Prefix, say: Say) -> bool:
+def stop(prefix: Prefix, say: ProgressCallback) -> bool:
     """Stop all services in reverse order, then supervisord, continuing after failures. Return whether all stopped."""
     work = partial(_stop, prefix, say)
     succeeded = [_run_and_report(step, work, "Stopping", say) for step in backwards(steps_of_host(prefix))]
@@ -90,20 +90,20 @@ def stop(prefix: Prefix, say: Say) -> bool:
     return all(succeeded)
 
 
-def run(step: ServiceGroup, work: Work) -> Iterator[Result]:
+def run(step: ServiceGroup, work: Work) -> Iterator[ServiceResult]:
     """Call ``work`` for each service of the group in parallel, and yield the results in order."""
     with ThreadPoolExecutor(max_workers=len(step.services)) as pool:
         yield from pool.map(partial(_result, work), step.services)
 
 
-def _result(work: Work, service: str) -> Result:
+def _result(work: Work, service: str) -> ServiceResult:
     try:
-        return Result(service, work(service))
+        return ServiceResult(service, work(service))
     except CanopsisError as error:
-        return Result(service, error=str(error))
+        return ServiceResult(service, error=str(error))
 
 
-def _run_and_report(step: ServiceGroup, work: Work, verb: str, say: Say) -> bool:
+def _run_and_report(step: ServiceGroup, work: Work, verb: str, say: ProgressCallback) -> bool:
     say(f"{verb} {step.section}: {', '.join(step.services)}")
     succeeded = True
     for result in run(step, work):
@@ -115,9 +115,9 @@ def _run_and_report(step: ServiceGroup, work: Work, verb: str, say: Say) -> bool
     return succeeded
 
 
-def _start(prefix: Prefix, say: Say, timeout: float, fresh: bool, service: str) -> list[Outcome]:
+def _start(prefix: Prefix, say: ProgressCallback, timeout: float, fresh: bool, service: str) -> list[ProgramOutcome]:
     return services.start(prefix, service, say, timeout, fresh=fresh)
 
 
-def _stop(prefix: Prefix, say: Say, service: str) -> list[Outcome]:
+def _stop(prefix: Prefix, say: ProgressCallback, service: str) -> list[ProgramOutcome]:
     return services.stop(prefix, service, say)

@@ -8,10 +8,10 @@ import time
 from contextlib import suppress
 from xmlrpc.client import Fault
 
-from canopsis.core.limits.forecast import EVERY
+from canopsis.core.limits.forecast import MEASUREMENT_INTERVAL
 from canopsis.errors import SiteError
 from canopsis.ops.host import daemon, processes
-from canopsis.ops.host.daemon import Say
+from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.wait import until
@@ -26,7 +26,7 @@ ensures that a failing program is retried about once a minute.
 """
 
 
-def keep(prefix: Prefix, say: Say, pause: float = PAUSE) -> None:
+def supervise(prefix: Prefix, say: ProgressCallback, pause: float = PAUSE) -> None:
     """Restart supervisord whenever it is killed, and return once it shuts down cleanly.
 
     A clean shutdown is recognized by the removal of the pid file.
@@ -42,7 +42,7 @@ def keep(prefix: Prefix, say: Say, pause: float = PAUSE) -> None:
             until(lambda: daemon.answers(prefix), pause)
 
 
-def measure(prefix: Prefix, say: Say, stop: threading.Event, every: float = EVERY) -> None:
+def measure(prefix: Prefix, say: ProgressCallback, stop: threading.Event, every: float = MEASUREMENT_INTERVAL) -> None:
     """Run ``canopsis forecast --record`` periodically until ``stop`` is set. Log a failure when its reason changes.
 
     The watchdog does this because it runs on every host. It uses a subprocess because it keeps running across upgrades
@@ -60,7 +60,9 @@ def _record(prefix: Prefix) -> str:
     # The child must exit with the keeper, so that nothing writes to a stopped or removed site.
     command = ["setpriv", "--pdeathsig", "TERM", str(prefix.path / "bin" / "canopsis"), "forecast", "--record"]
     try:
-        done = subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=EVERY / 2, check=False)
+        done = subprocess.run(
+            command, capture_output=True, text=True, errors="replace", timeout=MEASUREMENT_INTERVAL / 2, check=False
+        )
     except (OSError, subprocess.TimeoutExpired) as error:
         return str(error)
     return (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
@@ -75,7 +77,7 @@ def _await_exit(prefix: Prefix) -> float:
     return time.monotonic() - begin
 
 
-def _restart(prefix: Prefix, say: Say) -> bool:
+def _restart(prefix: Prefix, say: ProgressCallback) -> bool:
     try:
         daemon.ensure(prefix, say, everything=True)
     except SiteError as error:

@@ -30,7 +30,7 @@ def find(prefix: Prefix) -> dict[int, Process]:
     return {p.pid: p for p in everything if p.environment.get(SERVER_URL) in sockets and p.pid not in ours}
 
 
-def heads(found: Mapping[int, Process]) -> list[Process]:
+def main_processes(found: Mapping[int, Process]) -> list[Process]:
     """Return the processes that supervisord started directly, excluding their children.
 
     Each leads a process group inside supervisord's session. A daemonized helper, such as RabbitMQ's epmd, has its own
@@ -55,8 +55,8 @@ def end(
         return []
     names = sorted({_name(process) for process in found.values()})
     say(f"left behind by an earlier supervisord: {', '.join(names)}; stopping")
-    first = [head for head in heads(found) if _name(head) not in _STOPPED_LAST]
-    last = [head for head in heads(found) if _name(head) in _STOPPED_LAST]
+    first = [head for head in main_processes(found) if _name(head) not in _STOPPED_LAST]
+    last = [head for head in main_processes(found) if _name(head) in _STOPPED_LAST]
     for wave in (first, last):
         _stop_together(wave, files)
     # Stop any child processes that outlived their programs.

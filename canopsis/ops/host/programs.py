@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.configuration.ini import nearest
+from canopsis.ops.configuration.ini import suggest_names
 from canopsis.ops.prefix import Prefix
 
 ENGINES = "amqp2engines"
@@ -78,7 +78,7 @@ def members(service: str, programs: Collection[str]) -> list[str]:
         raise SiteError(f"{ENGINES}: no engine-* program in etc/engines/; site.yml writes them")
     if service in programs:
         return [service]
-    raise InputError("service", service, nearest(service, services(programs)))
+    raise InputError("service", service, suggest_names(service, services(programs)))
 
 
 def services(programs: Iterable[str]) -> list[str]:

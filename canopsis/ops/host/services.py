@@ -9,7 +9,7 @@ from pathlib import Path
 
 from canopsis.errors import SiteError
 from canopsis.ops.host import daemon, orphans, programs
-from canopsis.ops.host.daemon import Say
+from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.host.probes import Probe, probe_of
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.host.supervisor import DOWN, RUNNING, Program, Supervisor
@@ -28,7 +28,7 @@ _REPORT_EVERY = 10.0
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ProgramOutcome:
     """The result of starting or stopping a program. ``changed`` is False if it was already in that state."""
 
     program: str
@@ -38,7 +38,7 @@ class Outcome:
 
 
 @dataclass(frozen=True, slots=True)
-class State:
+class ProgramState:
     """The current supervisord state of a program. ``ok`` is True if it is running."""
 
     program: str
@@ -54,8 +54,8 @@ def known(prefix: Prefix) -> list[str]:
 
 
 def start(
-    prefix: Prefix, service: str, say: Say, timeout: float = START_TIMEOUT, *, fresh: bool = False
-) -> list[Outcome]:
+    prefix: Prefix, service: str, say: ProgressCallback, timeout: float = START_TIMEOUT, *, fresh: bool = False
+) -> list[ProgramOutcome]:
     """Start the programs of ``service`` that are not running yet, and wait until all are ready.
 
     Pass ``fresh`` if supervisord has just started, so that no program is reported as "already running". Raises
@@ -69,11 +69,11 @@ def start(
     before = {program.name: program for program in supervisor.programs()}
     running = {name for name in names if not fresh and _state(before, name) == RUNNING}
     _request_start(supervisor, before, [name for name in names if name not in running])
-    watches = {name: Watch(prefix, files[name], name in running, stale=name in stale) for name in names}
+    watches = {name: StartupWatch(prefix, files[name], name in running, stale=name in stale) for name in names}
     return _await_ready(supervisor, watches, say, timeout)
 
 
-def stop(prefix: Prefix, service: str, say: Say) -> list[Outcome]:
+def stop(prefix: Prefix, service: str, say: ProgressCallback) -> list[ProgramOutcome]:
     """Stop the running programs of ``service``, and wait for them to exit.
 
     Raises SiteError if a program is still running after its configured stop timeout.
@@ -99,14 +99,16 @@ def stop(prefix: Prefix, service: str, say: Say) -> list[Outcome]:
     ]
 
 
-def restart(prefix: Prefix, service: str, say: Say, timeout: float = START_TIMEOUT) -> list[Outcome]:
+def restart(
+    prefix: Prefix, service: str, say: ProgressCallback, timeout: float = START_TIMEOUT
+) -> list[ProgramOutcome]:
     """Stop ``service``, reload its supervisord configuration and start it again. Raises SiteError."""
     for outcome in stop(prefix, service, say):
         say(outcome.text)
     return start(prefix, service, say, timeout)
 
 
-def status(prefix: Prefix, service: str | None = None) -> list[State]:
+def status(prefix: Prefix, service: str | None = None) -> list[ProgramState]:
     """Return the state of each program of ``service``, or of all services if None. Does not start supervisord.
 
     Raises InputError if there is no such service.
@@ -120,25 +122,29 @@ def status(prefix: Prefix, service: str | None = None) -> list[State]:
     return [_to_state(name, found.get(name)) for name in wanted]
 
 
-def _without_supervisord(prefix: Prefix, files: Mapping[str, ProgramFile], service: str | None) -> list[State]:
+def _without_supervisord(prefix: Prefix, files: Mapping[str, ProgramFile], service: str | None) -> list[ProgramState]:
     wanted = programs.members(service, files) if service else sorted(files)
-    hung_pid = daemon.hanging(prefix)
+    hung_pid = daemon.unresponsive_pid(prefix)
     if hung_pid:
         why = f"supervisord (pid {hung_pid}) is shutting down or does not answer"
-        return [State(name, "UNKNOWN", why, False) for name in wanted]
-    left = {p.environment.get(orphans.PROCESS_NAME): p.pid for p in orphans.heads(orphans.find(prefix))}
+        return [ProgramState(name, "UNKNOWN", why, False) for name in wanted]
+    left = {p.environment.get(orphans.PROCESS_NAME): p.pid for p in orphans.main_processes(orphans.find(prefix))}
     return [
-        State(name, "ORPHAN", f"pid {left[name]}, without supervisord; start the service to recover", False, left[name])
+        ProgramState(
+            name, "ORPHAN", f"pid {left[name]}, without supervisord; start the service to recover", False, left[name]
+        )
         if name in left
-        else State(name, "STOPPED", "supervisord is not running", False)
+        else ProgramState(name, "STOPPED", "supervisord is not running", False)
         for name in wanted
     ]
 
 
-def _to_state(name: str, program: Program | None) -> State:
+def _to_state(name: str, program: Program | None) -> ProgramState:
     if program is None:
-        return State(name, "STOPPED", "new, not in effect yet; start it", False)
-    return State(name, program.state, program.error or program.description, program.state == RUNNING, program.pid)
+        return ProgramState(name, "STOPPED", "new, not in effect yet; start it", False)
+    return ProgramState(
+        name, program.state, program.error or program.description, program.state == RUNNING, program.pid
+    )
 
 
 def _just_exited(program: Program) -> bool:
@@ -181,7 +187,7 @@ def _request_start(supervisor: Supervisor, before: Mapping[str, Program], names:
 
 
 @dataclass(slots=True)
-class Watch:
+class StartupWatch:
     """Tracks a starting program until it is ready or fails. ``attempts`` holds the start time of each try."""
 
     prefix: Prefix
@@ -220,18 +226,20 @@ class Watch:
             return f"{head}\n  it has written no log; its command is in {self.prefix.shown(self.file.path)}"
         return f"{head}\n  log: {log}, which ends with:\n" + "\n".join(f"    | {line}" for line in tail(log))
 
-    def outcome(self, program: Program, seconds: float) -> Outcome:
+    def outcome(self, program: Program, seconds: float) -> ProgramOutcome:
         note = "; its file has changed: restart it to apply the change" if self.stale else ""
         if self.was_running:
-            return Outcome(program.name, f"{program.name}: already running (pid {program.pid}){note}", False)
+            return ProgramOutcome(program.name, f"{program.name}: already running (pid {program.pid}){note}", False)
         text = f"{program.name}: running (pid {program.pid}, {seconds:.1f} s){note}"
-        return Outcome(program.name, text, True, seconds)
+        return ProgramOutcome(program.name, text, True, seconds)
 
 
-def _await_ready(supervisor: Supervisor, watches: Mapping[str, Watch], say: Say, timeout: float) -> list[Outcome]:
+def _await_ready(
+    supervisor: Supervisor, watches: Mapping[str, StartupWatch], say: ProgressCallback, timeout: float
+) -> list[ProgramOutcome]:
     begin = time.monotonic()
     left = {name: (watch, probe_of(watch.prefix, watch.file)) for name, watch in watches.items()}
-    ready: dict[str, Outcome] = {}
+    ready: dict[str, ProgramOutcome] = {}
 
     def all_ready() -> bool:
         found = {program.name: program for program in supervisor.programs()}
@@ -248,7 +256,7 @@ def _await_ready(supervisor: Supervisor, watches: Mapping[str, Watch], say: Say,
     return [ready[name] for name in watches]
 
 
-def _reporter(left: Mapping[str, object], say: Say) -> Callable[[float], None]:
+def _reporter(left: Mapping[str, object], say: ProgressCallback) -> Callable[[float], None]:
     last_report = 0.0
 
     def tick(waited: float) -> None:
@@ -262,7 +270,7 @@ def _reporter(left: Mapping[str, object], say: Say) -> Callable[[float], None]:
 
 def _await_stop(
     supervisor: Supervisor, before: Mapping[str, Program], files: Mapping[str, ProgramFile], name: str, begin: float
-) -> Outcome:
+) -> ProgramOutcome:
     stop_wait = files[name].stop_wait if name in files else 10.0
     old = before[name]
     if not until(lambda: _has_exited(old, supervisor.program(old.full_name)), stop_wait + 30.0):
@@ -276,9 +284,9 @@ def _has_exited(old: Program, now: Program) -> bool:
     return now.state in DOWN or bool(old.pid and now.pid not in (0, old.pid))
 
 
-def _stopped(name: str, changed: bool, seconds: float) -> Outcome:
+def _stopped(name: str, changed: bool, seconds: float) -> ProgramOutcome:
     text = f"{name}: stopped ({seconds:.1f} s)" if changed else f"{name}: already stopped"
-    return Outcome(name, text, changed, seconds)
+    return ProgramOutcome(name, text, changed, seconds)
 
 
 def newest_log(prefix: Prefix, file: ProgramFile, program: Program) -> Path | None:

@@ -51,7 +51,7 @@ class Program:
 
 
 @dataclass(frozen=True, slots=True)
-class Reread:
+class ConfigChanges:
     """The supervisord program groups that differ between the files and the loaded configuration."""
 
     added: frozenset[str] = frozenset()
@@ -97,7 +97,7 @@ class Supervisor:
             return False
         return True
 
-    def is_ending(self) -> bool:
+    def is_shutting_down(self) -> bool:
         """Return whether supervisord is shutting down, which it signals by rejecting every call."""
         try:
             self._exchange("getState")
@@ -145,13 +145,13 @@ class Supervisor:
         """Stop a program without waiting. It is not an error if it is already stopped."""
         self._request("stopProcess", name, Faults.NOT_RUNNING, Faults.BAD_NAME)
 
-    def reread(self) -> Reread:
+    def reread(self) -> ConfigChanges:
         """Make supervisord reread its files, and return the differences. Raises SiteError if a file is invalid."""
         try:
             added, changed, removed = self.call("reloadConfig")[0]
         except Fault as fault:
             raise SiteError(f"supervisord cannot read its configuration: {fault.faultString}") from fault
-        return Reread(frozenset(added), frozenset(changed), frozenset(removed))
+        return ConfigChanges(frozenset(added), frozenset(changed), frozenset(removed))
 
     def add(self, group: str) -> None:
         """Activate a program group from the reread configuration."""

@@ -13,12 +13,12 @@ from canopsis.ops.host import programs
 from canopsis.ops.prefix import VARIABLE, Prefix
 
 COMMAND = "service"
-_USUAL = ("/usr/sbin", "/sbin")
+_SYSTEM_FOLDERS = ("/usr/sbin", "/sbin")
 _SCRIPTS = Path("/etc/init.d")
 _UNITS = tuple(Path(folder) / "systemd/system" for folder in ("/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"))
 
 
-def hand_on(argv: Sequence[str]) -> None:
+def delegate_to_system(argv: Sequence[str]) -> None:
     """Exec the operating system's ``service`` command if ``argv`` names a system service rather than one of ours.
 
     Call this before dropping root privileges, because system services need them.
@@ -49,7 +49,7 @@ def _is_system_service(name: str) -> bool:
 
 def _system_command(prefix: Prefix) -> str:
     """Return the path of the operating system's ``service`` command, or an empty string if there is none."""
-    folders = [*os.environ.get("PATH", "").split(os.pathsep), *_USUAL]
+    folders = [*os.environ.get("PATH", "").split(os.pathsep), *_SYSTEM_FOLDERS]
     found = (shutil.which(COMMAND, path=folder) for folder in folders if folder)
     return next((path for path in found if path and not _inside(Path(path), prefix)), "")
 

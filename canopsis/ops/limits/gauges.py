@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from canopsis.core.limits.forecast import MOST_MESSAGES, Kind
+from canopsis.core.limits.forecast import MAX_QUEUED_MESSAGES, Kind
 from canopsis.ops import free_disk
 from canopsis.ops.prefix import Prefix
 
@@ -48,4 +48,4 @@ def _memory() -> Iterator[Gauge]:
 
 def _queues(status: Mapping[str, Any]) -> Iterator[Gauge]:
     if queues := status.get("queues"):
-        yield Gauge("queue", "", MOST_MESSAGES - sum(each["messages"] or 0 for each in queues))
+        yield Gauge("queue", "", MAX_QUEUED_MESSAGES - sum(each["messages"] or 0 for each in queues))

@@ -39,9 +39,12 @@ class History(msgspec.Struct):
         """Return a copy with the measurements added. If the clock went back, they count toward the newest hour."""
         passed = max(int(now // trend.HOUR - self.at // trend.HOUR), 0)
         past = {(each.kind, each.name): each.hours for each in self.series}
-        series = [Series(g.kind, g.name, trend.noted(past.pop((g.kind, g.name), []), passed, g.room)) for g in gauges]
+        series = [
+            Series(g.kind, g.name, trend.add_measurement(past.pop((g.kind, g.name), []), passed, g.room))
+            for g in gauges
+        ]
         # Keep the history of resources that cannot be measured now, such as queues while the API is down.
-        missed = [Series(*key, trend.aged(hours, passed)) for key, hours in past.items()]
+        missed = [Series(*key, trend.shift_history(hours, passed)) for key, hours in past.items()]
         series += [each for each in missed if any(room is not None for room in each.hours)]
         return History(now, series, self.raised)
 

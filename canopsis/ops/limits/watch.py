@@ -21,17 +21,17 @@ from canopsis.ops.prefix import Prefix
 _STATES = {"ok": 0, "warning": 1, "critical": 2}
 
 
-def look(prefix: Prefix, status: Mapping[str, Any] | None, now: float) -> list[Forecast]:
+def current_forecasts(prefix: Prefix, status: Mapping[str, Any] | None, now: float) -> list[Forecast]:
     """Return fresh capacity forecasts for this host, plus other hosts' from the API's ``status``. Saves nothing."""
     past, host = history.load(prefix).with_(gauges.read(prefix, status), now), socket.gethostname()
-    own = [forecast.of(host, each) for each in (*past.limits(), *certificates.limits(prefix, now))]
+    own = [forecast.build_forecast(host, each) for each in (*past.limits(), *certificates.limits(prefix, now))]
     reported = msgspec.convert((status or {}).get("forecasts", []), list[Forecast])
     return forecast.soonest_first([*own, *(each for each in reported if each.host != host)])
 
 
 def record(prefix: Prefix, now: float) -> None:
     """Measure capacity and report it to the API. Raises SiteError or ConfigError, but saves the measurement first."""
-    past = history.load(prefix).with_(gauges.read(prefix, ask(prefix)), now)
+    past = history.load(prefix).with_(gauges.read(prefix, fetch_status(prefix)), now)
     try:
         if prefix.etc("client.conf").exists():
             past.raised = _report(prefix, [*past.limits(), *certificates.limits(prefix, now)], past.raised, now)
@@ -39,7 +39,7 @@ def record(prefix: Prefix, now: float) -> None:
         history.save(prefix, past)
 
 
-def ask(prefix: Prefix) -> dict[str, Any] | None:
+def fetch_status(prefix: Prefix) -> dict[str, Any] | None:
     """Return the API's status, or None if it is unavailable, so that measuring continues during an outage."""
     with suppress(SiteError, ConfigError):
         found: dict[str, Any] = Api(client(prefix)).data("GET", f"{PREFIX}/status")[0]
@@ -54,7 +54,7 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
     """
     api, host = Api(client(prefix)), socket.gethostname()
     api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
-    found = [forecast.of(host, each) for each in limits]
+    found = [forecast.build_forecast(host, each) for each in limits]
     if events := [_event(each, host, now) for each in found if each.state != "ok" or each.subject in raised]:
         api.data("POST", f"{PREFIX}/events", msgspec.json.encode(events))
     return [each.subject for each in found if each.state != "ok"]
@@ -72,5 +72,5 @@ def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
         "output": found.what,
         "long_output": found.problem().todo if found.state != "ok" else "",
         "alert_fingerprint": host,
-        "alert_ends": now + forecast.VALID,
+        "alert_ends": now + forecast.VALID_SECONDS,
     }

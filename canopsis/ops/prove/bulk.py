@@ -9,10 +9,10 @@ from http import HTTPStatus
 from typing import Protocol
 
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import PREFIX, Answer
+from canopsis.ops.client.apiclient import PREFIX, ApiResponse
 from canopsis.ops.prove.alarm import Fields
 from canopsis.ops.prove.compare import Differences
-from canopsis.ops.prove.plan import Bulk, Event
+from canopsis.ops.prove.plan import BulkAction, Event
 
 _SOURCE = {"connector": "canopsis", "connector_name": "api"}
 """The connector fields of events that the API generates."""
@@ -23,13 +23,13 @@ class Caller(Protocol):
 
     def __call__(
         self, method: str, path: str, body: bytes | None = None, *, query: Mapping[str, object] | None = None
-    ) -> Answer:
+    ) -> ApiResponse:
         """Return the response, even for an error status."""
         ...
 
 
 @dataclass(slots=True)
-class Asked:
+class BulkRequest:
     """A request for one action on many alarms, and the API's reply to it.
 
     Attributes:
@@ -38,7 +38,7 @@ class Asked:
         refused: The ids of alarms for which the API generated no event.
     """
 
-    wanted: Bulk
+    wanted: BulkAction
     ids: dict[int, str]
     author: str = ""
     refused: set[str] = field(default_factory=set)
@@ -57,10 +57,10 @@ class Asked:
                 yield (script, {**head, **_SOURCE, "author": self.author, "optional": alarm_id in self.refused, **rest})
 
 
-def chosen(call: Caller, wanted: Bulk, entities: Mapping[int, str]) -> Asked:
+def build_request(call: Caller, wanted: BulkAction, entities: Mapping[int, str]) -> BulkRequest:
     """Look up the open alarms of ``entities``, and return a bulk request that targets them. Raises SiteError."""
     found = {script: _read(call, "alarms", {"entity_id": entity_id}) for script, entity_id in entities.items()}
-    return Asked(wanted, {script: str(alarms[0]["_id"]) for script, alarms in found.items() if alarms})
+    return BulkRequest(wanted, {script: str(alarms[0]["_id"]) for script, alarms in found.items() if alarms})
 
 
 def _read(call: Caller, path: str, query: Mapping[str, object] | None = None) -> Sequence[Fields]:
@@ -71,7 +71,7 @@ def _read(call: Caller, path: str, query: Mapping[str, object] | None = None) ->
     return found
 
 
-def ask(call: Caller, asked: Asked) -> str:
+def submit(call: Caller, asked: BulkRequest) -> str:
     """Submit a bulk action. Return the reason if it was rejected, or an empty string if it was accepted.
 
     Raises SiteError if the request should be retried. The API deduplicates retries by task id.
@@ -96,7 +96,7 @@ def complete(events: Sequence[Event], logged: Sequence[Fields]) -> list[Event]:
     return [each for each in stamped if each["timestamp"] is not None or not each.get("optional")]
 
 
-def of_task(call: Caller, asked: Asked) -> Differences:
+def check_task(call: Caller, asked: BulkRequest) -> Differences:
     """Check that the API reports a fully processed bulk action as finished, and return any differences."""
     task_id = asked.wanted.task_id
     try:

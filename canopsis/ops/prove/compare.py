@@ -9,7 +9,7 @@ from dataclasses import dataclass, fields
 from canopsis.ops.prove.alarm import APPLIED, SYSTEM, Alarm, Fields, Step
 from canopsis.ops.prove.explain import Delays, explain, is_overdue
 from canopsis.ops.prove.model import Entity
-from canopsis.ops.prove.operator_actions import ACTS
+from canopsis.ops.prove.operator_actions import ACTION_HANDLERS
 
 _LIMIT = 20
 """The maximum number of differences to describe. Further ones are only counted."""
@@ -46,7 +46,7 @@ class Differences:
 COUNTS = tuple(each.name for each in fields(Differences) if each.name not in ("texts", "for_good"))
 
 
-def of_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Fields]) -> Differences:
+def compare_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Fields]) -> Differences:
     """Check that each accepted event appears in the entity's event log exactly once and unchanged."""
     sent = {str(event["event_id"]): event for event in events}
     # Ignore events that the site generates itself, when it resolves an alarm or ends a snooze.
@@ -66,17 +66,21 @@ def _changed(entity_id: str, sent: Fields, logged: Fields) -> Iterator[str]:
             yield f"{where} is {logged.get(name)!r} in the log, was {sent[name]!r}"
 
 
-def of_entity(
+def compare_entity(
     entity_id: str, events: Sequence[Fields], seen: Sequence[Alarm], logged: Sequence[Fields], delays: Delays
 ) -> Differences:
     """Compare an entity's observed alarms and event log with what the model predicts from ``events``."""
     model = explain(events, seen, delays)
-    return of_log(entity_id, events, logged) + of_alarms(entity_id, model, seen) + of_outcomes(entity_id, model, logged)
+    return (
+        compare_log(entity_id, events, logged)
+        + compare_alarms(entity_id, model, seen)
+        + compare_outcomes(entity_id, model, logged)
+    )
 
 
-def of_outcomes(entity_id: str, model: Entity, logged: Sequence[Fields]) -> Differences:
+def compare_outcomes(entity_id: str, model: Entity, logged: Sequence[Fields]) -> Differences:
     """Check that the logged outcome of each operator action (applied or not) matches the model."""
-    actions = [each for each in logged if each["_id"] in model.counted and each["event_type"] in ACTS]
+    actions = [each for each in logged if each["_id"] in model.counted and each["event_type"] in ACTION_HANDLERS]
     texts = [
         f"{entity_id}: outcome of event {each['_id']} is {each.get('outcome')!r}, it "
         f"{'changed' if each['_id'] in model.applied else 'did not change'} the alarm"
@@ -86,14 +90,14 @@ def of_outcomes(entity_id: str, model: Entity, logged: Sequence[Fields]) -> Diff
     return Differences(wrong=len(texts), texts=tuple(texts)[:_LIMIT])
 
 
-def of_snoozes(entity_id: str, seen: Sequence[Alarm], delays: Delays, now: float) -> Differences:
+def check_snoozes(entity_id: str, seen: Sequence[Alarm], delays: Delays, now: float) -> Differences:
     """Report the alarms that are still snoozed although their snooze has expired."""
     late = [alarm.id for alarm in seen if is_overdue(alarm, now, delays)]
     texts = [f"{entity_id}: alarm {each} is still snoozed after the snooze expired" for each in late]
     return Differences(lost=len(texts), texts=tuple(texts)[:_LIMIT])
 
 
-def of_alarms(entity_id: str, model: Entity, seen: Sequence[Alarm]) -> Differences:
+def compare_alarms(entity_id: str, model: Entity, seen: Sequence[Alarm]) -> Differences:
     """Compare an entity's expected alarms with the observed ones, which must be sorted oldest first."""
     want, have = model.steps, Entity(tuple(seen)).steps
     found = _missing(entity_id, want, have) + _surplus(entity_id, want, have)

@@ -43,7 +43,7 @@ def resolved(entity: Entity, step: Step) -> Entity:
     return _with_step(entity, replace(entity.alarms[-1], open=False), step)
 
 
-def awake(entity: Entity, step: Step) -> Entity:
+def unsnoozed(entity: Entity, step: Step) -> Entity:
     return _with_step(entity, replace(entity.alarms[-1], snooze=None), step)
 
 
@@ -94,4 +94,4 @@ def _apply_timer_step(each: Entity, steps: Sequence[tuple[int, Step]], delays: D
     if step.type == RESOLVE and may_resolve(alarm, step.t, delays):
         return resolved(each, step)
     is_valid_unsnooze = step.type == UNSNOOZE and alarm.snooze is not None and step.t >= alarm.snooze.until
-    return awake(each, step) if is_valid_unsnooze else None
+    return unsnoozed(each, step) if is_valid_unsnooze else None

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from canopsis.ops.prove.alarm import SYSTEM, Alarm, Count, Fields, Step
-from canopsis.ops.prove.operator_actions import ACTS, author_of, message_of, value_of
+from canopsis.ops.prove.operator_actions import ACTION_HANDLERS, author_of, message_of, value_of
 
 OFF, ONGOING, CANCELLED = 0, 1, 4
 
@@ -145,7 +145,7 @@ def _apply_action(entity: Entity, event: Fields) -> Entity:
     alarm = entity.open_alarm()
     if alarm is None or not entity.is_latest_alarm(event.get("alarm_id", "")):
         return entity
-    acted = ACTS[event["event_type"]](alarm, event, _time_of(alarm, event))
+    acted = ACTION_HANDLERS[event["event_type"]](alarm, event, _time_of(alarm, event))
     if acted is None:
         return entity
     noted = _add_step(

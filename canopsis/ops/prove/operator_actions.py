@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from canopsis.ops.prove.alarm import Alarm, Fields, Mark, Snooze, Ticket
 
-MOST_TICKETS = 20
+MAX_TICKETS = 20
 """The maximum length of an alarm's ticket list. Older tickets appear only in its history."""
 
 Act = Callable[[Alarm, Fields, float], Alarm | None]
@@ -68,10 +68,10 @@ def _unsnooze(alarm: Alarm, _event: Fields, _t: float) -> Alarm | None:
 def _ticket(alarm: Alarm, event: Fields, t: float) -> Alarm | None:
     details = [event.get(name, "") for name in ("ticket", "ticket_system", "ticket_url")]
     ticket = Ticket(*_mark(event, t), *details)
-    return replace(alarm, ticket=ticket, tickets=(*alarm.tickets, ticket)[-MOST_TICKETS:])
+    return replace(alarm, ticket=ticket, tickets=(*alarm.tickets, ticket)[-MAX_TICKETS:])
 
 
-ACTS: dict[str, Act] = {
+ACTION_HANDLERS: dict[str, Act] = {
     "ack": _ack,
     "ackremove": _ackremove,
     "cancel": _cancel,

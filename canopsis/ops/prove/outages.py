@@ -175,16 +175,16 @@ def _run(name: str, command: str) -> None:
         raise SiteError(f"{name}: ended with {done.returncode}: {command}\n{(done.stderr or done.stdout).strip()}")
 
 
-def refuse_unknown(kinds: Sequence[str]) -> None:
+def validate_kinds(kinds: Sequence[str]) -> None:
     """Raise InputError if a value of ``--strikes`` is unknown."""
     for kind in kinds:
         if kind not in (*KINDS, FREEZE):
             raise InputError("--strikes", kind, f"{', '.join((*KINDS, FREEZE))}, several with commas")
 
 
-def of_programs(kinds: Sequence[str], supervisor: Supervisor) -> list[Strike]:
+def program_strikes(kinds: Sequence[str], supervisor: Supervisor) -> list[Strike]:
     """Return the kill and freeze faults that ``kinds`` selects among local programs. Raises InputError, SiteError."""
-    refuse_unknown(kinds)
+    validate_kinds(kinds)
     here = {program.name for program in supervisor.programs()}
     wanted = [KINDS[kind] for kind in kinds if kind != FREEZE] or list(KINDS.values())
     names = [name for service in wanted for name in _members(service, here)]
@@ -202,7 +202,7 @@ def _members(service: str, here: set[str]) -> list[str]:
 
 
 @dataclass(frozen=True, slots=True)
-class Volley:
+class StrikeGroup:
     """Faults that are injected together, after a delay of ``after`` seconds and for ``lasting`` seconds."""
 
     strikes: tuple[Strike, ...]
@@ -210,13 +210,13 @@ class Volley:
     lasting: float
 
 
-def volleys(rng: Random, strikes: Sequence[Strike], number: int, freeze: float) -> list[Volley]:
+def plan_strike_groups(rng: Random, strikes: Sequence[Strike], number: int, freeze: float) -> list[StrikeGroup]:
     """Choose the faults for round ``number`` (from 0). Each first gets a round alone, then they are mixed randomly."""
     if number < len(strikes):
-        return [Volley((strikes[number],), rng.uniform(0.05, 0.2) * freeze, rng.uniform(0.25, 1.0) * freeze)]
+        return [StrikeGroup((strikes[number],), rng.uniform(0.05, 0.2) * freeze, rng.uniform(0.25, 1.0) * freeze)]
     return [_random_group(rng, strikes, freeze) for _ in range(rng.randint(1, _MAX_GROUPS_PER_ROUND))]
 
 
-def _random_group(rng: Random, strikes: Sequence[Strike], freeze: float) -> Volley:
+def _random_group(rng: Random, strikes: Sequence[Strike], freeze: float) -> StrikeGroup:
     chosen = rng.sample(list(strikes), min(len(strikes), rng.randint(1, _MAX_SIMULTANEOUS)))
-    return Volley(tuple(chosen), rng.uniform(0.0, 0.4) * freeze, rng.uniform(0.1, 1.0) * freeze)
+    return StrikeGroup(tuple(chosen), rng.uniform(0.0, 0.4) * freeze, rng.uniform(0.1, 1.0) * freeze)

@@ -8,12 +8,12 @@ from random import Random
 from typing import Any, Literal
 
 Event = dict[str, Any]
-How = Literal["new", "late", "again"]
+Timing = Literal["new", "late", "again"]
 
 CONNECTOR = "canopsis-prove"
 """The connector name on all test events, so that test data can be found and deleted."""
 
-MOST_TURNS = 40
+MAX_EVENTS_PER_ENTITY = 40
 """The maximum events per entity and round. It keeps an alarm's history short enough to be shown in full."""
 
 OK = 0
@@ -43,14 +43,14 @@ _RESEND_DISTANCES = (1, 1, 2, 3, 5, 8)
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
+class PlannedEvent:
     """A planned test event, without its timestamp. ``how`` determines the timestamp when it is sent.
 
     "new" is later than all earlier events, "late" is older than all of them, and "again" is an exact duplicate.
     """
 
     event: Event
-    how: How = "new"
+    how: Timing = "new"
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +58,12 @@ class Script:
     """The planned test events for one entity. ``closing`` is a final event that returns it to OK."""
 
     entity_id: str
-    turns: tuple[Turn, ...]
-    closing: Turn
+    turns: tuple[PlannedEvent, ...]
+    closing: PlannedEvent
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class EventPosition:
     """The position of a planned event: the index of its entity's script, and its index within that script."""
 
     script: int
@@ -71,7 +71,7 @@ class Place:
 
 
 @dataclass(frozen=True, slots=True)
-class Bulk:
+class BulkAction:
     """A planned bulk action on the open alarms of several test entities. ``scripts`` holds their indexes."""
 
     task_id: str
@@ -80,7 +80,7 @@ class Bulk:
     scripts: tuple[int, ...]
 
 
-Request = list[Place] | Bulk
+Request = list[EventPosition] | BulkAction
 
 
 def scripts(rng: Random, name: str, events: int, entities: int) -> list[Script]:
@@ -105,16 +105,16 @@ def _lane(rng: Random, name: str, found: Sequence[Script], script_indexes: Seque
     places = sorted((rng.randint(len(requests) // 2, len(requests)) for _ in range(_BULKS_PER_LANE)), reverse=True)
     for number, at in enumerate(places):
         action = rng.choice(tuple(_BULK_PARAMETERS))
-        requests.insert(at, Bulk(f"{name}-{number}", action, _BULK_PARAMETERS[action], tuple(script_indexes)))
+        requests.insert(at, BulkAction(f"{name}-{number}", action, _BULK_PARAMETERS[action], tuple(script_indexes)))
     return requests
 
 
-def _requests(rng: Random, found: Sequence[Script], script_indexes: Sequence[int]) -> list[list[Place]]:
+def _requests(rng: Random, found: Sequence[Script], script_indexes: Sequence[int]) -> list[list[EventPosition]]:
     at = dict.fromkeys(script_indexes, 0)
-    requests: list[list[Place]] = []
+    requests: list[list[EventPosition]] = []
     while at:
         chosen = rng.sample(sorted(at), rng.randint(1, min(_MAX_EVENTS_PER_REQUEST, len(at))))
-        requests.append([Place(index, at[index]) for index in chosen])
+        requests.append([EventPosition(index, at[index]) for index in chosen])
         for index in chosen:
             at[index] += 1
             if at[index] == len(found[index].turns):
@@ -132,7 +132,7 @@ class _ScriptGenerator:
         self._entity_fields: Event = {"component": name if index % 4 else self._name}
         if index % 4:
             self._entity_fields["resource"] = f"r{index}"
-        self._turns: list[Turn] = []
+        self._turns: list[PlannedEvent] = []
         self._state = OK
         self._output = ""
         self._number = 0
@@ -149,7 +149,9 @@ class _ScriptGenerator:
             else ("resource", f"{self._entity_fields['component']}/{resource}")
         )
         return Script(
-            f"{kind}:{path}", tuple(self._turns), Turn(self._event("check", state=OK, output="the proof is over"))
+            f"{kind}:{path}",
+            tuple(self._turns),
+            PlannedEvent(self._event("check", state=OK, output="the proof is over")),
         )
 
     def _event(self, kind: str, **fields: object) -> Event:
@@ -158,8 +160,8 @@ class _ScriptGenerator:
         source = {"connector": CONNECTOR, "connector_name": "prove"}
         return {"event_type": kind, "event_id": event_id, **source, **self._entity_fields, **fields}
 
-    def _add(self, kind: str, how: How = "new", **fields: object) -> None:
-        self._turns.append(Turn(self._event(kind, **fields), how))
+    def _add(self, kind: str, how: Timing = "new", **fields: object) -> None:
+        self._turns.append(PlannedEvent(self._event(kind, **fields), how))
 
     def _check(self, state: int) -> None:
         self._state, self._output = state, f"state {state} by {self._number + 1}"
@@ -223,7 +225,7 @@ class _ScriptGenerator:
     def resend(self) -> None:
         """Resend the previous event or an older one, as a client does after a lost response."""
         back = self._rng.choice(_RESEND_DISTANCES)
-        self._turns.append(Turn(self._turns[-min(back, len(self._turns))].event, "again"))
+        self._turns.append(PlannedEvent(self._turns[-min(back, len(self._turns))].event, "again"))
 
 
 _EVENT_WEIGHTS: dict[Callable[[_ScriptGenerator], None], int] = {

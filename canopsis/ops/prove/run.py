@@ -15,10 +15,10 @@ from random import Random
 from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import Api
 from canopsis.ops.prove import bulk, compare, observe, outages, plan
-from canopsis.ops.prove.bulk import Asked
+from canopsis.ops.prove.bulk import BulkRequest
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.explain import Delays
-from canopsis.ops.prove.outages import Strike, Volley
+from canopsis.ops.prove.outages import Strike, StrikeGroup
 from canopsis.ops.prove.plan import Event, Request, Script
 from canopsis.ops.prove.sender import Sender, Tally, caller
 from canopsis.ops.wait import until
@@ -26,10 +26,10 @@ from canopsis.ops.wait import until
 LANES = 4
 """The number of parallel senders."""
 
-_IN_VAIN = 10.0
+_PERMANENT_AFTER_SECONDS = 10.0
 """Seconds to keep rechecking a mismatch that looks permanent, in case the data was read while it changed."""
 
-_REMEMBERED = 300.0
+_CRASH_REPORT_SECONDS = 300.0
 """Seconds for which the site's status reports a crashed program. The final health check must wait this out."""
 
 _RECHECK_TIMEOUT = 30.0
@@ -90,7 +90,7 @@ class _RoundData:
     def accepted(self) -> Mapping[int, list[Event]]:
         return {script: events for sender in self.senders for script, events in sender.tally.accepted.items()}
 
-    def asked(self) -> list[Asked]:
+    def asked(self) -> list[BulkRequest]:
         return [asked for sender in self.senders for asked in sender.tally.asked]
 
 
@@ -106,7 +106,7 @@ class _MismatchTimer:
             self.index = -1
         elif index != self.index:
             self.index, self.since = index, time.monotonic()
-        return self.index >= 0 and time.monotonic() - self.since >= _IN_VAIN
+        return self.index >= 0 and time.monotonic() - self.since >= _PERMANENT_AFTER_SECONDS
 
 
 class Proof:
@@ -137,7 +137,7 @@ class Proof:
         wrong = [text for each in self._strikes for text in _undo(each)]
         if not self._options.keep:
             wrong += [text for round_data in self._rounds[-1:] for text in self._close(round_data)]
-        until(lambda: not self._problems(), self._options.patience + _REMEMBERED)
+        until(lambda: not self._problems(), self._options.patience + _CRASH_REPORT_SECONDS)
         return [*wrong, *self._problems()]
 
     def _problems(self) -> Sequence[str]:
@@ -162,7 +162,7 @@ class Proof:
         lanes = plan.lanes(rng, f"{options.name}-{number}", scripts, LANES)
         round_data = _RoundData(scripts, [self._sender(scripts) for _ in lanes])
         self._rounds.append(round_data)
-        volleys = outages.volleys(rng, self._strikes, number, options.freeze) if self._strikes else []
+        volleys = outages.plan_strike_groups(rng, self._strikes, number, options.freeze) if self._strikes else []
         self._say(f"round {number + 1} of {options.rounds}: {_describe_strikes(volleys)}")
         injected, wrong = self._send_during_faults(round_data, lanes, volleys)
         wrong = wrong + self._compare(round_data, options.patience)
@@ -178,7 +178,7 @@ class Proof:
         return Sender(scripts, caller(self._site.apis()), self._stop, patience=self._options.patience)
 
     def _send_during_faults(
-        self, round_data: _RoundData, lanes: Sequence[Sequence[Request]], volleys: Sequence[Volley]
+        self, round_data: _RoundData, lanes: Sequence[Sequence[Request]], volleys: Sequence[StrikeGroup]
     ) -> tuple[str, Differences]:
         """Send a round's events while injecting faults. Return a description of the faults, and any send failures."""
         seconds = self._options.events / self._options.rate
@@ -193,7 +193,7 @@ class Proof:
         if not self._options.keep:
             sender.close(self._stop)
 
-    def _strike(self, group: Volley) -> Iterator[str]:
+    def _strike(self, group: StrikeGroup) -> Iterator[str]:
         self._stop.wait(group.after)
         try:
             for each in group.strikes:
@@ -221,7 +221,7 @@ class Proof:
 
         until(is_settled, patience)
         found = [self._compare_entity(api, script, accepted.get(index, [])) for index, script in left.items()]
-        found += [] if left else [bulk.of_task(api.call, asked) for asked in round_data.asked()]
+        found += [] if left else [bulk.check_task(api.call, asked) for asked in round_data.asked()]
         return reduce(add, found, Differences())
 
     def _compare_entity(self, api: Api, script: Script, accepted: Sequence[Event]) -> Differences:
@@ -233,9 +233,9 @@ class Proof:
         events = bulk.complete(accepted, logged)
         if any(event["timestamp"] is None for event in events):
             # The model needs the timestamps of API-generated events, and some are not in the log yet.
-            return compare.of_log(name, events, logged)
-        found = compare.of_entity(name, events, alarms, logged, delays)
-        return found + compare.of_snoozes(name, alarms, delays, time.time())
+            return compare.compare_log(name, events, logged)
+        found = compare.compare_entity(name, events, alarms, logged, delays)
+        return found + compare.check_snoozes(name, alarms, delays, time.time())
 
 
 @contextmanager
@@ -247,7 +247,7 @@ def _stop_on_error(stop: threading.Event) -> Iterator[None]:
         unless_done.pop_all()
 
 
-def _describe_strikes(volleys: Sequence[Volley]) -> str:
+def _describe_strikes(volleys: Sequence[StrikeGroup]) -> str:
     return ", then ".join(" and ".join(each.name for each in group.strikes) for group in volleys) or "no strike"
 
 

@@ -12,12 +12,12 @@ from http import HTTPStatus
 from typing import Any
 
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import PREFIX, Answer, Api
+from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.ops.prove import bulk
-from canopsis.ops.prove.bulk import Asked, Caller
-from canopsis.ops.prove.plan import Bulk, Event, Request, Script, Turn
+from canopsis.ops.prove.bulk import BulkRequest, Caller
+from canopsis.ops.prove.plan import BulkAction, Event, PlannedEvent, Request, Script
 
-CLOCKS_APART = 2.0
+MAX_CLOCK_SKEW = 2.0
 """Seconds by which timestamps are backdated, so that a host with a slow clock sees no events from the future."""
 
 _LATE_SECONDS = 60.0
@@ -36,7 +36,7 @@ class Tally:
     """
 
     accepted: dict[int, list[Event]] = field(default_factory=lambda: defaultdict(list))
-    asked: list[Asked] = field(default_factory=list)
+    asked: list[BulkRequest] = field(default_factory=list)
     sent: int = 0
     retries: int = 0
     outage: float = 0.0
@@ -47,7 +47,9 @@ def caller(apis: Sequence[Api]) -> Caller:
     """Return a function that sends requests to one of ``apis``, and switches to the next after a failure."""
     left = list(apis)
 
-    def call(method: str, path: str, body: bytes | None = None, *, query: Mapping[str, object] | None = None) -> Answer:
+    def call(
+        method: str, path: str, body: bytes | None = None, *, query: Mapping[str, object] | None = None
+    ) -> ApiResponse:
         try:
             return left[0].call(method, path, body, query=query)
         except SiteError:
@@ -84,13 +86,13 @@ class Sender:
         """Send ``requests``, one every ``pause`` seconds if the site keeps up. Raises SiteError."""
         for request in requests:
             due = time.monotonic() + pause
-            if isinstance(request, Bulk):
+            if isinstance(request, BulkAction):
                 self.act(request)
             else:
                 self.send([(place.script, self._scripts[place.script].turns[place.turn]) for place in request])
             self._wait(due - time.monotonic())
 
-    def send(self, turns: Sequence[tuple[int, Turn]]) -> None:
+    def send(self, turns: Sequence[tuple[int, PlannedEvent]]) -> None:
         """Send (script index, planned event) pairs in one request, retrying until accepted. Raises SiteError."""
         left = [(script, self._stamp(script, turn)) for script, turn in turns]
 
@@ -100,16 +102,16 @@ class Sender:
 
         self._retry(attempt, f"event {left[0][1]['event_id']} first")
 
-    def act(self, wanted: Bulk) -> None:
+    def act(self, wanted: BulkAction) -> None:
         """Send a bulk action for the currently open alarms, retrying until it is accepted. Raises SiteError."""
         entities = {script: self._scripts[script].entity_id for script in wanted.scripts}
-        found: list[Asked] = []
+        found: list[BulkRequest] = []
 
         def attempt() -> bool:
             try:
                 if not found:
-                    found.append(bulk.chosen(self._call, wanted, entities))
-                refused = found[0].ids and bulk.ask(self._call, found[0])
+                    found.append(bulk.build_request(self._call, wanted, entities))
+                refused = found[0].ids and bulk.submit(self._call, found[0])
             except SiteError:
                 return False
             self.tally.refused += [refused] if refused else []
@@ -118,7 +120,7 @@ class Sender:
         self._retry(attempt, f"task {wanted.task_id}")
         self._record_bulk(found[0])
 
-    def _record_bulk(self, asked: Asked) -> None:
+    def _record_bulk(self, asked: BulkRequest) -> None:
         if asked.author:
             self.tally.asked.append(asked)
         for script, event in asked.events():
@@ -150,14 +152,14 @@ class Sender:
         if self._stop.wait(max(0.0, seconds)):
             raise SiteError("the sending was stopped")
 
-    def _stamp(self, script: int, turn: Turn) -> Event:
+    def _stamp(self, script: int, turn: PlannedEvent) -> Event:
         """Add a timestamp to a planned event. Timestamps increase per entity, except for late and resent events."""
         if turn.how == "again":
             return self._stamped[turn.event["event_id"]]
         if turn.how == "late":
             t = self._first[script] - _LATE_SECONDS - _TICK * len(self._stamped)
         else:
-            t = max(self._now() - CLOCKS_APART, self._last.get(script, 0.0) + _TICK)
+            t = max(self._now() - MAX_CLOCK_SKEW, self._last.get(script, 0.0) + _TICK)
             self._last[script] = t
             self._first.setdefault(script, t)
         event = {**turn.event, "timestamp": round(t, 3)}
@@ -186,7 +188,7 @@ class Sender:
         return [each for each in left if each[1]["event_id"] not in accepted_ids]
 
 
-def _accepted_ids(response: Answer, events: Sequence[Event]) -> set[str]:
+def _accepted_ids(response: ApiResponse, events: Sequence[Event]) -> set[str]:
     """Return the ids of the accepted events: all for HTTP 202, and those listed as accepted for HTTP 207."""
     if response.status == HTTPStatus.ACCEPTED:
         return {event["event_id"] for event in events}

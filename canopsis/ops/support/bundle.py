@@ -26,7 +26,7 @@ from canopsis.store.mongo import client, figures
 LOG_BYTES = 256 << 10
 """The number of bytes to include from the end of each log."""
 
-MOST_LOGS = 60
+MAX_LOGS = 60
 
 _SERVER_CONFIG_FILES = (
     "supervisord.conf",
@@ -51,7 +51,7 @@ class Bundle:
 
 def gather(prefix: Prefix, given: Mapping[str, object]) -> Bundle:
     """Collect this host's diagnostics into a support bundle, along with ``given``. Works while servers are down."""
-    bundle = Bundle(dict(given), secrets=secrets.of_files(prefix))
+    bundle = Bundle(dict(given), secrets=secrets.collect_from_files(prefix))
     bundle.parts |= {"host.json": _host(prefix), **dict(_configuration(prefix))}
     if past := secrets.read(history.path_of(prefix)):
         bundle.parts["forecasts.json"] = past
@@ -89,7 +89,7 @@ def _host(prefix: Prefix) -> dict[str, object]:
 def _configuration(prefix: Prefix) -> Iterator[tuple[str, object]]:
     """Yield the configuration files for the bundle: parsed values for ours, and text without comments for servers'."""
     ours = (file for file in FILES.values() if prefix.etc(file.name).exists())
-    yield "configuration.json", {file.name: explain.effective(files.look(prefix, file)) for file in ours}
+    yield "configuration.json", {file.name: explain.effective(files.load_unchecked(prefix, file)) for file in ours}
     for pattern in _SERVER_CONFIG_FILES:
         for path in prefix.path.glob(pattern):
             yield prefix.shown(path), _COMMENT.sub("", secrets.read(path))
@@ -102,7 +102,7 @@ def _database(prefix: Prefix, bundle: Bundle) -> None:
         return
     try:
         with client.opened(settings.storage(prefix, service)) as db:
-            bundle.secrets |= secrets.of_database(db)
+            bundle.secrets |= secrets.collect_from_database(db)
             bundle.parts["database.json"] = figures.sizes(db)
     except (StoreError, ConfigError) as error:
         bundle.missing.append(f"database.json: {unknown}: {error}")
@@ -119,13 +119,13 @@ def _queues(prefix: Prefix, bundle: Bundle) -> None:
 def _logs(prefix: Prefix, bundle: Bundle) -> None:
     # Skip symlinks, which could point to any file, such as a private key.
     paths = sorted(each for each in prefix.log.rglob("*.log") if each.is_file() and not each.is_symlink())
-    for path in paths[:MOST_LOGS]:
+    for path in paths[:MAX_LOGS]:
         try:
             bundle.parts[prefix.shown(path)] = _read_tail(path)
         except OSError as error:
             bundle.missing.append(f"{prefix.shown(path)}: {error.strerror}")
-    if len(paths) > MOST_LOGS:
-        bundle.missing.append(f"var/log: {len(paths) - MOST_LOGS} more logs")
+    if len(paths) > MAX_LOGS:
+        bundle.missing.append(f"var/log: {len(paths) - MAX_LOGS} more logs")
 
 
 def _read_tail(path: Path) -> str:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from canopsis.core.health import Problem, is_access_denied, login_remedy
-from canopsis.core.limits.forecast import VALID
+from canopsis.core.limits.forecast import VALID_SECONDS
 from canopsis.errors import ConfigError, SiteError, StoreError, TransportError
 from canopsis.ops import settings
 from canopsis.ops.configuration import check, files
@@ -22,7 +22,7 @@ from canopsis.store.mongo import client, migrations
 from canopsis.transport.connection import connect
 
 
-def of_configuration(prefix: Prefix) -> Iterator[Problem]:
+def check_configuration(prefix: Prefix) -> Iterator[Problem]:
     """Yield the errors from ``canopsis config check``, and an error if a supervisord program file is unreadable."""
     rewrite = "correct it, or have the files written again: ./build-install.sh, or canopsis-deploy site"
     for each in check.problems(prefix):
@@ -31,16 +31,16 @@ def of_configuration(prefix: Prefix) -> Iterator[Problem]:
         if command:
             yield Problem("warning", where, what, f"do: {command}")
         else:
-            yield Problem("degraded", where, what, "" if each.file == check.OWN else rewrite)
+            yield Problem("degraded", where, what, "" if each.file == check.CUSTOM_PACKAGES else rewrite)
     try:
         programs.read_all(prefix)
     except SiteError as error:
         yield Problem("degraded", "program files", str(error), rewrite)
 
 
-def of_supervisord(prefix: Prefix) -> list[Problem]:
+def check_supervisord(prefix: Prefix) -> list[Problem]:
     """Report an unresponsive supervisord, or else the running programs that fail their readiness probe."""
-    if pid := daemon.hanging(prefix):
+    if pid := daemon.unresponsive_pid(prefix):
         todo = f"unless it is shutting down; do: kill -9 {pid} && hypcontrol start"
         return [Problem("degraded", "supervisord", f"runs (pid {pid}) but does not answer", todo)]
     with suppress(SiteError):
@@ -63,7 +63,7 @@ def _unresponsive_programs(prefix: Prefix) -> Iterator[Problem]:
 
 def accounts(prefix: Prefix) -> list[str]:
     """Return the services (engines, webserver) that have database credentials on this host."""
-    sections = files.look(prefix, STORAGE).sections
+    sections = files.load_unchecked(prefix, STORAGE).sections
     return [each for each in ("engines", "webserver") if each in sections]
 
 
@@ -90,7 +90,7 @@ class ServerProblems:
         return any(problem.where == server for problem in (*self.denied, *self.unreachable))
 
 
-def of_servers(prefix: Prefix) -> ServerProblems:
+def check_servers(prefix: Prefix) -> ServerProblems:
     """Log in to the database and the broker with each account of this host."""
     problems = ServerProblems()
     for server, log_in in (("mongodb", _database), ("rabbitmq-server", _broker)):
@@ -135,10 +135,10 @@ def _broker(prefix: Prefix, service: str) -> None:
     connect(settings.amqp(prefix, service), "canopsis-doctor").close()
 
 
-def of_forecasts(prefix: Prefix, now: float) -> Iterator[Problem]:
+def check_forecasts(prefix: Prefix, now: float) -> Iterator[Problem]:
     """Warn if capacity measurements have stopped, for example because the watchdog process predates an upgrade."""
     with suppress(OSError):
         keepers = " ".join(str(each.pid) for each in daemon.keepers(prefix))
-        if keepers and now - max(prefix.pid_file.stat().st_mtime, history.load(prefix).at) > VALID:
+        if keepers and now - max(prefix.pid_file.stat().st_mtime, history.load(prefix).at) > VALID_SECONDS:
             todo = f"see var/log/keeper.log; do: kill {keepers} && hypcontrol start && canopsis forecast --record"
             yield Problem("warning", "forecasts", "this host has not measured itself for over an hour", todo)

@@ -30,12 +30,12 @@ def problems(prefix: Prefix, now: float) -> list[Problem]:
         # An OAuth 2 login must fetch its token through the same proxy as the notification sender.
         set_site_proxy(settings.proxy(prefix))
         with client.opened(settings.storage(prefix, "engines")) as db:
-            return [*of_mail_servers(db), *of_destinations(db, now)]
+            return [*check_mail_servers(db), *check_destinations(db, now)]
     except (ConfigError, StoreError) as error:
         return [Problem("warning", "notifications", f"could not be checked: {error}", "run the doctor again")]
 
 
-def of_mail_servers(db: Store) -> Iterator[Problem]:
+def check_mail_servers(db: Store) -> Iterator[Problem]:
     """Yield the mail servers that would not accept a message from this host. Raises StoreError."""
     kind = mail_server.KIND.name
     stored = rules.changed(db, (kind,), {})
@@ -54,7 +54,7 @@ def of_mail_servers(db: Store) -> Iterator[Problem]:
             )
 
 
-def of_destinations(db: Store, now: float) -> Iterator[Problem]:
+def check_destinations(db: Store, now: float) -> Iterator[Problem]:
     """Yield the receivers and rules whose latest notifications were not delivered. Raises StoreError."""
     for destination in failures.find_failing(db, now - LOOKBACK_SECONDS):
         field, name = destination.lane

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from canopsis.core.health import SEVERITIES, Problem, Severity
 from canopsis.ops.host import programs
 from canopsis.ops.host.programs import ENGINES
-from canopsis.ops.host.services import State
+from canopsis.ops.host.services import ProgramState
 from canopsis.ops.support.checks import ServerProblems
 
 _COMMAND_MARKER = "do: "
@@ -55,7 +55,7 @@ def ordered(
     first: Sequence[Problem],
     servers: ServerProblems,
     others: Sequence[Problem],
-    states: Sequence[State],
+    states: Sequence[ProgramState],
     host: str,
 ) -> list[Finding]:
     """Group problems by root cause and sort them by severity.
@@ -82,7 +82,7 @@ def ordered(
     return [*(Finding(each) for each in first if each.is_fault), *findings]
 
 
-def _services_down(problem: Problem, states: Sequence[State]) -> list[str]:
+def _services_down(problem: Problem, states: Sequence[ProgramState]) -> list[str]:
     if problem.where in ("this host", "supervisord"):
         return programs.services(each.program for each in states if not each.ok and each.state != "STARTING")
     return programs.services(each.program for each in states if each.program == problem.where)

@@ -34,7 +34,7 @@ _PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(.*?)-----END", re.DOTALL)
 _MAX_FILE_BYTES = 1 << 20
 
 
-def of_files(prefix: Prefix) -> set[str]:
+def collect_from_files(prefix: Prefix) -> set[str]:
     """Return the secrets in ``etc/``, Erlang's cookie, and the passphrase and keys of backups."""
     found = {line for name in _SECRET_FILES for line in read(prefix.path / name).split()}
     for path in prefix.etc("").rglob("*"):
@@ -43,7 +43,7 @@ def of_files(prefix: Prefix) -> set[str]:
         found.update(line for key in _PRIVATE_KEY.findall(text) for line in key.split())
     with suppress(yaml.YAMLError):
         found.update(_texts(yaml.safe_load(read(prefix.etc("secrets.yml")))))
-    backup = files.look(prefix, BACKUP).sections.get("backup", {})
+    backup = files.load_unchecked(prefix, BACKUP).sections.get("backup", {})
     if name := backup.get("passphrase_file"):
         found.update(read(prefix.path / name).splitlines()[:1])
     if name := backup.get("credentials_file"):
@@ -61,13 +61,13 @@ def read(path: Path) -> str:
 
 def _declared_secrets(prefix: Prefix) -> Iterator[str]:
     for file in FILES.values():
-        for name, values in files.look(prefix, file).sections.items():
+        for name, values in files.load_unchecked(prefix, file).sections.items():
             section = section_of(file, name)
             keys = keys_of(section, name) if section else {}
             yield from _texts([value for key, value in values.items() if keys[key].secret])
 
 
-def of_database(db: Store) -> set[str]:
+def collect_from_database(db: Store) -> set[str]:
     """Return the secrets of receivers, mail servers and all other rules. Raises StoreError.
 
     User passwords and API keys are not included, because only their hashes are stored.

@@ -27,7 +27,7 @@ from canopsis.ops.wait import until
 from canopsis.transport import topology, verbatim
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
-from canopsis.whole_files import write_whole
+from canopsis.whole_files import write_atomically
 
 FOLDER = "var/lib/rabbitmq/moving"
 _MIGRATION_USER = "canopsis-moving"
@@ -69,7 +69,7 @@ class Move:
         """Create the queues in the new cluster, and only then the users who publish to them."""
         wanted = self._load_definitions("definitions.json")
         self._create_topology(wanted)
-        broker.complete(self.prefix, wanted, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
+        broker.import_missing(self.prefix, wanted, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
         return ["open the new cluster"]
 
     def close(self) -> list[str]:
@@ -112,12 +112,14 @@ class Move:
             for batch in Spool(self._folder).drain():
                 verbatim.put(replace(settings, vhost=batch.vhost), batch.queue, batch.messages)
                 count += len(batch.messages)
-        broker.complete(self.prefix, self._load_definitions("definitions.json"), skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
+        broker.import_missing(
+            self.prefix, self._load_definitions("definitions.json"), skip_prefixes=(_ENGINE_QUEUE_PREFIX,)
+        )
         return [f"put {count} messages into the new cluster"]
 
     def _save_definitions(self, name: str) -> Definitions:
         found = rabbitmqctl.export_definitions(self.prefix)
-        write_whole(self._folder / name, json.dumps(found).encode())
+        write_atomically(self._folder / name, json.dumps(found).encode())
         return found
 
     def _load_definitions(self, name: str) -> Definitions:
@@ -143,7 +145,7 @@ class Move:
         with self._temporary_user(wanted) as settings, closing(connect(settings, _MIGRATION_USER)) as connection:
             topology.declare(connection, chain_of(wanted, settings.vhost))
         rest = {kind: found for kind, found in wanted.items() if kind not in _LOGINS}
-        broker.complete(self.prefix, rest, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
+        broker.import_missing(self.prefix, rest, skip_prefixes=(_ENGINE_QUEUE_PREFIX,))
 
     @contextmanager
     def _temporary_user(self, definitions: Definitions) -> Iterator[AmqpSettings]:

@@ -8,15 +8,15 @@ from pathlib import Path
 
 import msgspec
 
-from canopsis.transport.verbatim import Verbatim
-from canopsis.whole_files import write_whole
+from canopsis.transport.verbatim import RawMessage
+from canopsis.whole_files import write_atomically
 
 
 @dataclass(frozen=True, slots=True)
 class Batch:
     vhost: str
     queue: str
-    messages: Sequence[Verbatim]
+    messages: Sequence[RawMessage]
 
 
 class Spool:
@@ -29,7 +29,7 @@ class Spool:
     def add(self, batch: Batch) -> None:
         """Append ``batch`` and sync it to disk, so that it survives a power failure."""
         self._last += 1
-        write_whole(self._folder / f"{self._last:012d}.batch", msgspec.msgpack.encode(batch))
+        write_atomically(self._folder / f"{self._last:012d}.batch", msgspec.msgpack.encode(batch))
 
     def drain(self) -> Iterator[Batch]:
         """Yield the batches, oldest first. Each file is deleted when the caller requests the next batch."""

@@ -13,10 +13,10 @@ from canopsis.core.alarms.lifecycle import ACTING
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 
-LONGEST = 0.25
+MAX_DELAY = 0.25
 """The longest time to buffer events, in seconds. It applies at a high message rate, and shrinks with the rate."""
 
-BUSY = 500.0
+BUSY_RATE = 500.0
 
 _URGENT_PART = 0.04
 """The minimum gap between urgent flushes, as a fraction of the buffer time. In an alarm storm, all are urgent."""
@@ -68,7 +68,7 @@ class Batcher:
         return urgent
 
     def _period(self) -> float:
-        return LONGEST * min(1.0, self._rate / BUSY)
+        return MAX_DELAY * min(1.0, self._rate / BUSY_RATE)
 
     def _all_due(self) -> float:
         return self._all_sent + self._period()

@@ -16,7 +16,7 @@ import msgspec
 from bson.errors import BSONError
 
 from canopsis.errors import shorten
-from canopsis.runtime.contract import Dead
+from canopsis.runtime.contract import RejectedMessage
 from canopsis.store.dead_letters import COLLECTION
 from canopsis.store.mongo.operations import Document, Insert, Operation, Upsert, Writes
 
@@ -32,7 +32,7 @@ _NUMBER = re.compile(r"(?<![\w/.-])[-+]?[0-9][0-9.,:TZ+-]*")
 _FIRST_MOMENT, _LAST_MOMENT = 0.0, 253_402_300_799.0
 
 
-def letters(dead: Iterable[tuple[str, Dead]], now: float) -> Writes:
+def dead_letter_writes(dead: Iterable[tuple[str, RejectedMessage]], now: float) -> Writes:
     """Return the writes that store dead letters, given as pairs of engine name and dead letter.
 
     Validation errors (those that name a field) are merged into one counted document if they have the same engine,
@@ -73,7 +73,7 @@ def reduced(operation: Operation, problem: str, now: float) -> Insert:
     return minimal(str(document.get("engine", "")), bytes(document.get("body", b"")), reason, now, origin)
 
 
-def _document(engine: str, dead: Dead, now: float) -> Document:
+def _document(engine: str, dead: RejectedMessage, now: float) -> Document:
     origin = dead.origin
     document: Document = {
         "_id": _merged_id(engine, dead) if dead.field else _own_id(engine, dead),
@@ -84,7 +84,7 @@ def _document(engine: str, dead: Dead, now: float) -> Document:
         "routing_key": _text(origin.routing_key),
         "content_type": _text(origin.content_type),
         "message_id": _text(origin.message_id),
-        "headers": plain(origin.headers),
+        "headers": storable_headers(origin.headers),
     }
     return document | _times(now if origin.received is None else origin.received) | _body(dead.body)
 
@@ -118,7 +118,7 @@ def _counted(document: Document, before: Upsert | None) -> Upsert:
 _UPDATED_FIELDS = ("count", "first", "last", "received")
 
 
-def _own_id(engine: str, dead: Dead) -> str:
+def _own_id(engine: str, dead: RejectedMessage) -> str:
     return (
         _digest(engine.encode(), dead.key.encode(errors="backslashreplace"), dead.body)
         if dead.key
@@ -126,7 +126,7 @@ def _own_id(engine: str, dead: Dead) -> str:
     )
 
 
-def _merged_id(engine: str, dead: Dead) -> str:
+def _merged_id(engine: str, dead: RejectedMessage) -> str:
     parts = (engine, dead.field, mask_numbers(dead.reason), dead.origin.exchange, source_of(dead.body))
     return _digest(*(part.encode(errors="backslashreplace") for part in parts))
 
@@ -156,7 +156,7 @@ def source_of(body: bytes) -> str:
     return mask_numbers(body[:_PREFIX_BYTES].decode("utf-8", "backslashreplace"))
 
 
-def plain(headers: Mapping[str, object]) -> Document:
+def storable_headers(headers: Mapping[str, object]) -> Document:
     """Return the message headers, with values that MongoDB cannot store converted to text."""
     return {
         _text(name).replace("\0", "\\0"): value if _fits(value) else shorten(value, _NAME_LENGTH)

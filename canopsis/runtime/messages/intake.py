@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from canopsis.core.events.envelope import Envelope, decode_batch
 from canopsis.core.events.event import Event
 from canopsis.errors import InvalidEvent
-from canopsis.runtime.contract import Batch, Dead
+from canopsis.runtime.contract import Batch, RejectedMessage
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.monitoring.counters import Tally
-from canopsis.runtime.pipeline import Outcome
+from canopsis.runtime.pipeline import BatchResult
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store.coordination import marks
 from canopsis.transport.consumer import Consumer, Delivery
@@ -26,7 +26,7 @@ PARTITION_PREFETCH = 64
 
 
 @dataclass(slots=True)
-class Pace:
+class BatchSizer:
     """Estimates from earlier batches how many messages add up to about ``BATCH_EVENTS`` events.
 
     ``part`` is a factor that shrinks the batch size after a failed batch.
@@ -50,7 +50,7 @@ class Pace:
 
 
 @dataclass(slots=True)
-class Taken:
+class ReceivedBatch:
     """The messages of one read from the broker, decoded and grouped by engine.
 
     Attributes:
@@ -60,23 +60,23 @@ class Taken:
     """
 
     batches: dict[str, Batch] = field(default_factory=dict)
-    refused: list[tuple[str, Dead]] = field(default_factory=list)
+    refused: list[tuple[str, RejectedMessage]] = field(default_factory=list)
     oldest: dict[str, float] = field(default_factory=dict)
     partitions: frozenset[int] = frozenset()
     marks: list[tuple[str, str]] = field(default_factory=list)
 
-    def count_in(self, outcome: Outcome) -> None:
+    def add_rejected(self, outcome: BatchResult) -> None:
         """Add the undecodable messages to ``outcome`` as dead letters. They never reached an engine."""
         outcome.dead += self.refused
         for engine, _ in self.refused:
             outcome.tallies.setdefault(engine, Tally()).add(Tally(1, 0, 0, 1))
 
-    def time_in(self, outcome: Outcome, now: float) -> None:
+    def time_in(self, outcome: BatchResult, now: float) -> None:
         """Record each engine's latency in ``outcome``: the age of its oldest message."""
         for engine, received in self.oldest.items():
             outcome.tallies.setdefault(engine, Tally()).latency = max(0.0, now - received)
 
-    def incoming(self, outcome: Outcome) -> int:
+    def incoming(self, outcome: BatchResult) -> int:
         """Return the number of events that the batch's messages contained."""
         return sum(tally.incoming for name, tally in outcome.tallies.items() if name in self.oldest)
 
@@ -93,7 +93,7 @@ class Intake:
         for name in self._partitioned:
             self._engine_of |= {queue_name(name, number): name for number in range(chain.partitions)}
             self._partition_of |= {queue_name(name, number): number for number in range(chain.partitions)}
-        self.pace = Pace()
+        self.pace = BatchSizer()
 
     @property
     def shared_partitions(self) -> int:
@@ -122,11 +122,11 @@ class Intake:
             for number in sorted(partitions):
                 consumer.remove(queue_name(name, number))
 
-    def take(self, deliveries: Sequence[Delivery]) -> Taken:
+    def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Group broker messages by engine, and decode those that contain events from another engine."""
         partition_of = self._partition_of
         partitions = frozenset(partition_of[each.queue] for each in deliveries if each.queue in partition_of)
-        taken = Taken(partitions=partitions)
+        taken = ReceivedBatch(partitions=partitions)
         groups: dict[str, list[Delivery]] = {}
         for delivery in deliveries:
             # External messages always come through an exchange, so they cannot be mistaken for a marker.
@@ -143,12 +143,12 @@ class Intake:
                 taken.batches[engine] = self._decode(engine, group, taken)
         return taken
 
-    def _decode(self, engine: str, group: Sequence[Delivery], taken: Taken) -> Batch:
+    def _decode(self, engine: str, group: Sequence[Delivery], taken: ReceivedBatch) -> Batch:
         events: list[Event] = []
         envelope = Envelope()
         for delivery in group:
             try:
                 events += decode_batch(delivery.body, envelope)
             except InvalidEvent as error:
-                taken.refused.append((engine, Dead.of(delivery, str(error), error.field)))
+                taken.refused.append((engine, RejectedMessage.of(delivery, str(error), error.field)))
         return Batch(events, envelope=envelope)

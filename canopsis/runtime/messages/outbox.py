@@ -8,9 +8,9 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
 from canopsis.errors import InputError
-from canopsis.runtime.contract import Dead, InternalMessage, Outgoing
+from canopsis.runtime.contract import InternalMessage, Publication, RejectedMessage
 from canopsis.runtime.manifest import Input, Registry
-from canopsis.runtime.pipeline import Outcome, as_messages
+from canopsis.runtime.pipeline import BatchResult, as_messages
 from canopsis.transport.codec import BATCH_BYTES, pack
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import ALERTS, queue_name
@@ -34,7 +34,7 @@ class Outbox:
         self._held: dict[tuple[str, int], list[bytes]] = {}
         self._held_bytes = 0
 
-    def publish(self, outcome: Outcome) -> list[tuple[str, Dead]]:
+    def publish(self, outcome: BatchResult) -> list[tuple[str, RejectedMessage]]:
         """Publish a batch's output, except buffered events, and wait for the confirms. Raises TransportError.
 
         Returns dead letters for the messages whose routing key or body is too long.
@@ -45,7 +45,7 @@ class Outbox:
                 self._send(message)
             except InputError as error:
                 origin = InternalMessage(message.body, message.exchange, message.routing_key)
-                dead.append(("publisher", Dead(message.body, str(error), error.field, origin=origin)))
+                dead.append(("publisher", RejectedMessage(message.body, str(error), error.field, origin=origin)))
         if messages:
             self._publisher.flush()
         return dead
@@ -63,14 +63,14 @@ class Outbox:
             self._send(message)
         self._publisher.flush()
 
-    def _send(self, message: Outgoing) -> None:
+    def _send(self, message: Publication) -> None:
         self._publisher.send(message.exchange, message.routing_key, message.body, mandatory=message.exchange != ALERTS)
 
-    def _hops(self, outcome: Outcome) -> Iterator[Outgoing]:
+    def _hops(self, outcome: BatchResult) -> Iterator[Publication]:
         for name, events in outcome.hops.items():
             if self._inputs[name] == "raw":
                 for message in as_messages(name, events):
-                    yield Outgoing(DEFAULT_EXCHANGE, message.routing_key, message.body)
+                    yield Publication(DEFAULT_EXCHANGE, message.routing_key, message.body)
                 continue
             for partition, bodies in enumerate(by_partition(events, outcome.envelope, self._partitions)):
                 if bodies:
@@ -80,12 +80,12 @@ class Outbox:
         if not self.holds or self._held_bytes > BATCH_BYTES:
             yield from self._take([*self._held])
 
-    def _take(self, keys: Sequence[tuple[str, int]]) -> Iterator[Outgoing]:
+    def _take(self, keys: Sequence[tuple[str, int]]) -> Iterator[Publication]:
         for key in keys:
             bodies = self._held.pop(key)
             self._held_bytes -= sum(map(len, bodies))
             for body in pack(bodies):
-                yield Outgoing(DEFAULT_EXCHANGE, queue_name(*key), body)
+                yield Publication(DEFAULT_EXCHANGE, queue_name(*key), body)
 
 
 def by_partition(events: Sequence[Event], envelope: Envelope, partitions: int) -> list[list[bytes]]:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-SHORTEST = 0.004
+MIN_INTERVAL = 0.004
 """Seconds between the starts of two batches on a host with spare CPU time."""
 
-LONGEST = 0.025
+MAX_INTERVAL = 0.025
 """Seconds between the starts of two batches on a host whose CPUs are saturated."""
 
 _NORMAL_WAIT = 0.002
@@ -22,7 +22,7 @@ Measured: 20% more posts at 16 connections, and no added alarm latency at a stea
 _SCHEDULER = Path("/proc/thread-self/schedstat")
 
 
-class Pacing:
+class BatchPacer:
     """Lengthens the pause between batches under CPU contention. Use it only in the thread that created it."""
 
     def __init__(self) -> None:
@@ -31,12 +31,12 @@ class Pacing:
     def seconds(self) -> float:
         """Return the minimum seconds from the start of the last batch to the start of the next."""
         before, self._waited = self._waited, waited_for_cpu()
-        return between(self._waited - before)
+        return batch_interval(self._waited - before)
 
 
-def between(waited: float) -> float:
+def batch_interval(waited: float) -> float:
     """Return the seconds between the starts of two batches, given how long the last one waited for a CPU."""
-    return min(LONGEST, SHORTEST + _STRETCH * max(0.0, waited - _NORMAL_WAIT))
+    return min(MAX_INTERVAL, MIN_INTERVAL + _STRETCH * max(0.0, waited - _NORMAL_WAIT))
 
 
 def waited_for_cpu() -> float:

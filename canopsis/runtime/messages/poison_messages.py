@@ -15,10 +15,10 @@ from canopsis.store.coordination import poison_messages
 from canopsis.store.mongo.client import Store
 from canopsis.transport.consumer import Delivery
 
-RETURNED = 2
+SUSPECT_REDELIVERIES = 2
 """A message is suspect after this many redeliveries. One redelivery is normal after a restart."""
 
-MOST_DEATHS = 2
+MAX_CRASHES = 2
 """A message becomes a dead letter after crashing this many processes. A single crash could be a coincidence."""
 
 _LOG = logging.getLogger(__name__)
@@ -30,7 +30,7 @@ def is_suspect(delivery: Delivery) -> bool:
         return False
     returned = delivery.deliveries
     # A classic queue has only the redelivered flag, and no count.
-    return returned is None or returned >= RETURNED
+    return returned is None or returned >= SUSPECT_REDELIVERIES
 
 
 def groups(deliveries: Sequence[Delivery]) -> Iterator[list[Delivery]]:

@@ -29,7 +29,7 @@ _UNITS: dict[Metric, str] = {"cps_evt_per_sec": "evt/s", "cps_sec_per_evt": "s",
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class TallySnapshot:
     """A snapshot of an engine's event counts, with its time on the monotonic clock."""
 
     at: float
@@ -60,7 +60,7 @@ def _event(resource: str, host: str, instance: int, now: float, items: list[Perf
     )
 
 
-def measured(before: Reading, after: Reading, depth: int) -> dict[Metric, float]:
+def compute_metrics(before: TallySnapshot, after: TallySnapshot, depth: int) -> dict[Metric, float]:
     """Compute an engine's metrics. Rates cover the time between two snapshots; counts are totals since startup."""
     events = after.tally.incoming - before.tally.incoming
     spent = after.tally.seconds - before.tally.seconds

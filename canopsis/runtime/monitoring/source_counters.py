@@ -18,14 +18,14 @@ CounterName = Literal["warnings", "refused", "late", "repeated"]
 
 Counts = dict[tuple[str, CounterName], int]
 
-MOST_SOURCES = 1000
+MAX_SOURCES = 1000
 OTHER = "other"
 """The name under which all sources beyond the first thousand are counted together."""
 
 UNKNOWN = "unknown"
 """The source name for events whose connector fields are missing or invalid."""
 
-SHOWN = 50
+MAX_SHOWN_SOURCES = 50
 """Only this many top sources go into an instance's status document, because it is written every two seconds."""
 
 _MAX_BYTES = 120
@@ -68,12 +68,12 @@ class SourceCounts:
     def add(self, counts: Mapping[tuple[str, CounterName], int]) -> None:
         with self._lock:
             for (source, kind), number in counts.items():
-                known = source in self._counts or len(self._counts) < MOST_SOURCES
+                known = source in self._counts or len(self._counts) < MAX_SOURCES
                 name = source if known else OTHER
                 own = self._counts.setdefault(name, {})
                 own[kind] = own.get(kind, 0) + number
 
-    def untold(self) -> dict[str, dict[CounterName, int]]:
+    def unpublished(self) -> dict[str, dict[CounterName, int]]:
         """Return the counts of the sources that have changed since they were last published."""
         with self._lock:
             return {name: dict(counts) for name, counts in self._counts.items() if self._published.get(name) != counts}
@@ -88,5 +88,6 @@ class SourceCounts:
         with self._lock:
             ranked = sorted(self._counts.items(), key=lambda item: (-sum(item[1].values()), item[0]))
             return [
-                {"source": name} | {str(kind): number for kind, number in own.items()} for name, own in ranked[:SHOWN]
+                {"source": name} | {str(kind): number for kind, number in own.items()}
+                for name, own in ranked[:MAX_SHOWN_SOURCES]
             ]

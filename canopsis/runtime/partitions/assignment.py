@@ -27,7 +27,7 @@ _FORGET_SECONDS = 30 * 86400.0
 """Seconds for which a dead instance is reported as missing, unless an operator removes its host earlier."""
 
 
-def share(partitions: int, instances: Sequence[str], own: str) -> frozenset[int]:
+def assigned_partitions(partitions: int, instances: Sequence[str], own: str) -> frozenset[int]:
     """Return the partitions of instance ``own``. The split is even, and few move when an instance joins or leaves."""
     capacity = {name: -(-partitions // len(instances)) for name in instances}
     mine = set()
@@ -83,7 +83,9 @@ class Lease:
         leases.announce(self._db, instance.process, instance.host, instance.number, self._facts())
         if self._partitions:
             alive = [found["_id"] for found in leases.instances(self._db, LIFE_SECONDS, instance.process)]
-            self.wanted = share(self._partitions, alive, instance.id) if instance.id in alive else self.wanted
+            self.wanted = (
+                assigned_partitions(self._partitions, alive, instance.id) if instance.id in alive else self.wanted
+            )
 
     def hurry(self) -> None:
         """Renew the lease immediately, to publish a change in this instance's state."""

@@ -10,10 +10,10 @@ from typing import Any
 
 from canopsis.core.alarms.labels import SENT_LABELS
 from canopsis.core.events.fields import MAX_TAGS
-from canopsis.core.events.timestamps import moment_of
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.notifications.message_content import RUNBOOK_INFO, is_web_url
 from canopsis.sources.alert_labels import component_of, fingerprint_of, resource_of
-from canopsis.sources.webhook import Arrival, Raw, Source, list_of, object_of
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of, object_of
 
 CRITICAL, WARNING = 2, 1
 _SEVERITIES = {"warning": WARNING, "warn": WARNING, "minor": WARNING, "info": WARNING, "informational": WARNING} | {
@@ -21,7 +21,7 @@ _SEVERITIES = {"warning": WARNING, "warn": WARNING, "minor": WARNING, "info": WA
 }
 
 
-def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
+def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
     notification = {} if isinstance(payload, list) else object_of(payload, "body")
     alerts = payload if isinstance(payload, list) else list_of(notification.get("alerts"), "alerts")
     for each in alerts:
@@ -36,7 +36,7 @@ def keep_sent_labels(event: Raw, alert: Mapping[str, Any]) -> None:
     event["extra"][SENT_LABELS] = _texts(alert.get("labels"))
 
 
-def event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: Arrival) -> Raw:
+def event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: WebhookRequest) -> Raw:
     """Convert an Alertmanager alert to a check event. ``notification`` is the enclosing payload, or empty.
 
     The event uses the time of receipt, because an alert that fires again can still carry its original start time.
@@ -55,7 +55,7 @@ def event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival:
         "extra": _extra(alert, notification, labels, annotations),
     }
     # Prometheus sends no status. It resends firing alerts, each with an expiry time.
-    ends = moment_of(alert.get("endsAt")) if event["state"] and "status" not in alert else None
+    ends = parse_iso_timestamp(alert.get("endsAt")) if event["state"] and "status" not in alert else None
     return event if ends is None else event | {"alert_ends": ends}
 
 
@@ -63,7 +63,7 @@ def is_resolved(alert: Mapping[str, Any], now: float) -> bool:
     status = alert.get("status")
     if isinstance(status, str):
         return status == "resolved"
-    ends = moment_of(alert.get("endsAt"))
+    ends = parse_iso_timestamp(alert.get("endsAt"))
     return ends is not None and ends <= now
 
 
@@ -85,8 +85,8 @@ def _extra(
         "annotations": dict(annotations) or None,
         "generator_url": alert.get("generatorURL"),
         "fingerprint": alert.get("fingerprint"),
-        "starts_at": moment_of(alert.get("startsAt")),
-        "ends_at": moment_of(alert.get("endsAt")),
+        "starts_at": parse_iso_timestamp(alert.get("startsAt")),
+        "ends_at": parse_iso_timestamp(alert.get("endsAt")),
         "external_url": notification.get("externalURL"),
         "receiver": notification.get("receiver"),
         # The number of alerts that the sender omitted from this payload.

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from canopsis.core.events.timestamps import moment_of
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.errors import InputError
-from canopsis.sources.webhook import Arrival, Raw, Source, object_of
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, object_of
 
 CRITICAL, WARNING = 2, 1
 _CRITICAL = ("Sev0", "Sev1")
@@ -21,7 +21,7 @@ DEFAULT_EXPIRY = 86_400.0
 """Seconds after which activity log and budget alerts expire, because Azure never reports them as resolved."""
 
 
-def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
+def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
     body = object_of(payload, "body")
     data = object_of(body.get("data"), "data")
     if not isinstance(data.get("essentials"), dict):
@@ -35,7 +35,7 @@ def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSO
         "resource": _resource(alert, context),
         "state": 0 if is_resolved else CRITICAL if alert.get("severity") in _CRITICAL else WARNING,
         "output": alert.get("description") or _title(context) or alert.get("alertRule"),
-        "timestamp": moment_of(alert.get("resolvedDateTime") or alert.get("firedDateTime")),
+        "timestamp": parse_iso_timestamp(alert.get("resolvedDateTime") or alert.get("firedDateTime")),
         "tags": [f"{name}:{alert[name]}" for name in _TAGS if alert.get(name)],
         "perf_data_array": list(_values(context)),
         "extra": {name: alert[key] for name, key in _EXTRA.items() if alert.get(key)},

@@ -9,13 +9,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from canopsis.errors import InputError
-from canopsis.sources.webhook import Arrival, Raw, Source, object_of
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, object_of
 from canopsis.sources.webhooks import alertmanager
 
 _STATES = {"OKAY": 0, "WARNING": 1, "FAILURE": 2}
 
 
-def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
+def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
     for each in payload if isinstance(payload, list) else [payload]:
         alert = object_of(each, "notification")
         if not isinstance(alert.get("labels"), dict):

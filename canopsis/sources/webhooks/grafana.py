@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from canopsis.sources.webhook import Arrival, Raw, Source, list_of, object_of
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of, object_of
 from canopsis.sources.webhooks import alertmanager
 
 UNKNOWN = 3
@@ -16,13 +16,13 @@ _EVALUATION_FAILURES = ("DatasourceNoData", "DatasourceError")
 """The alert names that Grafana uses when it could not evaluate a rule. The label ``rulename`` names that rule."""
 
 
-def _map(payload: Any, arrival: Arrival) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
+def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
     notification = object_of(payload, "body")
     for each in list_of(notification.get("alerts"), "alerts"):
         yield _event_of(object_of(each, "alert"), notification, arrival)
 
 
-def _event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: Arrival) -> Raw:
+def _event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: WebhookRequest) -> Raw:
     labels = dict(alert["labels"]) if isinstance(alert.get("labels"), dict) else {}
     is_unknown = labels.get("alertname") in _EVALUATION_FAILURES
     if is_unknown and labels.get("rulename"):

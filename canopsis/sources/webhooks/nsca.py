@@ -7,14 +7,14 @@ from typing import Any
 
 from canopsis.core.events.nsca import check_of
 from canopsis.errors import InvalidEvent
-from canopsis.sources.webhook import Arrival, Raw, Source, list_of
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of
 
 
 def _lines(body: bytes) -> list[str]:
     return [line for line in body.decode(errors="surrogateescape").splitlines() if line.strip()]
 
 
-def _map(payload: Any, _arrival: Arrival) -> Iterator[Raw | InvalidEvent]:  # noqa: ANN401 - the type that Source declares
+def _map(payload: Any, _arrival: WebhookRequest) -> Iterator[Raw | InvalidEvent]:  # noqa: ANN401 - the type that Source declares
     for line in list_of(payload, "lines"):
         try:
             yield check_of(line)

@@ -38,7 +38,7 @@ class OwnKeyQuery(Query, frozen=True):
 class KeyQuery(OwnKeyQuery, frozen=True):
     """A query for the API keys of all users, or of one user."""
 
-    user: Annotated[str | None, text("Only keys of this user.", users.MOST_NAME)] = None
+    user: Annotated[str | None, text("Only keys of this user.", users.MAX_USER_NAME_LENGTH)] = None
 
 
 def listing(db: Store, query: UserQuery) -> Page:

@@ -24,7 +24,7 @@ COLLECTION = "audit"
 
 INDEXES = (IndexModel([("user", ASCENDING), ("_id", ASCENDING)], name="by_user"),)
 
-MOST_BYTES = 1 << 20
+MAX_VALUE_BYTES = 1 << 20
 """The maximum size of the JSON stored for the old value, and for the new value."""
 
 _LIST = Listing(COLLECTION, {"at": "_id"}, "-at", ("at",), by_key=True)
@@ -98,7 +98,7 @@ def get(db: Store, entry_id: str) -> Document | None:
 def _encode_values(facts: Mapping[str, Any]) -> Document:
     encoded = {name: _ENCODER.encode(facts[name]) for name in _JSON_FIELDS if facts.get(name) is not None}
     return {
-        name: found if len(found) <= MOST_BYTES else _ENCODER.encode(f"left out: {len(found)} bytes")
+        name: found if len(found) <= MAX_VALUE_BYTES else _ENCODER.encode(f"left out: {len(found)} bytes")
         for name, found in encoded.items()
     }
 

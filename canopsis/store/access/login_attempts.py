@@ -14,15 +14,15 @@ COLLECTION = "login_attempts"
 
 INDEXES = (IndexModel([("expires", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 
-FORGOTTEN_AFTER = 900.0
+RESET_SECONDS = 900.0
 """The failure count resets this many seconds after the last wrong password."""
 
-KNOWN_FOR = 30 * 86400.0
+KNOWN_CLIENT_SECONDS = 30 * 86400.0
 """Seconds for which a client that logged in successfully is remembered."""
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class BackoffPolicy:
     """Login backoff: after ``free`` failures, the delay starts at 1 s and doubles up to ``longest`` seconds."""
 
     free: int
@@ -30,14 +30,14 @@ class Rule:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class ThrottleState:
     """The number of failed logins for a throttling key, and the seconds until the next attempt is allowed."""
 
     count: int = 0
     wait: float = 0.0
 
 
-def find(db: Store, keys: Sequence[str]) -> dict[str, Found]:
+def find(db: Store, keys: Sequence[str]) -> dict[str, ThrottleState]:
     """Return the failed-login state of each throttling key that has one. Raises StoreError."""
     shown: Document = {"count": 1, "left": {"$subtract": ["$until", "$$NOW"]}}
     alive: Document = {"_id": {"$in": list(keys)}, "$expr": {"$gt": ["$expires", "$$NOW"]}}
@@ -45,7 +45,7 @@ def find(db: Store, keys: Sequence[str]) -> dict[str, Found]:
         return {each["_id"]: _found(each) for each in db[COLLECTION].find(alive, shown)}
 
 
-def failed(db: Store, key: str, rule: Rule) -> bool:
+def failed(db: Store, key: str, rule: BackoffPolicy) -> bool:
     """Count a failed login. If ``key`` is still throttled, count nothing and return False. Raises StoreError.
 
     The update is atomic, so concurrent attempts cannot exceed ``rule.free`` without a delay.
@@ -59,7 +59,7 @@ def failed(db: Store, key: str, rule: Rule) -> bool:
         {"$set": {"blocked": blocked}},
         {"$set": {"count": {"$add": [old, {"$cond": ["$blocked", 0, 1]}]}}},
         {"$set": {"until": {"$cond": ["$blocked", "$until", {"$add": ["$$NOW", {"$multiply": [wait, 1000]}]}]}}},
-        {"$set": {"expires": {"$add": ["$$NOW", int(FORGOTTEN_AFTER * 1000)]}}},
+        {"$set": {"expires": {"$add": ["$$NOW", int(RESET_SECONDS * 1000)]}}},
     ]
     with store_errors("counting login attempts"):
         found = db[COLLECTION].find_one_and_update(
@@ -76,10 +76,10 @@ def forget(db: Store, key: str) -> None:
 
 def remember(db: Store, key: str) -> None:
     """Record a successful login for ``key``, and reset its failure count. Raises StoreError."""
-    facts: Document = {"count": 0, "until": "$$NOW", "expires": {"$add": ["$$NOW", int(KNOWN_FOR * 1000)]}}
+    facts: Document = {"count": 0, "until": "$$NOW", "expires": {"$add": ["$$NOW", int(KNOWN_CLIENT_SECONDS * 1000)]}}
     with store_errors("counting login attempts"):
         db[COLLECTION].update_one({"_id": key}, [{"$set": facts}], upsert=True)
 
 
-def _found(document: Document) -> Found:
-    return Found(int(document["count"]), max(0.0, float(document["left"]) / 1000))
+def _found(document: Document) -> ThrottleState:
+    return ThrottleState(int(document["count"]), max(0.0, float(document["left"]) / 1000))

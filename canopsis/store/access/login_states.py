@@ -11,13 +11,13 @@ COLLECTION = "departures"
 
 INDEXES = (IndexModel([("expires", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 
-LASTS = 600.0
+LIFETIME_SECONDS = 600.0
 """Seconds that a user has to complete the login at the identity provider."""
 
 
 def add(db: Store, state_sha256: str, provider: str, facts: Document) -> None:
     """Store the data of a login when the browser is redirected to the identity provider. Raises StoreError."""
-    expires = {"$dateAdd": {"startDate": "$$NOW", "unit": "second", "amount": int(LASTS)}}
+    expires = {"$dateAdd": {"startDate": "$$NOW", "unit": "second", "amount": int(LIFETIME_SECONDS)}}
     fields = {"provider": provider, "facts": {"$literal": facts}, "expires": expires}
     with store_errors("saving a pending login"):
         db[COLLECTION].update_one({"_id": state_sha256}, [{"$set": fields}], upsert=True)

@@ -17,8 +17,8 @@ from pymongo import ASCENDING, IndexModel, ReturnDocument
 from pymongo.client_session import ClientSession
 from pymongo.errors import DuplicateKeyError
 
-from canopsis.core.parameters import UNSEEN
-from canopsis.core.rules.role import Shipped
+from canopsis.core.parameters import INVISIBLE_CHARACTERS
+from canopsis.core.rules.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
 from canopsis.store import views
@@ -44,13 +44,13 @@ INDEXES = (
 )
 
 
-ADMINISTRATOR: Shipped = "admin"
+ADMINISTRATOR: BuiltInRole = "admin"
 
-MOST_NAME = 64
-NAME = rf"^[^ {UNSEEN}]([^{UNSEEN}]*[^ {UNSEEN}])?$(?!\n)"
+MAX_USER_NAME_LENGTH = 64
+NAME = rf"^[^ {INVISIBLE_CHARACTERS}]([^{INVISIBLE_CHARACTERS}]*[^ {INVISIBLE_CHARACTERS}])?$(?!\n)"
 """The regular expression for a valid user name."""
 
-NAMES = f"1 to {MOST_NAME} visible characters, with no space at either end"
+NAMES = f"1 to {MAX_USER_NAME_LENGTH} visible characters, with no space at either end"
 
 
 class AuthKey(msgspec.Struct, frozen=True):

@@ -24,13 +24,13 @@ from canopsis.errors import SiteError, StoreError
 from canopsis.store.backup.oplog import WRITES, Position, write_mark
 from canopsis.store.backup.parts import RAW, Part, packed
 from canopsis.store.coordination import leases
-from canopsis.store.mongo.client import Store, refusal_of, store_errors
+from canopsis.store.mongo.client import Store, rejection_reason, store_errors
 from canopsis.store.mongo.migrations import META
 
 T = TypeVar("T")
 
 PAGE = 2000
-MOST_CHANGED = 50_000
+MAX_TRACKED_CHANGES = 50_000
 """Changed documents are copied again as soon as more than this many ids are tracked."""
 
 _MAX_SNAPSHOT_DOCUMENTS = 5000
@@ -59,7 +59,7 @@ def dump(db: Store, put: Callable[[Part], None]) -> tuple[datetime, Position]:
         with db.client.start_session(causal_consistency=True) as session:
             return _BackupRun(db, session, put).run()
     except OperationFailure as error:
-        raise SiteError(f"the database rejected the backup: {refusal_of(error)}") from error
+        raise SiteError(f"the database rejected the backup: {rejection_reason(error)}") from error
 
 
 def _with_retries(step: Callable[[], T]) -> T:
@@ -118,7 +118,7 @@ class _BackupRun:
             if last is None:
                 return
             _with_retries(self._catch_up)
-            if len(self._changed) > MOST_CHANGED:
+            if len(self._changed) > MAX_TRACKED_CHANGES:
                 self._flush()
 
     def _page(self, name: str, after: RawBSONDocument | None) -> RawBSONDocument | None:

@@ -18,7 +18,7 @@ from canopsis.store.backup import oplog
 from canopsis.store.backup.parts import Part
 from canopsis.store.coordination import fences, leases
 from canopsis.store.mongo import expiry, indexes
-from canopsis.store.mongo.client import Store, refusal_of, store_errors
+from canopsis.store.mongo.client import Store, rejection_reason, store_errors
 from canopsis.store.mongo.migrations import META, RESTORE
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
@@ -30,7 +30,7 @@ _REHEARSAL_SECONDS = 30.0
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class RestoreTarget:
     """The database that a restore would overwrite.
 
     Attributes:
@@ -43,13 +43,13 @@ class Target:
     restoring: str
 
 
-def look(db: Store) -> Target:
+def inspect_target(db: Store) -> RestoreTarget:
     """Inspect the database that a restore would overwrite. Raises StoreError."""
     with store_errors("looking at the database"):
         meta = {found["_id"]: found for found in db[META].find()}
         names = set(_names(db)) - {META, leases.COLLECTION, fences.COLLECTION}
         has_data = any(db[name].find_one({}, {"_id": 1}) for name in names)
-    return Target(meta.get("site", {}).get("id", ""), has_data, meta.get(RESTORE, {}).get("backup", ""))
+    return RestoreTarget(meta.get("site", {}).get("id", ""), has_data, meta.get(RESTORE, {}).get("backup", ""))
 
 
 def available_bytes(db: Store) -> int | None:
@@ -104,7 +104,7 @@ def load(db: Store, backup: str, parts: Iterable[Part], retention: Retention | N
                     indexes.build(db, name, wanted)
             db[_NEXT_META].rename(META, dropTarget=True)
     except OperationFailure as error:
-        raise SiteError(f"the database rejected the restore: {refusal_of(error)}") from error
+        raise SiteError(f"the database rejected the restore: {rejection_reason(error)}") from error
 
 
 def _extend_ttl(archived_indexes: list[Document], min_seconds: int) -> None:

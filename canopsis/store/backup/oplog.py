@@ -20,7 +20,7 @@ from pymongo.errors import OperationFailure
 from canopsis.errors import SiteError
 from canopsis.store.backup.parts import PART_BYTES, RAW, Part, packed
 from canopsis.store.coordination import leases
-from canopsis.store.mongo.client import Store, refusal_of, store_errors
+from canopsis.store.mongo.client import Store, rejection_reason, store_errors
 from canopsis.store.mongo.migrations import META, RESTORE
 from canopsis.store.mongo.operations import Document
 
@@ -69,7 +69,11 @@ def read(db: Store, position: Position, until: datetime, put: Callable[[Part], N
                     _flush(buffered, put)
                     size = 0
     except OperationFailure as error:
-        why = _OPLOG_GAP if error.code in _HISTORY_LOST else f"cannot read the database's oplog: {refusal_of(error)}"
+        why = (
+            _OPLOG_GAP
+            if error.code in _HISTORY_LOST
+            else f"cannot read the database's oplog: {rejection_reason(error)}"
+        )
         raise SiteError(why) from error
     _flush(buffered, put)
 

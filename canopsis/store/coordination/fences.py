@@ -18,7 +18,7 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import DuplicateKeyError
 
 from canopsis.errors import Fenced, StoreError
-from canopsis.store.mongo.client import GONE, Store, store_errors
+from canopsis.store.mongo.client import CONNECTION_ERRORS, Store, store_errors
 
 COLLECTION = "fences"
 
@@ -60,7 +60,7 @@ def take(db: Store, claim: Claim) -> None:
         try:
             with timeout(_GRACE_SECONDS):
                 _take(db, claim)
-        except GONE:
+        except CONNECTION_ERRORS:
             _end_sessions(db, claim)
             _take(db, claim)
 

@@ -14,9 +14,9 @@ from canopsis.store.mongo.operations import Document
 
 COLLECTION = "forecasts"
 
-INDEXES = (IndexModel([("at", ASCENDING)], name="time_to_live", expireAfterSeconds=forecast.VALID),)
+INDEXES = (IndexModel([("at", ASCENDING)], name="time_to_live", expireAfterSeconds=forecast.VALID_SECONDS),)
 
-MOST_HOSTS = 100
+MAX_HOSTS = 100
 
 
 def put(db: Store, host: str, limits: Sequence[Limit]) -> None:
@@ -30,14 +30,14 @@ def current(db: Store) -> list[Forecast]:
     """Return when the recently reporting hosts will hit their resource limits, soonest first. Raises StoreError."""
     stages: list[Document] = [
         {"$sort": {"at": DESCENDING}},
-        {"$limit": MOST_HOSTS},
+        {"$limit": MAX_HOSTS},
         {"$set": {"age": {"$divide": [{"$subtract": ["$$NOW", "$at"]}, 1000]}}},
-        {"$match": {"age": {"$lte": forecast.VALID}}},
+        {"$match": {"age": {"$lte": forecast.VALID_SECONDS}}},
     ]
     with store_errors("reading forecasts"):
         reports = list(db[COLLECTION].aggregate(stages))
     return forecast.soonest_first(
-        forecast.of(report["_id"], limit, report["age"])
+        forecast.build_forecast(report["_id"], limit, report["age"])
         for report in reports
         for limit in msgspec.convert(report["limits"], list[Limit])
     )

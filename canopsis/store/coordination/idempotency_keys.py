@@ -20,13 +20,13 @@ COLLECTION = "answers"
 KEPT = 86_400
 """Seconds for which a response is kept."""
 
-LOST = timedelta(minutes=2)
+ABANDONED_AFTER = timedelta(minutes=2)
 """If a request has no response after this long, its web server is presumed dead and the request may run again."""
 
 INDEXES = (IndexModel([("begun", ASCENDING)], name="expiry", expireAfterSeconds=KEPT),)
 
 
-class Answer(msgspec.Struct, frozen=True):
+class StoredResponse(msgspec.Struct, frozen=True):
     """The hash of an idempotent request and its stored HTTP response. ``status`` is 0 while it is in progress."""
 
     digest: str
@@ -35,22 +35,22 @@ class Answer(msgspec.Struct, frozen=True):
     body: bytes = b""
 
 
-def begin(db: Store, key: str, digest: str, now: datetime) -> Answer | None:
+def begin(db: Store, key: str, digest: str, now: datetime) -> StoredResponse | None:
     """Register an idempotency key. Return the earlier request's record, or None to proceed. Raises StoreError."""
     new = {"digest": digest, "begun": now}
     with store_errors("writing idempotency keys"):
         found = db[COLLECTION].find_one_and_update({"_id": key}, {"$setOnInsert": new}, upsert=True)
         if found is None:
             return None
-        if "status" not in found and found["begun"] < now - LOST:
+        if "status" not in found and found["begun"] < now - ABANDONED_AFTER:
             taken = db[COLLECTION].update_one({"_id": key, "begun": found["begun"]}, {"$set": new})
-            return None if taken.modified_count else Answer(found["digest"])
+            return None if taken.modified_count else StoredResponse(found["digest"])
     if "status" not in found:
-        return Answer(found["digest"])
-    return Answer(found["digest"], found["status"], found["headers"], zlib.decompress(found["body"]))
+        return StoredResponse(found["digest"])
+    return StoredResponse(found["digest"], found["status"], found["headers"], zlib.decompress(found["body"]))
 
 
-def keep(db: Store, key: str, answer: Answer) -> None:
+def keep(db: Store, key: str, answer: StoredResponse) -> None:
     """Store the response to a request under its idempotency key. Raises StoreError."""
     facts: Document = {"status": answer.status, "headers": answer.headers, "body": zlib.compress(answer.body, 1)}
     with store_errors("writing idempotency keys"):

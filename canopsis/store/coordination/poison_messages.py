@@ -12,8 +12,8 @@ from canopsis.store.mongo.client import Store, store_errors
 
 COLLECTION = "trials"
 
-FORGOTTEN_SECONDS = 86400
-INDEXES = (IndexModel([("at", ASCENDING)], name="time_to_live", expireAfterSeconds=FORGOTTEN_SECONDS),)
+TTL_SECONDS = 86400
+INDEXES = (IndexModel([("at", ASCENDING)], name="time_to_live", expireAfterSeconds=TTL_SECONDS),)
 
 
 def begin(db: Store, key: str) -> int:

@@ -40,7 +40,7 @@ _SEARCH_DEPTHS = (3, 100)
 _CLOCK_SKEW = 60.0
 """Seconds by which the time of a check may be ahead of the clock of the worker that stores it."""
 
-Named = tuple[str, float]
+EventRef = tuple[str, float]
 """An event's id and timestamp."""
 
 
@@ -49,7 +49,7 @@ def inserts(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], re
     return [Insert(document, guarded=True) for document in segments.pack(events, trail, received)]
 
 
-def contents(db: Store, named: Iterable[Named]) -> dict[str, Content]:
+def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
     """Return the content of each of these events that is already logged, to detect duplicates. Raises StoreError."""
     wanted: dict[str, tuple[int, ...]] = {}
     for event_id, timestamp in named:
@@ -70,7 +70,7 @@ def outcomes(db: Store, event_ids: Sequence[str], timestamp: float) -> dict[str,
     return {head.event_id: head.outcome for head in heads if head.event_id in wanted}
 
 
-def trails(db: Store, entity_id: str, named: Iterable[Named]) -> dict[str, list[Decision]]:
+def trails(db: Store, entity_id: str, named: Iterable[EventRef]) -> dict[str, list[Decision]]:
     """Return the decisions that the engines logged for these events of an entity, by event id. Raises StoreError."""
     wanted = {event_id: segments.hours_of_id(event_id, timestamp) for event_id, timestamp in named}
     needle = segments.needle("entity_id", entity_id)
@@ -123,7 +123,7 @@ def progress(db: Store, work: str) -> Progress:
     return Progress(found["segment"], found["part"]) if found else Progress()
 
 
-def behind(db: Store, entity_id: str, since: float, until: float, done: int) -> Iterator[Document]:
+def entity_values_after(db: Store, entity_id: str, since: float, until: float, done: int) -> Iterator[Document]:
     """Yield an entity's segments of metric values in a time range, after the id ``done``. Raises StoreError."""
     wanted = hours(db, since, until)
     with store_errors("reading metrics"):
@@ -132,13 +132,13 @@ def behind(db: Store, entity_id: str, since: float, until: float, done: int) -> 
             yield from db[COLLECTION].find({"entities": {"$in": keys}, "_id": {"$gt": done}}, {"v": 1})
 
 
-def whole_behind(db: Store, done: int, before: int, most: int) -> list[Document]:
+def segments_after(db: Store, done: int, before: int, most: int) -> list[Document]:
     """Return up to ``most`` complete segments with an id between ``done`` and ``before``. Raises StoreError."""
     with store_errors("reading the event log"):
         return list(db[COLLECTION].find({"_id": {"$gt": done, "$lt": before}}).sort("_id", ASCENDING).limit(most))
 
 
-def values_behind(db: Store, done: int, before: int, most: int) -> list[Document]:
+def values_after(db: Store, done: int, before: int, most: int) -> list[Document]:
     """Return the metric values of up to ``most`` segments between ``done`` and ``before``. Raises StoreError."""
     condition: Document = {"_id": {"$gt": done, "$lt": before}}
     with store_errors("reading metrics"):

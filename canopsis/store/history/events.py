@@ -265,7 +265,7 @@ def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) 
 
 def _as_received(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
     """Yield events in order of arrival, from one end of the log or from the cursor, with a cursor after each batch."""
-    scan.query.paging.weigh(segments.MOST_BYTES)
+    scan.query.paging.weigh(segments.MAX_SEGMENT_BYTES)
     condition = scan.condition() | _segment_bounds(db, scan)
     order = DESCENDING if scan.newest_first else ASCENDING
     needle = scan.needle()
@@ -302,7 +302,7 @@ def _segment_bounds(db: Store, scan: _Scan) -> Document:
 
 def _of_entity(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
     """Yield the events of an entity by their timestamp, hour by hour."""
-    scan.query.paging.weigh(_SEGMENTS_PER_QUERY * segments.MOST_BYTES)
+    scan.query.paging.weigh(_SEGMENTS_PER_QUERY * segments.MAX_SEGMENT_BYTES)
     for part in _hour_ranges(db, scan):
         there = _hours_with_events(db, scan.entity or "", part)
         for hour in (each for each in part if each in there):

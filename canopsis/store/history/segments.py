@@ -22,8 +22,8 @@ from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event, event_type
 from canopsis.store.mongo.operations import Document
 
-MOST_EVENTS = 1000
-MOST_BYTES = 1 << 20
+MAX_SEGMENT_EVENTS = 1000
+MAX_SEGMENT_BYTES = 1 << 20
 """The limits of a segment, in events and uncompressed bytes. A single large event may exceed the size."""
 
 HOUR = 3600
@@ -166,7 +166,7 @@ def pack(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], recei
 
 
 def _split_to_fit(events: Sequence[Event]) -> list[Sequence[Event]]:
-    if len(events) > 1 and (len(events) > MOST_EVENTS or sum(map(_estimated_size, events)) > MOST_BYTES):
+    if len(events) > 1 and (len(events) > MAX_SEGMENT_EVENTS or sum(map(_estimated_size, events)) > MAX_SEGMENT_BYTES):
         middle = len(events) // 2
         return _split_to_fit(events[:middle]) + _split_to_fit(events[middle:])
     return [events]

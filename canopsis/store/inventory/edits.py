@@ -14,25 +14,25 @@ import msgspec
 from pymongo import InsertOne, UpdateOne
 from pymongo.errors import BulkWriteError
 
-from canopsis.core.entities.edits import GIVEN, Edit, located
+from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, error_at_position
 from canopsis.core.entities.entity import id_of, names_in
 from canopsis.core.entities.facts import INFOS, host_of
-from canopsis.core.entities.records import Difference, Origin, Record, differences, edited, flat, nested
+from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nested
 from canopsis.errors import InputError, StoreError
 from canopsis.store import entities
 from canopsis.store.entities import CHANGED, COLLECTION
 from canopsis.store.inventory import comments
-from canopsis.store.mongo.client import Store, refusal_of, store_errors
+from canopsis.store.mongo.client import Store, rejection_reason, store_errors
 from canopsis.store.mongo.field_names import escape, unescape
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Weigh, free
+from canopsis.store.mongo.query import SizeCheck, allow_any_size
 
 _ATTEMPTS = 5
 _BATCH_SIZE = 250
 """The size of a bulk write that even a busy database finishes within the web server's timeout."""
 
 _DUPLICATE = 11000
-_EDITABLE_FIELDS = (*GIVEN, "pinned", "origins", "imported", "deleted")
+_EDITABLE_FIELDS = (*EDITABLE_FIELDS, "pinned", "origins", "imported", "deleted")
 _escaped = lru_cache(4096)(escape)
 """Cached, because the rows of an import repeat the same few info names."""
 
@@ -40,7 +40,7 @@ Write = InsertOne[Document] | UpdateOne
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class EditOptions:
     """Options for applying entity edits. If ``rev`` is set, only an entity at that revision is edited."""
 
     now: float
@@ -58,7 +58,9 @@ class EntityOutcome(msgspec.Struct, omit_defaults=True):
     reason: str = ""
 
 
-def apply(db: Store, edits: Sequence[Edit], terms: Terms, weigh: Weigh = free) -> list[EntityOutcome]:
+def apply(
+    db: Store, edits: Sequence[Edit], terms: EditOptions, weigh: SizeCheck = allow_any_size
+) -> list[EntityOutcome]:
     """Apply ``edits`` and return the outcome for each entity, skipping any that is not at ``terms.rev``.
 
     Each write requires the revision that was read. After a conflict all edits are recomputed, and those that were
@@ -73,7 +75,7 @@ def apply(db: Store, edits: Sequence[Edit], terms: Terms, weigh: Weigh = free) -
         steps = list(_steps(wanted, entities.known(db, list(wanted)), terms))
         earlier = outcomes
         outcomes = {each.id: earlier.get(each.id, each) if write is None else each for each, write in steps}
-        if terms.dry_run or _written(db, [write for _, write in steps if write is not None]):
+        if terms.dry_run or _write_all(db, [write for _, write in steps if write is not None]):
             if not terms.dry_run:
                 # Include entities that were already deleted, because an earlier attempt may have stopped at this point.
                 comments.delete_of(db, [each.id for each in edits if each.action == "delete" and each.id in outcomes])
@@ -91,7 +93,7 @@ def _size(db: Store, entity_ids: list[str]) -> int:
 
 
 def _steps(
-    wanted: Mapping[str, Sequence[Edit]], stored: Mapping[str, Document], terms: Terms
+    wanted: Mapping[str, Sequence[Edit]], stored: Mapping[str, Document], terms: EditOptions
 ) -> Iterator[tuple[EntityOutcome, Write | None]]:
     for entity_id, edits in wanted.items():
         document = stored.get(entity_id)
@@ -99,14 +101,14 @@ def _steps(
             yield _step(edits, document, terms)
 
 
-def _step(edits: Sequence[Edit], document: Document | None, terms: Terms) -> tuple[EntityOutcome, Write | None]:
+def _step(edits: Sequence[Edit], document: Document | None, terms: EditOptions) -> tuple[EntityOutcome, Write | None]:
     entity_id = edits[0].id
     before = after = _record(document)
     try:
         for edit in edits:
-            after = edited(after, edit, terms.origin)
+            after = apply_entity_edit(after, edit, terms.origin)
     except InputError as error:
-        return EntityOutcome(entity_id, "refused", reason=str(located(edits[0].place, error))), None
+        return EntityOutcome(entity_id, "refused", reason=str(error_at_position(edits[0].place, error))), None
     outcome = _outcome(entity_id, before, after)
     is_changed = outcome.outcome != "unchanged"
     if not is_changed and before == after:
@@ -157,7 +159,7 @@ def _update(document: Document, fields: Document) -> Write:
     return UpdateOne({"_id": document["_id"], "rev": document.get("rev")}, change)
 
 
-def _written(db: Store, writes: list[Write]) -> bool:
+def _write_all(db: Store, writes: list[Write]) -> bool:
     """Run the writes in batches. Return False if any of them conflicted with a concurrent change."""
     # Use a list, not a generator, so that a conflict does not skip the later batches.
     parts = [_write_batch(db, writes[start : start + _BATCH_SIZE]) for start in range(0, len(writes), _BATCH_SIZE)]
@@ -170,6 +172,6 @@ def _write_batch(db: Store, writes: list[Write]) -> bool:
             done = db[COLLECTION].bulk_write(writes, ordered=False)
         except BulkWriteError as error:
             if {each["code"] for each in error.details["writeErrors"]} != {_DUPLICATE}:
-                raise StoreError(f"writing entities: {refusal_of(error)}") from error
+                raise StoreError(f"writing entities: {rejection_reason(error)}") from error
             return False
     return done.inserted_count + done.matched_count == len(writes)

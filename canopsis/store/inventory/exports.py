@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from canopsis.core.entities.edits import GIVEN, as_parent
+from canopsis.core.entities.edits import EDITABLE_FIELDS, as_parent
 from canopsis.core.entities.entity import names_in
 from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.records import flat, nested
@@ -28,7 +28,7 @@ def info_names(db: Store, condition: Condition) -> list[str]:
 
 def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
     """Yield pages of export rows, sorted by entity id. Connectors without facts are omitted. Raises StoreError."""
-    for page in entities.pages(db, condition, GIVEN, _PAGE):
+    for page in entities.pages(db, condition, EDITABLE_FIELDS, _PAGE):
         yield [found for each in page if (found := _exported(each))]
 
 

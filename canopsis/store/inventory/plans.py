@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from canopsis.core.entities.cycles import Link, closing
-from canopsis.core.entities.edits import Edit, located
+from canopsis.core.entities.cycles import ParentLink, find_cycle_link
+from canopsis.core.entities.edits import Edit, error_at_position
 from canopsis.core.entities.entity import id_of, names_in
 from canopsis.core.entities.facts import host_of
 from canopsis.core.entities.records import MUST_EXIST, Origin
@@ -16,7 +16,7 @@ from canopsis.store import entities
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
-MOST_TOLD = 100
+MAX_MESSAGES = 100
 """The maximum number of errors, and of warnings, that a plan keeps."""
 
 IN_SCOPE = "entities in the scope of your roles"
@@ -66,7 +66,7 @@ class Plan:
         if edit.id not in self.places:
             return None
         allowed = f"each entity once; this one is also at {self.places[edit.id]}"
-        return located(edit.place, InputError("entity", edit.id, allowed))
+        return error_at_position(edit.place, InputError("entity", edit.id, allowed))
 
     def _expect(self, edit: Edit) -> None:
         if edit.action == "link":
@@ -79,14 +79,14 @@ class Plan:
     def refuse(self, error: InputError) -> None:
         """Record an error. Any error prevents the entire import."""
         self.error_count += 1
-        self.errors += [error][: MOST_TOLD - len(self.errors)]
+        self.errors += [error][: MAX_MESSAGES - len(self.errors)]
 
     def refuse_at(self, entity_id: str, name: str, value: object, allowed: str) -> None:
         """Record an error that points to the entity's location in the imported file."""
-        self.refuse(located(self.places.get(entity_id, ""), InputError(name, value, allowed)))
+        self.refuse(error_at_position(self.places.get(entity_id, ""), InputError(name, value, allowed)))
 
     def warn(self, text: str) -> None:
-        self.warnings += [text][: MOST_TOLD - len(self.warnings)]
+        self.warnings += [text][: MAX_MESSAGES - len(self.warnings)]
 
 
 def complete(db: Store, plan: Plan) -> list[Edit]:
@@ -149,11 +149,11 @@ def _check_services(db: Store, plan: Plan, entity_ids: Iterable[str]) -> None:
         plan.refuse_at(id_of(host), "the services of", host, IN_SCOPE)
 
 
-def _check_links(db: Store, plan: Plan, new: Collection[Link]) -> None:
+def _check_links(db: Store, plan: Plan, new: Collection[ParentLink]) -> None:
     for child, parent in new:
         if not plan.reaches(parent):
             plan.refuse_at(child, "parents", _name(parent), IN_SCOPE)
-    if link := closing(_ancestor_graph(db, plan, {parent for _, parent in new}), new):
+    if link := find_cycle_link(_ancestor_graph(db, plan, {parent for _, parent in new}), new):
         child, parent = link
         allowed = f"hosts that are neither {_name(child)} nor behind it: parents cannot form a cycle"
         plan.refuse_at(child, "parents", _name(parent), allowed)

@@ -12,16 +12,16 @@ _INACTIVE_FOLLOWERS: Condition = {"cause": {"$ne": None}, "$or": [{"state": 0}, 
 """Matches grouped alarms that are OK or cancelled. They can stay open after their cause is resolved."""
 
 
-def behind(causes: Collection[str]) -> Condition:
+def grouped_under_pattern(causes: Collection[str]) -> Condition:
     """Return the pattern that matches the open alarms grouped under one of ``causes``."""
     # Most alarms have no cause, and a live stream checks that faster than a list of thousands of ids.
     return _OPEN | {"cause": {"$ne": None}, "cause.alarm_id": {"$in": sorted(causes)}}
 
 
-def lines(wanted: Condition, causes: Collection[str]) -> Condition:
+def without_followers(wanted: Condition, causes: Collection[str]) -> Condition:
     """Return the pattern ``wanted``, excluding alarms grouped under ``causes``, which must be in the same result.
 
     An unfiltered list also hides grouped alarms that are OK or cancelled. A filter may be looking for exactly those.
     """
-    hidden = [*([behind(causes)] if causes else []), *([_INACTIVE_FOLLOWERS] if wanted == _OPEN else [])]
+    hidden = [*([grouped_under_pattern(causes)] if causes else []), *([_INACTIVE_FOLLOWERS] if wanted == _OPEN else [])]
     return {"$and": [wanted, {"$nor": hidden}]} if hidden else wanted

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from canopsis.core.entities.entity import id_of, quoted
 from canopsis.core.entities.facts import INFOS
-from canopsis.core.entities.scope import Scope, within
+from canopsis.core.entities.scope import Scope, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, Term
 from canopsis.core.entities.silence import alarm_entity_of_source
 from canopsis.core.matching import search, wildcards
@@ -24,7 +24,7 @@ from canopsis.store.mongo.query import Paging, as_list, condition_of
 ENTITIES = "entities"
 """The collection name. It is defined here because ``store/entities.py`` imports this module."""
 
-MOST = 50_000
+MAX_MEMBERS = 50_000
 """The maximum number of hosts or services that one filter may resolve to, since queries include their names."""
 
 _CUMULATIVE_FACTS = ("tags", "parents")
@@ -57,14 +57,14 @@ def narrowed(db: Store, query: FactQuery) -> Paging:
     if not selection.terms:
         return query.paging
     chosen = Scope((frozenset({replace(selection, members=find(db, selection))}),))
-    return replace(query.paging, within=within(query.paging.within, chosen))
+    return replace(query.paging, within=intersect_scopes(query.paging.within, chosen))
 
 
 def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
     wanted = {"type": kind, "deleted": {"$in": [None, False]}} | condition
-    found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MOST + 1)]
-    if len(found) > MOST:
-        allowed = f"a fact that at most {MOST} entities have without inheriting it: choose a rarer one"
+    found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MAX_MEMBERS + 1)]
+    if len(found) > MAX_MEMBERS:
+        allowed = f"a fact that at most {MAX_MEMBERS} entities have without inheriting it: choose a rarer one"
         raise InputError(term.field, ", ".join(sorted(term.values)), allowed)
     return found
 

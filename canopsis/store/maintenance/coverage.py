@@ -25,7 +25,7 @@ from canopsis.store.mongo.narrowing import narrowed
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
 
-MOST_SHOWN = 100
+MAX_ALARMS_SHOWN = 100
 
 _SHOWN = ("component", "resource", "state", "output")
 _NEEDED = tuple(each.encode_name for each in msgspec.structs.fields(Alarm) if each.required)
@@ -66,7 +66,7 @@ def covered(db: Store, pattern: Mapping[str, Any], seconds: float, scope: Scope 
         except TimeoutError:
             found.exact = False
         found.states.update(state for state, _ in states.values())
-        first = nsmallest(MOST_SHOWN, states, key=lambda each: _severity_key(*states[each]))
+        first = nsmallest(MAX_ALARMS_SHOWN, states, key=lambda each: _severity_key(*states[each]))
         shown = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
         found.worst = sorted(shown, key=lambda each: first.index(each["_id"]))
     return found

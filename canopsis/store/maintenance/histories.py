@@ -9,8 +9,8 @@ from pymongo import DESCENDING
 
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.muting import ENTER, LEAVE
-from canopsis.core.alarms.steps import parts
-from canopsis.core.maintenance.availability import STATE_STEPS, History
+from canopsis.core.alarms.steps import split_counter
+from canopsis.core.maintenance.availability import STATE_STEPS, AlarmHistory
 from canopsis.store import alarm_steps, alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
@@ -18,13 +18,15 @@ from canopsis.store.mongo.operations import Document
 _FIELDS = ("created", "resolved", "steps", "older")
 
 
-def of_entity(db: Store, entity_id: str, since: float, until: float, seconds: float) -> tuple[list[History], float]:
+def of_entity(
+    db: Store, entity_id: str, since: float, until: float, seconds: float
+) -> tuple[list[AlarmHistory], float]:
     """Return an entity's alarms in a time range, oldest first, and the time from which the result is complete.
 
     That time is later than ``since`` if reading takes more than ``seconds``. Raises StoreError.
     """
     deadline = monotonic() + seconds
-    found: list[History] = []
+    found: list[AlarmHistory] = []
     wanted = {"entity_id": entity_id, "created": {"$lt": until}}
     with store_errors("reading alarms"), db[alarms.COLLECTION].find(wanted, _FIELDS) as cursor:
         for alarm in cursor.sort("created", DESCENDING):
@@ -34,13 +36,13 @@ def of_entity(db: Store, entity_id: str, since: float, until: float, seconds: fl
             steps = _steps(db, alarm, since, deadline)
             if steps is None:
                 return found[::-1], until if resolved is None else min(resolved, until)
-            found.append(History(alarm["created"], resolved, steps))
+            found.append(AlarmHistory(alarm["created"], resolved, steps))
     return found[::-1], since
 
 
 def _steps(db: Store, alarm: Document, since: float, deadline: float) -> list[Step] | None:
     """Return enough of an alarm's history to know its state and maintenance status at ``since``; None on timeout."""
-    counter, steps = parts(msgspec.convert(alarm["steps"], list[Step]))
+    counter, steps = split_counter(msgspec.convert(alarm["steps"], list[Step]))
     marks = sum(counter.counts.get(each, 0) for each in (ENTER, LEAVE)) if counter else 0
     segments, older = [steps], alarm.get("older", "")
     has_state = has_mark = False

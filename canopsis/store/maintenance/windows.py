@@ -8,14 +8,24 @@ from typing import Annotated, NamedTuple, get_args
 
 from canopsis.core.entities.entity import names_in
 from canopsis.core.entities.scope import Scope
-from canopsis.core.maintenance.periods import TIMES, schedule_of
+from canopsis.core.maintenance.periods import TIME_FIELDS, schedule_of
 from canopsis.core.parameters import Parameter, choice, flag, words
-from canopsis.core.rules.timing.maintenance_window import KIND, USUAL_TYPE, WindowType
+from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE, KIND, WindowType
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, Query, Weigh, date_of, free, given, held, search
+from canopsis.store.mongo.query import (
+    Listing,
+    Page,
+    Query,
+    SizeCheck,
+    allow_any_size,
+    date_of,
+    given,
+    scope_expression,
+    search,
+)
 
 _LIST = Listing(
     rules.COLLECTION,
@@ -29,7 +39,7 @@ _SEARCHED = ("id", "rule.description", "rule.reason", "rule.requested_by", "rule
 _USABLE_WINDOWS: Condition = {"kind": KIND.name, "unusable": {"$exists": False}}
 
 
-class When(NamedTuple):
+class TimeFilter(NamedTuple):
     """A time filter for maintenance windows (active, upcoming, ended or current), relative to ``now``."""
 
     name: str
@@ -38,7 +48,7 @@ class When(NamedTuple):
 
 def _when(description: str) -> Parameter:
     names = choice(description, ("active", "upcoming", "ended", "current"))
-    return replace(names, read=lambda value, now: When(names.read(value, now), now))
+    return replace(names, read=lambda value, now: TimeFilter(names.read(value, now), now))
 
 
 class WindowQuery(Query, frozen=True):
@@ -46,7 +56,7 @@ class WindowQuery(Query, frozen=True):
 
     LIST = _LIST
 
-    when: Annotated[When | None, _when("Only these windows; current ones have not ended.")] = None
+    when: Annotated[TimeFilter | None, _when("Only these windows; current ones have not ended.")] = None
     type: Annotated[str | None, choice("Only windows of this type.", get_args(WindowType))] = None
     enabled: Annotated[bool | None, flag("Only windows that are, or are not, enabled.")] = None
     search: Annotated[str, words("Words to find in the id, the texts, the hosts or the entities.")] = ""
@@ -54,7 +64,7 @@ class WindowQuery(Query, frozen=True):
 
 def listing(db: Store, query: WindowQuery) -> Page:
     """Return a page of maintenance windows. Raises InputError, StoreError."""
-    types = {"$in": [query.type, None]} if query.type == USUAL_TYPE else query.type
+    types = {"$in": [query.type, None]} if query.type == DEFAULT_TYPE else query.type
     parts = [
         {"kind": KIND.name} | given(**{"rule.enabled": query.enabled, "rule.type": types}),
         search(query.search, _SEARCHED),
@@ -66,13 +76,13 @@ def listing(db: Store, query: WindowQuery) -> Page:
     return rules.page_of(db, listed, {"$and": parts}, replace(query.paging, within=None))
 
 
-def _at(db: Store, when: When) -> Condition:
+def _at(db: Store, when: TimeFilter) -> Condition:
     current: Condition = {"ends": {"$gt": when.now}}
     if when.name in ("current", "ended"):
         return current if when.name == "current" else {"ends": {"$lte": when.now}}
     is_active = when.name == "active"
     recurs: Condition = {"rule.rrule": {"$exists": True}}
-    following = ((each["id"], schedule_of(each).next(when.now)) for each in _read(db, current | recurs, TIMES))
+    following = ((each["id"], schedule_of(each).next(when.now)) for each in _read(db, current | recurs, TIME_FIELDS))
     recurring = [name for name, period in following if period and (period.start <= when.now) == is_active]
     once = {"rule.rrule": None, "rule.start": {"$lte" if is_active else "$gt": date_of(when.now)}}
     return current | {"rule.enabled": True, "$or": [once, {"id": {"$in": recurring}}]}
@@ -80,7 +90,7 @@ def _at(db: Store, when: When) -> Condition:
 
 def overlapping(db: Store, since: float, until: float, scope: Scope | None) -> list[Document]:
     """Return the schedule and description of each maintenance window that may overlap a range. Raises StoreError."""
-    return _read(db, _during(since, until) | _in_scope(scope), (*TIMES, "type", "reason", "description"))
+    return _read(db, _during(since, until) | _in_scope(scope), (*TIME_FIELDS, "type", "reason", "description"))
 
 
 def perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> list[Document]:
@@ -92,11 +102,11 @@ def perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> l
     names = {"rule.entities": entity_id} | ({} if kind == "connector" else {"rule.hosts": host})
     listed = [{field: name} for field, name in names.items()]
     matching = {"$nor": listed, "rule.pattern": {"$exists": True}}
-    found = [each | {"listed": True} for each in _read(db, _during(since, until) | {"$or": listed}, TIMES)]
-    return found + _read(db, _during(since, until) | matching, (*TIMES, "pattern"))
+    found = [each | {"listed": True} for each in _read(db, _during(since, until) | {"$or": listed}, TIME_FIELDS)]
+    return found + _read(db, _during(since, until) | matching, (*TIME_FIELDS, "pattern"))
 
 
-def current(db: Store, now: float, scope: Scope | None, weigh: Weigh = free) -> list[Document]:
+def current(db: Store, now: float, scope: Scope | None, weigh: SizeCheck = allow_any_size) -> list[Document]:
     """Return the maintenance windows that have not ended, with all fields, sorted by id. Raises StoreError."""
     wanted = _USABLE_WINDOWS | {"ends": {"$gt": now}} | _in_scope(scope)
     sizes: list[Document] = [{"$match": wanted}, {"$group": {"_id": None, "size": {"$sum": {"$bsonSize": "$$ROOT"}}}}]
@@ -123,7 +133,7 @@ def _read(db: Store, condition: Condition, fields: Sequence[str]) -> list[Docume
 
 
 def _in_scope(scope: Scope | None) -> Condition:
-    """Return the filter for windows whose targets are all in ``scope``. It mirrors ``reach.lies_in``."""
+    """Return the filter for windows whose targets are all in ``scope``. It mirrors ``reach.is_within_scope``."""
     if scope is None:
         return {}
     name: object = "$$this"
@@ -131,5 +141,5 @@ def _in_scope(scope: Scope | None) -> Condition:
         name = {"$replaceAll": {"input": name, "find": sign, "replacement": code}}
     hosts = {"$map": {"input": {"$ifNull": ["$rule.hosts", []]}, "in": {"$concat": ["component:", name]}}}
     ids = {"$concatArrays": [hosts, {"$ifNull": ["$rule.entities", []]}]}
-    inside = {"$map": {"input": ids, "in": held(scope, "$$this")}}
+    inside = {"$map": {"input": ids, "in": scope_expression(scope, "$$this")}}
     return {"rule.pattern": {"$in": [None, {}]}, "$expr": {"$allElementsTrue": [inside]}}

@@ -28,7 +28,7 @@ from canopsis.store.mongo.settings import StoreSettings
 Store = Database[Document]
 """The MongoDB database of an installation. Most functions in this package take it as their first argument."""
 
-GONE = (
+CONNECTION_ERRORS = (
     AutoReconnect,
     ConnectionFailure,
     ExecutionTimeout,
@@ -117,16 +117,16 @@ def store_errors(what: str) -> Iterator[None]:
     """Convert MongoDB connection errors and timeouts into StoreError. Other errors are bugs, and propagate."""
     try:
         yield
-    except GONE as error:
+    except CONNECTION_ERRORS as error:
         hint = "; see ca_file in etc/storage.conf" if _UNTRUSTED_CERTIFICATE in str(error) else ""
         raise StoreError(f"{what}: the database does not answer: {bounded(str(error))}{hint}") from error
     except OperationFailure as error:
-        if is_away(error.code) or any(error.has_error_label(label) for label in _TRANSIENT_LABELS):
+        if is_transient(error.code) or any(error.has_error_label(label) for label in _TRANSIENT_LABELS):
             raise StoreError(f"{what}: the database is temporarily unavailable: {bounded(str(error))}") from error
         raise
 
 
-def refusal_of(error: Exception) -> str:
+def rejection_reason(error: Exception) -> str:
     """Return a short reason for a rejected write. pymongo's own message can include every document of the write."""
     if not isinstance(error, BulkWriteError):
         return reason_of(error)
@@ -135,7 +135,7 @@ def refusal_of(error: Exception) -> str:
     return f"{first}; {len(failures)} writes are refused" if len(failures) > 1 else first
 
 
-def is_away(code: int | None) -> bool:
+def is_transient(code: int | None) -> bool:
     """Return whether a MongoDB error code is transient, so that the operation can be retried later."""
     return code in _TRANSIENT_CODES
 

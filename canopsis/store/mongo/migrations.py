@@ -85,12 +85,12 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
 }
 
 STEPS: tuple[tuple[int, str, Migration], ...] = (
-    (2, "filter_rules become rules of the event filter", rules.adopt_first_form),
+    (2, "filter_rules become rules of the event filter", rules.migrate_filter_rules),
     (3, "open alarms get timers", alarms.set_wake_at),
     (5, "alarms lose the indexes that every event updated", alarms.drop_moved_indexes),
     (6, "users have several roles", users.adopt_roles),
-    (7, "alarms of renamed alerts expire in a day", alarms.end_renamed),
-    (8, "rules are listed in their order", rules.fill_in_order),
+    (7, "alarms of renamed alerts expire in a day", alarms.expire_renamed),
+    (8, "rules are listed in their order", rules.add_default_order),
     (9, "open alarms get the infos of their entities", entity_timers.announce_infos),
     (10, "open alarms of services learn which parents they need", entity_timers.announce_needs),
 )

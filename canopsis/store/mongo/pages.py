@@ -26,7 +26,7 @@ Place = list[Value]
 _PLACES = msgspec.json.Decoder(tuple[str, Place])
 
 
-def text(sort: str, order: Order, last: Mapping[str, Any]) -> str:
+def encode_cursor(sort: str, order: Order, last: Mapping[str, Any]) -> str:
     """Encode the cursor that a client sends as ``after`` to get the page that follows the document ``last``."""
     named = msgspec.json.encode((sort, [_value(last, name) for name, _ in order]))
     return urlsafe_b64encode(named).decode().rstrip("=")
@@ -37,7 +37,7 @@ def _value(document: Mapping[str, Any], path: str) -> object:
     return _value(document.get(first) or {}, rest) if rest else document.get(first)
 
 
-def place(after: str, sort: str, order: Order) -> Place:
+def decode_cursor(after: str, sort: str, order: Order) -> Place:
     """Decode a pagination cursor into its sort values. Raises InputError if it is invalid or for another sort."""
     try:
         of, values = _PLACES.decode(urlsafe_b64decode(after + "=" * (-len(after) % 4)))
@@ -48,7 +48,7 @@ def place(after: str, sort: str, order: Order) -> Place:
     return values
 
 
-def behind(condition: Condition, order: Order, place: Place | None) -> list[Condition]:
+def after_cursor(condition: Condition, order: Order, place: Place | None) -> list[Condition]:
     """Return the filters that, queried in order, find the documents after the cursor ``place``.
 
     Each filter reads one range of an index. Without a cursor, the only filter is ``condition``.

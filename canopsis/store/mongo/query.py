@@ -35,7 +35,7 @@ COUNT_LIMIT = 10_000
 COUNT_SECONDS = 0.2
 """The limits for counting a list's total. Beyond them, an exact total is not worth its cost."""
 
-Weigh = Callable[[int], object]
+SizeCheck = Callable[[int], object]
 """A callback that gets the size in bytes of a read before it happens, and may raise to prevent it."""
 
 
@@ -55,7 +55,7 @@ class Page:
     counts: Mapping[str, int] = field(default_factory=dict)
 
 
-def free(_size: int) -> None:
+def allow_any_size(_size: int) -> None:
     """Allow a read of any size. This is the default size-check callback."""
 
 
@@ -73,7 +73,7 @@ class Paging:
     skip: int = 0
     limit: int = 50
     sort: str = ""
-    weigh: Weigh = field(default=free, compare=False, repr=False)
+    weigh: SizeCheck = field(default=allow_any_size, compare=False, repr=False)
     after: str = ""
     within: Scope | None = None
 
@@ -127,13 +127,13 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
 
     MongoDB reports the document sizes first, so that the page's size is checked before it is read.
     """
-    condition = reached(listing, condition, paging.within)
+    condition = restrict_to_scope(listing, condition, paging.within)
     sort = paging.sort or listing.default_sort
     order = sort_order(sort, listing)
     check_paging(paging)
-    place = pages.place(paging.after, sort, order) if paging.after else None
+    place = pages.decode_cursor(paging.after, sort, order) if paging.after else None
     with store_errors(f"reading {listing.collection}"):
-        wanted = pages.behind(condition | listing.always, order, place)
+        wanted = pages.after_cursor(condition | listing.always, order, place)
         rows = _rows(db, listing, wanted, paging, order) if paging.limit else []
         kept = _fitting([row["size"] for row in rows], paging.limit)
         paging.weigh(sum(row["size"] for row in rows[:kept]))
@@ -141,11 +141,11 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
         page = _page_with_total(db, listing.collection, condition, paging, len(rows))
     if kept == len(rows):
         return replace(page, data=data)
-    following = pages.text(sort, order, rows[kept - 1]) if listing.by_key else paging.skip + kept
+    following = pages.encode_cursor(sort, order, rows[kept - 1]) if listing.by_key else paging.skip + kept
     return replace(page, data=data, next=following)
 
 
-def reached(listing: Listing, condition: Condition, within: Scope | None) -> Condition:
+def restrict_to_scope(listing: Listing, condition: Condition, within: Scope | None) -> Condition:
     """Restrict a MongoDB filter to the documents whose entity is in the user's access scope."""
     if within is None:
         return condition
@@ -168,7 +168,7 @@ def _of_hosts(listing: Listing, members: Members) -> Condition:
     return {listing.entity: {"$in": list(map(Regex, members.expressions))}}
 
 
-def held(scope: Scope, entity_id: str) -> Document:
+def scope_expression(scope: Scope, entity_id: str) -> Document:
     """Return an aggregation expression that tests whether ``entity_id`` is in ``scope``. A filter is faster."""
 
     def matches(expression: str) -> Document:
@@ -182,7 +182,7 @@ def held(scope: Scope, entity_id: str) -> Document:
     return {"$and": [{"$or": [matches(names), *map(among, members)]} for names, members in sides]}
 
 
-def one(db: Store, collection: str, key: object, weigh: Weigh = free) -> Document | None:
+def one(db: Store, collection: str, key: object, weigh: SizeCheck = allow_any_size) -> Document | None:
     """Return a document by id. ``weigh`` gets its size first and may reject it. Raises StoreError."""
     with store_errors(f"reading {collection}"):
         found = db[collection].find_one({"_id": key}, {"size": {"$bsonSize": "$$ROOT"}})

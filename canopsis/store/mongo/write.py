@@ -16,7 +16,7 @@ from pymongo.errors import BulkWriteError
 from canopsis.errors import Fenced, InputError, StoreError
 from canopsis.store.coordination import fences
 from canopsis.store.coordination.fences import UNFENCED, Claim
-from canopsis.store.mongo.client import Store, is_away, store_errors
+from canopsis.store.mongo.client import Store, is_transient, store_errors
 from canopsis.store.mongo.operations import (
     Delete,
     Document,
@@ -38,7 +38,7 @@ _DUPLICATE = 11000
 
 
 @dataclass(slots=True)
-class Written:
+class WriteCounts:
     """Document counts for the writes outside the transaction. ``repeated`` counts inserts that were duplicates."""
 
     inserted: int = 0
@@ -47,13 +47,13 @@ class Written:
     deleted: int = 0
 
 
-def apply(db: Store, writes: Writes, claim: Claim = UNFENCED) -> Written:
+def apply(db: Store, writes: Writes, claim: Claim = UNFENCED) -> WriteCounts:
     """Run a batch's writes: the guarded ones in a transaction first, then the others, which are idempotent.
 
     Raises Fenced, or StoreError if the database is unavailable (some writes may have succeeded). Any other exception is
     caused by one invalid document, which ``check_encodable`` can identify.
     """
-    done = Written()
+    done = WriteCounts()
     guarded, others = split(writes)
     if guarded:
         apply_guarded(db, guarded, claim)
@@ -139,7 +139,7 @@ def _translate_error(collection: str, error: BulkWriteError) -> Exception:
     failure: Document = next(iter((error.details or {}).get("writeErrors", ())), {})
     if failure.get("code") == _DUPLICATE:
         return Fenced(f"{collection} already has a document with this key: {failure.get('keyValue')}")
-    if is_away(failure.get("code")):
+    if is_transient(failure.get("code")):
         return StoreError(f"writing {collection}: {failure.get('errmsg')}")
     return error
 
@@ -154,7 +154,7 @@ def check_encodable(document: Document) -> None:
         raise InputError("document", document.get("_id"), f"at most {MAX_DOCUMENT} bytes, this has {size}")
 
 
-def _apply_collection(db: Store, collection: str, operations: Sequence[Operation], done: Written) -> None:
+def _apply_collection(db: Store, collection: str, operations: Sequence[Operation], done: WriteCounts) -> None:
     upserts = [operation for operation in operations if isinstance(operation, Upsert)]
     updates = _insert_new(db, collection, upserts, done)
     inserts = [operation.document for operation in operations if isinstance(operation, Insert)]
@@ -182,7 +182,7 @@ def _merge(db: Store, collection: str, operation: Merge) -> None:
             session.abort_transaction()
 
 
-def _change_existing(db: Store, collection: str, requests: list[UpdateMany | DeleteOne], done: Written) -> None:
+def _change_existing(db: Store, collection: str, requests: list[UpdateMany | DeleteOne], done: WriteCounts) -> None:
     try:
         result = db[collection].bulk_write(requests, ordered=False)
         done.updated += result.matched_count
@@ -191,14 +191,14 @@ def _change_existing(db: Store, collection: str, requests: list[UpdateMany | Del
         _check_duplicates(collection, error)
 
 
-def _insert_new(db: Store, collection: str, upserts: list[Upsert], done: Written) -> list[Upsert]:
+def _insert_new(db: Store, collection: str, upserts: list[Upsert], done: WriteCounts) -> list[Upsert]:
     """Try a plain insert for each upsert that has a ``new`` document, and return the upserts that must still run."""
     new = [(upsert, {"_id": upsert.id, **upsert.new}) for upsert in upserts if upsert.new is not None]
     there = _insert(db, collection, [document for _, document in new], done) if new else []
     return [upsert for upsert in upserts if upsert.new is None] + [new[place][0] for place in there]
 
 
-def _insert(db: Store, collection: str, documents: Sequence[Document], done: Written) -> list[int]:
+def _insert(db: Store, collection: str, documents: Sequence[Document], done: WriteCounts) -> list[int]:
     """Insert ``documents``, and return the list indexes of those that already existed."""
     try:
         db[collection].insert_many(documents, ordered=False)
@@ -216,21 +216,23 @@ def _check_duplicates(collection: str, error: BulkWriteError) -> int:
         code = failure.get("code")
         if code == _DUPLICATE and list(failure.get("keyPattern", ())) == ["_id"]:
             continue
-        if is_away(code):
+        if is_transient(code):
             raise StoreError(f"writing {collection}: {failure.get('errmsg')}") from error
         raise error
     _check_concern(collection, error, details)
     return len(details.get("writeErrors", ()))
 
 
-def _update(db: Store, collection: str, operations: list[Upsert], done: Written) -> None:
+def _update(db: Store, collection: str, operations: list[Upsert], done: WriteCounts) -> None:
     requests = [UpdateOne({"_id": operation.id}, operation.change, upsert=True) for operation in operations]
     try:
         result = db[collection].bulk_write(requests, ordered=False)
     except BulkWriteError as error:
         details = error.details or {}
         _check_concern(collection, error, details)
-        if all(failure.get("code") == _DUPLICATE or is_away(failure.get("code")) for failure in details["writeErrors"]):
+        if all(
+            failure.get("code") == _DUPLICATE or is_transient(failure.get("code")) for failure in details["writeErrors"]
+        ):
             # Two concurrent upserts tried to create the same document. A retry will find it.
             raise StoreError(f"writing {collection}: {details['writeErrors'][0].get('errmsg')}") from error
         raise

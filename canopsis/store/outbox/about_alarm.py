@@ -12,7 +12,7 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import COLLECTION
 
-MOST_RULES = 50
+MAX_RULES = 50
 AT_EACH_END = 25
 
 _OUTCOME = ("state", "attempts", "wake_at", "sent", "failed", "receipt", "reason")
@@ -26,11 +26,11 @@ def deliveries(db: Store, alarm_id: str, rules: Collection[str] | None = None) -
     """
     with store_errors("reading notifications"):
         names = sorted(db[COLLECTION].distinct("rule", {"alarm_id": alarm_id}) if rules is None else rules)
-        by_rule = [_first_and_last(db, alarm_id, name) for name in names[:MOST_RULES]]
+        by_rule = [_first_and_last(db, alarm_id, name) for name in names[:MAX_RULES]]
         rows = sorted((row for each in by_rule for row in each), key=lambda row: (row["created"], row["_id"]))
         wanted = sorted({row["digest"] for row in rows if "digest" in row})
         digests = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": wanted}}, _OUTCOME)}
-    is_cut = len(names) > MOST_RULES or any(len(each) == 2 * AT_EACH_END for each in by_rule)
+    is_cut = len(names) > MAX_RULES or any(len(each) == 2 * AT_EACH_END for each in by_rule)
     return [_delivery(row, digests.get(row.get("digest"), row)) for row in rows], is_cut
 
 

@@ -15,18 +15,18 @@ from typing import Any
 import msgspec
 from pymongo import UpdateOne
 
-from canopsis.core.rules.notification import Message
+from canopsis.core.notifications.message import Message
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import COLLECTION, Lane
 
-MOST_FOLDED = 1000
+MAX_DIGEST_MESSAGES = 1000
 """The maximum number of messages in a digest, which keeps it far below MongoDB's document size limit."""
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class DigestCandidate:
     """A pending notification that can be combined into a digest."""
 
     id: str
@@ -35,7 +35,7 @@ class Waiting:
 
 
 @dataclass(frozen=True, slots=True)
-class Unsent:
+class PendingDigest:
     """A digest that has not been sent yet. No other notification about its alarms may be sent before it."""
 
     id: str
@@ -55,12 +55,15 @@ def has_several_handovers(db: Store, lane: Lane) -> bool:
         return db[COLLECTION].count_documents(lane.waiting | {"handover": True}, limit=2, hint="by_receiver") > 1
 
 
-def foldable(db: Store, lane: Lane, without: Collection[str]) -> list[Waiting]:
+def foldable(db: Store, lane: Lane, without: Collection[str]) -> list[DigestCandidate]:
     """Return a receiver's oldest pending notifications, except for the alarms in ``without``. Raises StoreError."""
     condition = lane.waiting | {"alarm_id": {"$nin": ["", *sorted(without)]}}
     with store_errors("reading notifications"):
         found = db[COLLECTION].find(condition, ["rule", "alert"], sort=[("order", 1)], hint="in_order")
-        return [Waiting(x["_id"], x["rule"], msgspec.json.decode(x["alert"])) for x in found.limit(MOST_FOLDED)]
+        return [
+            DigestCandidate(x["_id"], x["rule"], msgspec.json.decode(x["alert"]))
+            for x in found.limit(MAX_DIGEST_MESSAGES)
+        ]
 
 
 def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
@@ -74,7 +77,7 @@ def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
     notifications.add(db, write)
 
 
-def unsent(db: Store, lane: Lane) -> list[Unsent]:
+def unsent(db: Store, lane: Lane) -> list[PendingDigest]:
     """Return a receiver's pending digests in order, after marking their messages as included. Raises StoreError."""
     condition, fields = lane.waiting | {"alarm_id": ""}, ["wake_at", "alarms", "attempts"]
     with store_errors("folding notifications"):
@@ -82,7 +85,7 @@ def unsent(db: Store, lane: Lane) -> list[Unsent]:
         for digest in found:
             if not digest["attempts"]:
                 _mark_included(db, digest["_id"])
-    return [Unsent(each["_id"], each["wake_at"], frozenset(each["alarms"])) for each in found]
+    return [PendingDigest(each["_id"], each["wake_at"], frozenset(each["alarms"])) for each in found]
 
 
 def _mark_included(db: Store, digest: str) -> None:

@@ -26,7 +26,7 @@ MINUTE = 60
 
 
 @dataclass(slots=True)
-class Held:
+class LaneLock:
     """A sender's lock on a receiver's queue, with its recent attempts and its number of consecutive failures."""
 
     key: str
@@ -44,14 +44,14 @@ class Held:
         return self.ended.total()
 
     @property
-    def eases(self) -> float:
+    def next_free_at(self) -> float:
         """The time when the oldest attempt stops counting towards the rate limit."""
         return min(self.ended) + MINUTE
 
 
-def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Held | None:
+def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> LaneLock | None:
     """Lock a receiver's queue for ``seconds``. Return None if another sender holds it. Raises StoreError."""
-    held = Held(f"{lane.field}/{lane.name}", holder)
+    held = LaneLock(f"{lane.field}/{lane.name}", holder)
     change: Document = {"$set": {"holder": holder, "until": now + seconds}, "$currentDate": {"used": True}}
     with store_errors("taking a lane"):
         try:
@@ -68,22 +68,22 @@ def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Held
     return held
 
 
-def keep(db: Store, held: Held, until: float) -> bool:
+def keep(db: Store, held: LaneLock, until: float) -> bool:
     """Extend the lock on a receiver's queue. Return False if another sender has taken it. Raises StoreError."""
     return _update_if_held(db, held, {"until": until})
 
 
-def spend(db: Store, held: Held, until: float) -> bool:
+def spend(db: Store, held: LaneLock, until: float) -> bool:
     """Record the start of a delivery attempt and extend the lock. Return False if another sender has taken it."""
     return _update_if_held(db, held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
 
 
-def release(db: Store, held: Held) -> None:
+def release(db: Store, held: LaneLock) -> None:
     """Unlock a receiver's queue, and save its attempt and failure counts. Raises StoreError."""
     free = {"holder": "", "until": 0, "trying": False}
     _update_if_held(db, held, free | {"ended": sorted(held.ended.items()), "failures": held.failures})
 
 
-def _update_if_held(db: Store, held: Held, fields: Document) -> bool:
+def _update_if_held(db: Store, held: LaneLock, fields: Document) -> bool:
     with store_errors("keeping a lane"):
         return db[COLLECTION].update_one({"_id": held.key, "holder": held.holder}, {"$set": fields}).matched_count == 1

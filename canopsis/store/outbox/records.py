@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.notice import DeliveryResult, Notice, Problem
 from canopsis.store import alarms, notices
-from canopsis.store.live_rules import Asking
+from canopsis.store.live_rules import StoreAccess
 from canopsis.store.outbox import results
 
 
@@ -19,7 +19,7 @@ class StoredRecords:
     Implements ``core.notifications.rounds.Records``.
     """
 
-    database: Asking
+    database: StoreAccess
 
     def alarms(self, alarm_ids: Collection[str]) -> list[Alarm]:
         return self.database.ask(alarms.by_ids, sorted(alarm_ids))

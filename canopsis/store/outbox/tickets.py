@@ -11,14 +11,14 @@ from typing import Any
 import msgspec
 from pymongo import ASCENDING, IndexModel
 
-from canopsis.core.rules.notification import Filed
+from canopsis.core.notifications.message import FiledTicket
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Update
 
 COLLECTION = "tickets"
 
-MOST_ANNOUNCED = 1000
+MAX_ANNOUNCED = 1000
 """The maximum number of new tickets that one run of the periodic job attaches to their alarms."""
 
 _UNANNOUNCED: Document = {"news.event_id": {"$gt": ""}}
@@ -30,17 +30,17 @@ INDEXES = (
 )
 
 
-class News(msgspec.Struct, frozen=True):
+class TicketAnnouncement(msgspec.Struct, frozen=True):
     """The content of the event that attaches a newly created ticket to its alarm. ``names`` identifies the entity."""
 
     event_id: str
     alarm_id: str
     names: dict[str, Any]
     system: str
-    ticket: Filed
+    ticket: FiledTicket
 
 
-class Tracked(msgspec.Struct, frozen=True):
+class TicketState(msgspec.Struct, frozen=True):
     """The state of an alarm's ticket in an external system.
 
     Attributes:
@@ -48,18 +48,18 @@ class Tracked(msgspec.Struct, frozen=True):
         ended: When the ticket system accepted the message that the alarm had ended.
     """
 
-    ticket: Filed | None = None
+    ticket: FiledTicket | None = None
     told: str = ""
     ended: datetime | None = None
 
 
-def get(db: Store, mark: str) -> Tracked:
+def get(db: Store, mark: str) -> TicketState:
     """Return the stored state of a ticket, or an empty state if there is none. Raises StoreError."""
     with store_errors("reading tickets"):
-        return msgspec.convert(db[COLLECTION].find_one({"_id": mark}) or {}, Tracked)
+        return msgspec.convert(db[COLLECTION].find_one({"_id": mark}) or {}, TicketState)
 
 
-def keep(db: Store, mark: str, told: str, news: News | None) -> None:
+def keep(db: Store, mark: str, told: str, news: TicketAnnouncement | None) -> None:
     """Record that the ticket system accepted a message. Pass ``news`` if the ticket is new. Raises StoreError."""
     new = {"news": news, "ticket": news.ticket} if news else {}
     _set(db, mark, msgspec.to_builtins({"told": told, **new}))
@@ -75,13 +75,13 @@ def _set(db: Store, mark: str, fields: Document) -> None:
         db[COLLECTION].update_one({"_id": mark}, {"$set": fields}, upsert=True)
 
 
-def unannounced(db: Store) -> list[News]:
+def unannounced(db: Store) -> list[TicketAnnouncement]:
     """Return the new tickets whose events may not have been published to the broker yet. Raises StoreError."""
     with store_errors("reading tickets"):
-        found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MOST_ANNOUNCED)
-        return [msgspec.convert(each["news"], News) for each in found]
+        found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MAX_ANNOUNCED)
+        return [msgspec.convert(each["news"], TicketAnnouncement) for each in found]
 
 
-def announced(news: list[News]) -> Update:
+def announced(news: list[TicketAnnouncement]) -> Update:
     """Return the write that records these ticket events as published."""
     return Update({"news.event_id": {"$gt": "", "$in": [each.event_id for each in news]}}, {"$unset": {"news": True}})

@@ -19,7 +19,7 @@ from story_launcher import Controls
 from canopsis.core.entities.entity import id_of, partition_of
 from canopsis.engines.chain import default_chain
 from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
-from canopsis.runtime.messages.poison_messages import MOST_DEATHS, RETURNED
+from canopsis.runtime.messages.poison_messages import MAX_CRASHES, SUSPECT_REDELIVERIES
 from canopsis.runtime.settings import ProcessSettings
 from canopsis.store import alarms, entities, entity_timers, notifications
 from canopsis.store.coordination import leases
@@ -33,7 +33,7 @@ Point = tuple[int, int]
 Kills = dict[str, list[Point]]
 """For each kind of work, the points at which all engines die, in order."""
 
-MOST_KILLS = RETURNED + MOST_DEATHS - 1
+MOST_KILLS = SUSPECT_REDELIVERIES + MAX_CRASHES - 1
 """At one time of the clock. A message that is under way at more deaths is rightly taken for their cause."""
 
 

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Mapping
 
 import msgspec
 
-from canopsis.core.alarms.alarm import Alarm, Unnotified
-from canopsis.core.alarms.alert import alert_body, standing_alert
+from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
+from canopsis.core.alarms.alert import alert_body, snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
@@ -17,7 +17,7 @@ from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.notifications.rule import DEFAULT_RULE, KIND
 from canopsis.core.why.explanation import Delivery
 from canopsis.core.why.forecast import Scenario, forecast
-from canopsis.core.why.summary import Record, folded_by, through_cause
+from canopsis.core.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
 from canopsis.engines.notification_sender.options import SenderOptions
 from paging_simulator import documents
 from paging_simulator.observations import Prediction
@@ -134,11 +134,11 @@ class Pipeline:
         simulation, database = self._simulation, self._database
         causes = database.alarms([alarm.cause.alarm_id] if alarm.cause else [])
         own = database.notices([alarm.id])
-        folding = set(folded_by(own))
+        folding = set(rules_that_grouped(own))
         deliveries = deliveries_of(simulation.outbox, alarm.id)
         for cause in causes:
             of_cause = (each for each in deliveries_of(simulation.outbox, cause.id) if each.rule in folding)
-            deliveries += through_cause(of_cause, alarm)
+            deliveries += label_cause_messages(of_cause, alarm)
         deliveries.sort(key=lambda each: each.created)
 
         waiting = [each for each in own if each.phase is not Phase.CLOSED]
@@ -151,7 +151,9 @@ class Pipeline:
             followers=database.followers([each.id for each in known]),
         )
         foreseen = forecast(scenario, alarm, simulation.now) if waiting else []
-        record = Record(alarm, simulation.now, {}, {each.rule: each for each in own}, [], deliveries, foreseen)
+        record = NotificationSummary(
+            alarm, simulation.now, {}, {each.rule: each for each in own}, [], deliveries, foreseen
+        )
         return record.told(), predictions_of(record)
 
     def _apply_edits(self) -> None:
@@ -164,11 +166,11 @@ class Pipeline:
                 self._woken.add(notice.alarm_id)
         rules = [rule for name, rule in self._rules.items() if name in edited and rule.act.pages_any_match]
         for alarm in simulation.alarms.open_alarms():
-            matching = tuple(rule.rule.id for rule in rules if alarm.state and rule.matches(standing_alert(alarm)))
+            matching = tuple(rule.rule.id for rule in rules if alarm.state and rule.matches(snapshot_alert(alarm)))
             if matching:
                 self._changes.append(AlarmChange(alarm.id, event_id="", at=simulation.now, matching=matching))
 
-    def _write_marks(self, via: str, marks: Mapping[str, Unnotified]) -> None:
+    def _write_marks(self, via: str, marks: Mapping[str, UnnotifiedMark]) -> None:
         alarms = self._simulation.alarms
         for alarm in alarms.open_alarms():
             was_marked_via = alarm.unnotified is not None and alarm.unnotified.via == via

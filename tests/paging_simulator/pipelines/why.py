@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from canopsis.core.why.explanation import Delivery
-from canopsis.core.why.summary import Record
+from canopsis.core.why.summary import NotificationSummary
 from paging_simulator.documents import MIDNIGHT
 from paging_simulator.observations import Prediction
 
@@ -25,7 +25,7 @@ def deliveries_of(outbox, alarm_id: str, through: str = "") -> list[Delivery]:
     ]
 
 
-def predictions_of(record: Record) -> list[Prediction]:
+def predictions_of(record: NotificationSummary) -> list[Prediction]:
     return [
         Prediction(finding.t - MIDNIGHT, finding.rule, destination)
         for finding in record.next()

@@ -10,9 +10,9 @@ from typing import Any
 from flask import Flask
 from web import ROLES, Answer, key_of, violations
 
-from canopsis.api.app import build
+from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
-from canopsis.api.http.call import EXTENSION, attach
+from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.store import rules
@@ -42,9 +42,9 @@ class Clocked:
         numbers = itertools.count()
         backend = Backend(database, broker, lambda: self.now, lambda: f"id{next(numbers)}")
         if not _APPLICATIONS:
-            _APPLICATIONS.append(build(_SETTINGS, backend))
+            _APPLICATIONS.append(build_app(_SETTINGS, backend))
         [app] = _APPLICATIONS
-        app.extensions[EXTENSION] = attach(_SETTINGS, backend, app.extensions[EXTENSION].endpoints)
+        app.extensions[EXTENSION] = create_site(_SETTINGS, backend, app.extensions[EXTENSION].endpoints)
         self.client = app.test_client()
         for role in ROLES:
             self._add_user(role)

@@ -9,7 +9,7 @@ from servers import HOST
 from slapd import ALIAS, GROUPS, PASSWORD, PEOPLE, SEARCHER, SUFFIX, Slapd, person
 
 from canopsis.api.auth.external_users import Accounts
-from canopsis.api.auth.logins import Logins
+from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.auth.providers.ldap import Ldap
 from canopsis.api.auth.providers.ldap_connection import Directory
 from canopsis.api.backend.database import MongoDatabase
@@ -95,7 +95,7 @@ def windows(slapd, database):
 
 
 def test_people_of_active_directory_have_one_account_however_they_type_their_name(windows, database, db):
-    logins = Logins(database, [windows])
+    logins = PasswordLogin(database, [windows])
     typed = ["kim", r"EXAMPLE\kim", "Kim.Example@mail.example", "kim@example.org"]
     assert [logins.check(name, PASSWORD, "192.0.2.1").name for name in typed] == ["kim"] * 4
     assert [user.name for user in users.listing(db)] == ["kim"]

@@ -22,7 +22,7 @@ from canopsis.core.rules.role import KIND, Role
 from canopsis.store import alarms, entities
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.rules import Stored
+from canopsis.store.rules import RuleStore
 
 COMPONENTS = ("web1", "web10", "web-2", "db.1", "db+1", "a b", "é", "x%2Fy", "(test)", "DB.1")
 RESOURCES = ("disk", "disk %2F", "http*", "cpu.0")
@@ -64,7 +64,7 @@ def with_people(site_db, request):
     for number in range(1000 if request.config.option.all else 100):
         patterns = ["/".join(some.choices(PARTS, k=some.randint(1, 2))) for _ in range(some.randint(1, 3))]
         role = Role(id=f"role{number}", rights=["*:read"], perimeter=patterns)
-        assert Stored(KIND.name).put(site_db, role, "the test", 0)
+        assert RuleStore(KIND.name).put(site_db, role, "the test", 0)
         keys.append(f"key of person {number}")
         found = AuthKey("main", digest(keys[-1]))
         users.save(site_db, User(name=f"person{number}", roles=[role.id], authkeys=[found]))
@@ -113,7 +113,7 @@ def test_a_literal_star_is_no_wildcard(web, query):
 
 def test_a_group_is_acted_on_only_within_the_perimeter(client, site_db, tap):
     role = Role(id="lines", rights=["alarms:read", "alarms:act"], perimeter=["lines-in*"])
-    assert Stored(KIND.name).put(site_db, role, "the test", 0)
+    assert RuleStore(KIND.name).put(site_db, role, "the test", 0)
     users.save(site_db, User(name="lines", roles=[role.id], authkeys=[AuthKey("main", digest("the key of lines"))]))
     headers = {"X-Canopsis-Authkey": "the key of lines"}
     causes = {

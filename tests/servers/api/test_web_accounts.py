@@ -10,7 +10,7 @@ import pytest
 from servers import eventually
 from web import PASSWORD, Answer, Web
 
-from canopsis.api.auth.cache import FRESH
+from canopsis.api.auth.cache import CACHE_TTL
 from canopsis.core.rules.role import KIND, Role
 from canopsis.core.rules.rule import document_of
 from canopsis.store import rules
@@ -161,7 +161,7 @@ class TestKeys:
         assert call(web, "POST", "me/keys", {"id": "wall"}, key=key).status == 409
         assert call(web, "DELETE", "keys/kim/wall").status == 200
         assert call(web, "DELETE", "me/keys/wall", key=key).status == 404
-        eventually(lambda: call(web, "GET", "me", key=second["authkey"]).status == 401, FRESH + 60)
+        eventually(lambda: call(web, "GET", "me", key=second["authkey"]).status == 401, CACHE_TTL + 60)
 
     def test_a_key_makes_none_that_gives_or_lasts_more(self, web):
         make(web, "lee", roles=["operator"])
@@ -233,7 +233,7 @@ def test_one_changes_ones_password_with_the_old_one(web):
     assert (wrong.status, wrong.json["field"]) == (403, "old")
     assert call(web, "PUT", "me/password", {"old": PASSWORD, "password": "short"}, cookie=cookie).status == 400
     assert call(web, "PUT", "me/password", {"old": PASSWORD, "password": "another horse"}, cookie=cookie).status == 200
-    eventually(lambda: call(web, "GET", "me", cookie=cookie).status == 401, FRESH + 60)
+    eventually(lambda: call(web, "GET", "me", cookie=cookie).status == 401, CACHE_TTL + 60)
     login(web, "una", "another horse")
     assert "another horse" not in str(trail(web, user="una"))
 

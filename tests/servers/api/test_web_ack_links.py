@@ -14,15 +14,15 @@ import pytest
 from web import add_users, key_of, stored_alarm
 
 from canopsis.api.ack_links.texts import ENGLISH, FRENCH
-from canopsis.api.app import build
+from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
-from canopsis.api.http.call import EXTENSION, attach
+from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.settings import WebSettings
 from canopsis.core.ack_links import LIFETIME
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.notifications.context import MessageContext
-from canopsis.core.notifications.message import Folded, Message
+from canopsis.core.notifications.message import DigestItem, Message
 from canopsis.core.rules.notifying.notification_settings import NO_SETTINGS, NotificationSettings
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
@@ -61,7 +61,7 @@ class Site:
         self.db, self.now, self.broker = db, NOW, Broker()
         self._ids = itertools.count()
         backend = Backend(database, self.broker, lambda: self.now, lambda: f"id{next(self._ids):03}")
-        app.extensions[EXTENSION] = attach(SETTINGS, backend, app.extensions[EXTENSION].endpoints)
+        app.extensions[EXTENSION] = create_site(SETTINGS, backend, app.extensions[EXTENSION].endpoints)
         self.client = app.test_client()
         self.save_rule("receiver", "room", notifier="slack")
         self.save_rule("contact", "alice", to=["room"])
@@ -94,7 +94,7 @@ class Site:
 
 
 def message_about(*happened: str, occasion: str = "update", **fields: Any) -> Message:
-    alert = standing_alert(msgspec.convert(stored_alarm(1, **fields), Alarm))
+    alert = snapshot_alert(msgspec.convert(stored_alarm(1, **fields), Alarm))
     return Message(
         "n1", "r", happened or ("opened",), "subject", None, alert, context=MessageContext(occasion=occasion)
     )
@@ -103,7 +103,7 @@ def message_about(*happened: str, occasion: str = "update", **fields: Any) -> Me
 @pytest.fixture(scope="module")
 def app():
     """Building the routes is slow, so each test only attaches its own backend to them."""
-    return build(SETTINGS, Backend(Mock(), Mock(), float, str))
+    return build_app(SETTINGS, Backend(Mock(), Mock(), float, str))
 
 
 @pytest.fixture
@@ -131,7 +131,7 @@ def test_the_setting_overrides_the_option_and_no_address_means_no_links(site):
         pytest.param(message_about("statedec", state=0), False, id="recovered"),
         pytest.param(message_about("resolve"), False, id="resolved"),
         pytest.param(message_about("test"), False, id="test"),
-        pytest.param(replace(message_about(), folded=(Folded("n", "a1", "", ()),)), False, id="digest"),
+        pytest.param(replace(message_about(), folded=(DigestItem("n", "a1", "", ()),)), False, id="digest"),
     ],
 )
 def test_only_a_message_about_an_untaken_problem_has_a_link(site, message, has_link):

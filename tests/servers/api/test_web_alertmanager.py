@@ -17,7 +17,7 @@ import pytest
 from servers import HOST, Server, eventually, locate
 from web import Web, key_of
 
-from canopsis.core.alarms.alarm import Alarm, Snoozed
+from canopsis.core.alarms.alarm import Alarm, SnoozeMark
 from canopsis.store import alarms
 
 _CONFIGURATION = """
@@ -140,7 +140,7 @@ def an_alarm(name: str, state: int, **facts: Any) -> dict[str, Any]:
 @pytest.fixture
 def three(site_db):
     """Three open alarms, one of them snoozed."""
-    snooze = Snoozed("ann", "lunch", time.time(), time.time() + 600)
+    snooze = SnoozeMark("ann", "lunch", time.time(), time.time() + 600)
     found = [an_alarm("a", 2), an_alarm("b", 1, tags=["team:ops"]), an_alarm("c", 2, snooze=snooze)]
     site_db[alarms.COLLECTION].insert_many(found)
     yield

@@ -16,7 +16,7 @@ from servers import eventually
 from web import PASSWORD, ROLES, WORKERS, Answer, Web, key_of
 
 from canopsis.api.app import RESOURCES
-from canopsis.api.auth.cache import FRESH
+from canopsis.api.auth.cache import CACHE_TTL
 from canopsis.api.auth.passwords import hash_password
 from canopsis.api.http.call import Endpoint
 from canopsis.store.access import sessions, users
@@ -111,9 +111,9 @@ class TestKeys:
         users.save(site_db, User(name="late", authkeys=[AuthKey("main", digest)]))
         users.save(site_db, User(name="rises", roles=["operator"], authkeys=found.authkeys))
         for key in gone.values():
-            eventually(lambda key=key: {with_key(web, key) for _ in range(MANY)} == {401}, FRESH + 30)
-        eventually(lambda: {with_key(web, "key of tomorrow") for _ in range(MANY)} == {200}, FRESH + 30)
-        eventually(lambda: {act() for _ in range(MANY)} == {404}, FRESH + 30)
+            eventually(lambda key=key: {with_key(web, key) for _ in range(MANY)} == {401}, CACHE_TTL + 30)
+        eventually(lambda: {with_key(web, "key of tomorrow") for _ in range(MANY)} == {200}, CACHE_TTL + 30)
+        eventually(lambda: {act() for _ in range(MANY)} == {404}, CACHE_TTL + 30)
         assert with_key(web, second) == 200
 
     @pytest.mark.parametrize("place", ["X-Canopsis-Authkey", "Authorization", "query"])
@@ -165,7 +165,7 @@ class TestSessions:
         users.save(site_db, User(name="leaver", roles=["reader"], password=found.password, enabled=False))
         eventually(
             lambda: {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)} == {401},
-            FRESH + 30,
+            CACHE_TTL + 30,
         )
         assert login(web, "leaver").status == 401
 
@@ -184,7 +184,7 @@ class TestSessions:
             users.save(site_db, old)
         elif change != "deleted":
             users.save(site_db, User(name=name, roles=["admin"], password=hash_password("another horse")))
-        eventually(lambda: me(web, headers) == {401}, FRESH + 30)
+        eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
         assert site_db.sessions.find_one({"user": name}) is None
 
     def test_d3_a_session_from_before_a_change_behind_our_back_ends(self, web, site_db):
@@ -192,7 +192,7 @@ class TestSessions:
         users.save(site_db, User(name="behind", password=some.password))
         headers = cookie_of(login(web, "behind"))
         site_db.users.update_one({"_id": "behind"}, {"$set": {"password": hash_password("another horse")}})
-        eventually(lambda: me(web, headers) == {401}, FRESH + 30)
+        eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
 
     def test_d3_a_new_password_counts_at_once_everywhere(self, web, site_db):
         users.save(site_db, User(name="changes", password=hash_password(PASSWORD)))

@@ -12,11 +12,11 @@ from servers import eventually, free_port
 from web import TAP, rights_of
 
 from canopsis.api.backend.broker import AmqpBroker
-from canopsis.api.backend.interfaces import Depth, Publication
+from canopsis.api.backend.interfaces import Publication, QueueDepth
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection
 from canopsis.transport.settings import AmqpSettings
-from canopsis.transport.topology import ALERTS, DEAD, DOORS, EVENTS
+from canopsis.transport.topology import ALERTS, DEAD, EVENTS, INPUT_EXCHANGES
 
 KEY = "shell.t.check.component.web1"
 WRITES = rights_of("webserver")["write"]
@@ -105,7 +105,7 @@ def test_what_no_queue_takes_is_an_error(broker, tap):
 
 
 def test_what_is_wrong_with_one_message_is_not_the_error_of_others_sent_at_once(broker, tap, monkeypatch):
-    monkeypatch.setattr("canopsis.api.backend.broker._SECOND_TRY_WITHIN", 60.0)
+    monkeypatch.setattr("canopsis.api.backend.broker._RETRY_WITHIN", 60.0)
 
     def publish(number: int) -> str:
         exchange = {0: "nothing", 1: "amq.direct"}.get(number % 8, EVENTS)
@@ -206,7 +206,7 @@ class TestFewRights:
     def test_it_sees_how_full_queues_are(self, restricted, tap):
         broker = AmqpBroker(restricted)
         broker.publish([message(), message()])
-        eventually(lambda: broker.look([TAP, "not there"]).queues == {TAP: Depth(2, 0), "not there": None})
+        eventually(lambda: broker.look([TAP, "not there"]).queues == {TAP: QueueDepth(2, 0), "not there": None})
         broker.close()
         assert len(tap.messages()) == 2
 
@@ -232,7 +232,7 @@ def test_a_thread_that_ends_leaves_no_error(broker, tap):
     assert len(tap.messages()) == 1
 
 
-@pytest.mark.parametrize("door", DOORS)
+@pytest.mark.parametrize("door", INPUT_EXCHANGES)
 def test_d8_the_rights_of_a_site_open_the_doors(restricted, tap, door):
     tap.bind(door, KEY)
     broker = AmqpBroker(restricted)

@@ -161,8 +161,8 @@ def test_one_refused_item_keeps_out_all_and_each_has_its_reason(web):
 
 
 def test_a_plan_foresees_the_limit_of_views(web):
-    many = [BY_ID["critical"] | {"id": f"v{number}"} for number in range(views.MOST_VIEWS + 1)]
-    assert list(reasons(send(web, "plan", many))) == [f"v{views.MOST_VIEWS}"]
+    many = [BY_ID["critical"] | {"id": f"v{number}"} for number in range(views.MAX_VIEWS + 1)]
+    assert list(reasons(send(web, "plan", many))) == [f"v{views.MAX_VIEWS}"]
 
 
 def test_pruning_keeps_to_the_kinds_that_are_given_or_asked_for(full):

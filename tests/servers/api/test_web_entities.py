@@ -107,13 +107,13 @@ def test_a_stale_etag_changes_nothing(api, method):
 @pytest.mark.parametrize(("headers", "status", "owner"), [({}, 200, "ann"), ({"If-Match": '"0"'}, 412, None)])
 def test_a_write_between_reading_and_writing_is_kept(api, monkeypatch, headers, status, owner):
     from_events(api, "web1")
-    write = edits._written
+    write = edits._write_all
 
     def after_an_engine(db, writes):
         db[entities.COLLECTION].update_one({"rev": None}, {"$set": {"team": "web", "rev": 1}})
         return write(db, writes)
 
-    monkeypatch.setattr(edits, "_written", after_an_engine)
+    monkeypatch.setattr(edits, "_write_all", after_an_engine)
     assert api.call("PATCH", path(WEB1), {"owner": "ann"}, headers=headers).status == status
     assert (shown(api, WEB1)["team"], shown(api, WEB1).get("owner")) == ("web", owner)
 
@@ -370,7 +370,7 @@ def run(api, monkeypatch, capsys):
 
     def ask(_self, method, target, body, headers):
         got = api.client.open(target, method=method, data=body, headers=headers)
-        return apiclient.Answer(got.status_code, "", got.data, got.mimetype)
+        return apiclient.ApiResponse(got.status_code, "", got.data, got.mimetype)
 
     monkeypatch.setattr(apiclient.Api, "_ask", ask)
     monkeypatch.setattr(command.Prefix, "find", lambda: None)
@@ -396,21 +396,21 @@ def test_the_command_changes_shows_and_deletes(api, run):
 
 def test_the_command_repeats_a_batch_when_the_site_is_busy(api, run, monkeypatch, tmp_path):
     monkeypatch.setattr(imports, "BATCH", 2)
-    write, failures = edits._written, [StoreError("too slow")]
+    write, failures = edits._write_all, [StoreError("too slow")]
 
     def slow_once(db, writes):
         if failures:
             raise failures.pop()
         return write(db, writes)
 
-    monkeypatch.setattr(edits, "_written", slow_once)
+    monkeypatch.setattr(edits, "_write_all", slow_once)
     (tmp_path / "hosts.csv").write_text(HOSTS)
     assert (run("import", tmp_path / "hosts.csv")[0], failures, len(stored(api))) == (0, [], 3)
 
 
 def test_the_command_imports_a_large_file_in_parts_and_batches(api, run, monkeypatch, tmp_path):
     monkeypatch.setattr(imports, "BATCH", 2)
-    monkeypatch.setattr(entity_imports, "PART", 16)
+    monkeypatch.setattr(entity_imports, "PART_BYTES", 16)
     file = tmp_path / "hosts.csv"
     file.write_text(HOSTS, "utf-16")
     _, said = run("import", file, "--dry-run")

@@ -220,7 +220,7 @@ class TestRedirects:
     def test_a_proof_that_comes_too_late_is_none(self, hosts, provider, site_db):
         browser = Browser()
         back = browser.leave(hosts[0], provider)
-        later = [{"$set": {"expires": {"$subtract": ["$expires", int(login_states.LASTS * 1000)]}}}]
+        later = [{"$set": {"expires": {"$subtract": ["$expires", int(login_states.LIFETIME_SECONDS * 1000)]}}}]
         site_db[login_states.COLLECTION].update_many({}, later)
         assert browser.get(hosts[0], back)[0] == 401
 

@@ -23,7 +23,7 @@ NIGHTLY = {
 
 @pytest.fixture
 def site(database, db, monkeypatch):
-    monkeypatch.setattr(preview, "SECONDS", 600.0)
+    monkeypatch.setattr(preview, "TIME_LIMIT", 600.0)
     made = Clocked(database, db, NOW)
     made.add_role("web", ["maintenance_windows:*", "alarms:read"], ["web*", "a%2Fb", "db1/backup"])
     made.add_role("planner", ["maintenance_windows:*"], [])
@@ -227,5 +227,5 @@ def test_the_preview_shows_no_alarm_to_who_may_not_read_them(site):
 
 @pytest.mark.usefixtures("hosts")
 def test_a_preview_that_runs_out_of_time_says_so(site, monkeypatch):
-    monkeypatch.setattr(preview, "SECONDS", 0.0)
+    monkeypatch.setattr(preview, "TIME_LIMIT", 0.0)
     assert site.data("POST", f"{PATH}/preview", ONCE)[0]["exact"] is False

@@ -14,7 +14,7 @@ from canopsis.api.resources import availability as route
 from canopsis.cli.daily import availability
 from canopsis.cli.daily.maintenance import verbs
 from canopsis.cli.main import main
-from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.client.settings import ClientSettings
 
 NOW = at("2026-03-25T12:00:00Z")
@@ -39,7 +39,7 @@ END:VCALENDAR
 @pytest.fixture
 def site(database, db, monkeypatch):
     for module in (preview, route):
-        monkeypatch.setattr(module, "SECONDS", 600.0)
+        monkeypatch.setattr(module, "TIME_LIMIT", 600.0)
     made = Clocked(database, db, NOW)
     made.add_role("db", ["*:*"], ["db*"])
     host = {"_id": "component:web1", "type": "component", "name": "web1", "component": "web1", "team": "shop"}
@@ -54,7 +54,7 @@ def run(site, monkeypatch, capsys):
 
     def ask(_self, method, target, body, headers):
         got = site.client.open(target, method=method, data=body, headers=headers)
-        return Answer(got.status_code, got.status[4:], got.data, got.content_type)
+        return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 
     def command(*argv):
         return main(argv), *capsys.readouterr()
@@ -228,7 +228,7 @@ def test_f04_an_entity_without_history_is_measured_from_now(site, db):
 
 @pytest.mark.usefixtures("history")
 def test_a_history_that_takes_too_long_shortens_the_range(site, monkeypatch):
-    monkeypatch.setattr(route, "SECONDS", 0.0)
+    monkeypatch.setattr(route, "TIME_LIMIT", 0.0)
     [found] = site.data("GET", "/availability?entity_id=resource:web1/disk")
     assert (found["from"], found["exact"]) == (NOW - 20 * HOUR, False)
 

@@ -14,7 +14,7 @@ from web import key_of
 from canopsis.api.handlers.on_call import rotas
 from canopsis.cli.daily import on_call
 from canopsis.cli.main import main
-from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.formats.config_files import documents_of
 
@@ -79,15 +79,15 @@ def test_pruning_keeps_the_contact_who_stands_in(site):
 
 
 def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
-    real = rotas.tidied
+    real = rotas.prune_overrides
 
     def overtaken(*given):
-        monkeypatch.setattr(rotas, "tidied", real)
+        monkeypatch.setattr(rotas, "prune_overrides", real)
         site.db.rules.update_one({"_id": "rota/ops"}, {"$inc": {"rev": 1}, "$set": {"rule.overrides": [other]}})
         return real(*given)
 
     other = {"contact": "bob", "by": "bob"} | TONIGHT
-    monkeypatch.setattr(rotas, "tidied", overtaken)
+    monkeypatch.setattr(rotas, "prune_overrides", overtaken)
     site.data("POST", OVERRIDES, TONIGHT)
     assert [each["contact"] for each in site.data("GET", OVERRIDES)] == ["bob", "some-operator"]
 
@@ -180,7 +180,7 @@ def run(site, monkeypatch, capsys):
 
     def ask(_self, method, target, body, headers):
         got = site.client.open(target, method=method, data=body, headers=headers)
-        return Answer(got.status_code, got.status[4:], got.data, got.content_type)
+        return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 
     def command(*argv):
         code = main(["on-call", *argv])

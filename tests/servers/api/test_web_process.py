@@ -28,7 +28,7 @@ def web(tmp_path_factory, rabbitmq, mongodb, site_db):
     assert site_db.name
     conf = tmp_path_factory.mktemp("web") / "conf.py"
     conf.write_text(
-        "from canopsis.api.gunicorn_conf import *\nimport canopsis.api.server.worker as w\nw.AFTER_YOU = 0.2\n"
+        "from canopsis.api.gunicorn_conf import *\nimport canopsis.api.server.worker as w\nw.ACCEPT_DELAY = 0.2\n"
     )
     with Web(conf.parent, options=("--workers", str(WORKERS), "-c", str(conf))).running(rabbitmq, mongodb) as server:
         yield server

@@ -14,7 +14,7 @@ import pytest
 from servers import HOST, MongoDB, eventually
 from web import Web, key_of
 
-from canopsis.api.stream.streams import MOST, SPARE
+from canopsis.api.stream.streams import MAX_STREAMS_PER_USER, SPARE_THREADS
 from canopsis.core.rules.role import KIND
 from canopsis.store import alarms, rules
 from canopsis.store.access import users
@@ -23,7 +23,7 @@ from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.client import Store
 from canopsis.store.rules import RuleUpdate
 
-THREADS = MOST + SPARE + 10
+THREADS = MAX_STREAMS_PER_USER + SPARE_THREADS + 10
 """Of the process: ten streams more than one user may have."""
 
 
@@ -251,7 +251,7 @@ def test_nobody_takes_the_streams_of_others(server, site_db):
         def opened(role: str) -> int:
             return stack.enter_context(closing(Stream(server, role=role))).status
 
-        assert [opened("greedy") for _ in range(MOST)] == [200] * MOST
+        assert [opened("greedy") for _ in range(MAX_STREAMS_PER_USER)] == [200] * MAX_STREAMS_PER_USER
         refused = stack.enter_context(closing(Stream(server, role="greedy")))
         assert (refused.status, refused.answer.headers["Retry-After"]) == (503, "2")
         eventually(lambda: opened("operator") == 503)

@@ -22,16 +22,16 @@ from servers import HOST, MongoDB, RabbitMQ, eventually, free_port
 
 from canopsis.api.app import RESOURCES
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.backend.readiness import ENTRY
+from canopsis.api.backend.readiness import INPUT_QUEUE
 from canopsis.api.reference import openapi
-from canopsis.core.rules.role import SHIPPED
+from canopsis.core.rules.role import BUILT_IN_ROLES
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.topology import EVENTS, Topology, declare
 
-ROLES = SHIPPED
+ROLES = BUILT_IN_ROLES
 PASSWORD = "correct horse"
 DATABASE = "web"
 WORKERS = 2
@@ -309,7 +309,7 @@ class Tap:
         Nor does one that engines of another test left on the broker of the run: here, none run.
         """
         connection = self._connect()
-        for queue in (TAP, ENTRY):
+        for queue in (TAP, INPUT_QUEUE):
             connection.channel().queue_delete(queue)
         connection.close()
 

@@ -17,7 +17,7 @@ from canopsis.store.mongo import migrations
 @pytest.fixture(autouse=True)
 def small_pages(monkeypatch):
     monkeypatch.setattr(dump, "PAGE", 7)
-    monkeypatch.setattr(dump, "MOST_CHANGED", 10)
+    monkeypatch.setattr(dump, "MAX_TRACKED_CHANGES", 10)
 
 
 @pytest.fixture
@@ -126,7 +126,7 @@ def test_a_restore_that_stopped_holds_engines_and_migration_back_until_it_is_run
     for count in (0, len(parts) // 2, len(parts)):
         with pytest.raises(KeyboardInterrupt):
             load.load(other, "b", cut(count))
-        assert (migrations.version(other), load.look(other).restoring) == (0, "b")
+        assert (migrations.version(other), load.inspect_target(other).restoring) == (0, "b")
     with pytest.raises(SiteError, match="has not finished"):
         migrations.ensure(other)
     load.load(other, "b", parts)

@@ -11,7 +11,7 @@ from canopsis.errors import SiteError
 from canopsis.ops.backup import storage
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.remote import s3, sftp
-from canopsis.ops.backup.storage import Access
+from canopsis.ops.backup.storage import ArchiveAccess
 from canopsis.store.backup.oplog import Position
 
 
@@ -23,7 +23,7 @@ def server(request, tmp_path_factory):
 
 @pytest.fixture
 def access(server, tmp_path):
-    return Access(b"", server.credentials_file(tmp_path), tmp_path / "spool")
+    return ArchiveAccess(b"", server.credentials_file(tmp_path), tmp_path / "spool")
 
 
 def write(address, access, year, *, keep=0, site="5" * 32, data=b"a secret"):
@@ -42,7 +42,7 @@ def test_an_archive_of_several_blocks_comes_back_and_only_the_newest_of_its_site
     (server.files("new folder/below") / "notes.txt").write_text("not ours")
     made = [write(address, access, year, keep=2) for year in (2030, 2031)]
     made.append(write(address, access, 2032, keep=2, data=data))
-    assert storage.listed(address, access) == [*made[1:], other]
+    assert storage.list_archives(address, access) == [*made[1:], other]
     assert len(list(server.files("new folder/below").iterdir())) == 4
     with storage.opened(made[2], access) as found:
         assert found.files() == {"etc/file": data}

@@ -24,7 +24,7 @@ from pymongo import monitoring
 from canopsis.engines.notification_sender import MANIFEST, NotificationSender, turns
 from canopsis.notifiers.notifier import notifier_of
 from canopsis.ops.wait import until
-from canopsis.runtime.beat import Beating, Beats, Publishing
+from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.monitoring.counters import Counters
 from canopsis.runtime.partitions.assignment import Instance
 from canopsis.store import news, notices, notifications
@@ -103,9 +103,9 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
     sender = MANIFEST.engine({"attempts": 100, "give_up": 2.6e6}, 1)
     assert isinstance(sender, NotificationSender)
     with client.opened(store) as db:
-        beating = Beating(sender, 0.0, measured=False)
-        unused = Publishing(AmqpSettings(), "sender")
-        beats = Beats(db, unused, Instance("sender", "test-host", 1), Counters([sender.name]), [beating])
+        beating = BeatTask(sender, 0.0, measured=False)
+        unused = BeatPublisher(AmqpSettings(), "sender")
+        beats = BeatScheduler(db, unused, Instance("sender", "test-host", 1), Counters([sender.name]), [beating])
 
         def is_done() -> bool:
             beats.turn(time.monotonic())

@@ -9,7 +9,7 @@ from servers import MongoDB
 
 from canopsis.errors import StoreError
 from canopsis.runtime.monitoring.health import Health
-from canopsis.runtime.write_retry import SafeStore
+from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Insert, Upsert
@@ -35,7 +35,7 @@ def fail(db: Store, code: int, times: int, *commands: str):
 @pytest.mark.parametrize("code", [KEY_NOT_FOUND, INTERRUPTED])
 def test_a_write_waits_until_the_database_can(failing, code):
     said, name = Health(), f"c{code}"
-    store = SafeStore(failing, threading.Event(), said)
+    store = RetryingStore(failing, threading.Event(), said)
     waits: list[str] = []
     fail(failing, code, 4, "insert", "update", "delete", "ping")
     writes = {name: [Insert({"_id": "i"}), Upsert("u", {"$set": {"a": 1}}), Delete("i")]}

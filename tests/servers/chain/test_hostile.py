@@ -13,7 +13,7 @@ from hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, pair, send, sh
 from logged import logged
 from servers import eventually
 
-from canopsis.runtime.messages.poison_messages import MOST_DEATHS, RETURNED
+from canopsis.runtime.messages.poison_messages import MAX_CRASHES, SUSPECT_REDELIVERIES
 from canopsis.transport.connection import connect
 from canopsis.transport.consumer import Consumer
 from canopsis.transport.topology import DEAD, EVENTS
@@ -87,7 +87,7 @@ def test_a1_a_message_that_ends_its_process_is_put_aside(site, feed):
         return site.db["dead_letters"].count_documents({"body": b"KILLER"}) == 1
 
     eventually(put_aside, 120)
-    assert deaths == RETURNED + MOST_DEATHS
+    assert deaths == SUSPECT_REDELIVERIES + MAX_CRASHES
     letter = site.db["dead_letters"].find_one({"body": b"KILLER"})
     assert letter is not None
     assert "poison message" in letter["reason"]
@@ -100,7 +100,7 @@ def test_a1_a_message_that_ends_its_process_is_put_aside(site, feed):
 def test_a1_messages_of_a_process_that_was_killed_often_are_not_put_aside(site, feed):
     feed.events([check(f"c{number}", 1, event_id=f"e{number}") for number in range(60)])
     site.chain.add("worker")
-    for _ in range(RETURNED + MOST_DEATHS + 1):
+    for _ in range(SUSPECT_REDELIVERIES + MAX_CRASHES + 1):
         link = connect(site.broker.settings(), "victim")
         consumer = Consumer(link)
         consumer.add("Engine_cleaner_events")

@@ -24,7 +24,7 @@ from receiver import Receiver
 from servers import patient
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
 from canopsis.store import alarms, news, notifications, rules
@@ -106,7 +106,7 @@ class Alarms:
 
     def end(self):
         """Resolve those whose message is in the outbox, sent or not: nobody is told of one that ends sooner."""
-        told = {alarm_id for alarm_id, _ in notifications.told(self._db, self._open)}
+        told = {alarm_id for alarm_id, _ in notifications.notified_pairs(self._db, self._open)}
         change = {"$set": {"open": False, "state": 0, "status": 0, "resolved": self._clock.now()}}
         self._db[alarms.COLLECTION].update_many({"_id": {"$in": sorted(told)}}, change)
         self._tell([self._open.pop(name) for name in sorted(told)], "resolve")
@@ -117,13 +117,13 @@ class Alarms:
             lane, event_id = alarm.connector_name, next(self._ids)
             self.owed[lane].add((alarm.id, word))
             if lane == "direct":
-                alert = standing_alert(alarm) | {"event_id": event_id, "kind": word, "steps": [{"type": word}]}
+                alert = snapshot_alert(alarm) | {"event_id": event_id, "kind": word, "steps": [{"type": word}]}
                 notifications.add(self._db, notifications.waiting(lane, alert, [word], now))
             elif word == "opened":
                 heard.append(AlarmChange(alarm.id, event_id, (word,), (lane,), state=2, at=now))
             else:
                 heard.append(AlarmChange(alarm.id, event_id, (word,), state=0, at=now))
-        news.add(self._db, news.posted(news.NOTICES, heard, next(self._ids), now))
+        news.add(self._db, news.insert_entry(news.NOTICES, heard, next(self._ids), now))
 
 
 @dataclass

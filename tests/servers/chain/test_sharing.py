@@ -12,7 +12,7 @@ from whole_alarm import steps_of
 
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
-from canopsis.runtime.beat import Beating, Beats, Publishing
+from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects
 from canopsis.runtime.monitoring.counters import Counters
@@ -105,8 +105,8 @@ def two(site):
     for number in (1, 2):
         engine = Counting(AlarmOptions(resolve_delay=0.0), 4)
         who = Instance("worker", "host1", number)
-        publishing = Publishing(site.broker.settings(), f"beat {number}")
-        made.append((engine, Beats(site.db, publishing, who, Counters(("alarm",)), [Beating(engine, 0.2)])))
+        publishing = BeatPublisher(site.broker.settings(), f"beat {number}")
+        made.append((engine, BeatScheduler(site.db, publishing, who, Counters(("alarm",)), [BeatTask(engine, 0.2)])))
     yield made
     for _, beats in made:
         beats.end()

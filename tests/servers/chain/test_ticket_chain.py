@@ -36,7 +36,7 @@ def test_two_rules_make_one_ticket_an_operator_another_and_the_end_closes_both(s
         eventually(lambda: numbers() == [("jira", "OPS-1", f"{jira.url}/browse/OPS-1")])
 
         heard = AlarmChange(site.db.alarms.find_one()["_id"], "by-hand", to=("glpi",))
-        news.add(site.db, news.posted(news.NOTICES, [heard], "by-hand", time.time()))
+        news.add(site.db, news.insert_entry(news.NOTICES, [heard], "by-hand", time.time()))
         eventually(lambda: [each[:2] for each in numbers()] == [("jira", "OPS-1"), ("glpi", "1")])
 
         feed.events([check("web", 0, resource="disk")])

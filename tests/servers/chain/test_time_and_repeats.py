@@ -13,14 +13,14 @@ from logged import log, logged, made
 from servers import eventually
 from whole_alarm import steps_of
 
-from canopsis.core.alarms.steps import KEPT
+from canopsis.core.alarms.steps import MAX_INLINE_STEPS
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.monitoring.health import Health
-from canopsis.runtime.write_retry import SafeStore
+from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import alarm_steps
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
@@ -131,7 +131,7 @@ class TestLongLived:
     def old(self, site):
         """The alarm, changed in batches of all sizes, by workers that come and go."""
         store, engine, begin, turn = (
-            SafeStore(site.db, threading.Event(), Health()),
+            RetryingStore(site.db, threading.Event(), Health()),
             AlarmEngine(AlarmOptions(), 4),
             0,
             0,
@@ -146,7 +146,7 @@ class TestLongLived:
         yield found
 
     @staticmethod
-    def change(db: Store, store: SafeStore, engine: AlarmEngine, begin: int, count: int):
+    def change(db: Store, store: RetryingStore, engine: AlarmEngine, begin: int, count: int):
         raws: list[Event] = [
             check("old", at % 2 + 1, event_id=f"n{at}", timestamp=NOW - 90_000 + at, output="三" * 4096)
             for at in range(begin, begin + count)
@@ -157,7 +157,7 @@ class TestLongLived:
         assert store.write(writes, lambda: None) == []
 
     def test_b5_its_document_is_small_and_every_step_is_there_once(self, site, old):
-        assert len(old["steps"]) <= KEPT + 1
+        assert len(old["steps"]) <= MAX_INLINE_STEPS + 1
         (size,) = site.db["alarms"].aggregate([{"$project": {"size": {"$bsonSize": "$$ROOT"}}}])
         assert size["size"] < 400_000
         steps = steps_of(site.db, old)
@@ -181,7 +181,7 @@ class TestLongLived:
         assert (found["state"], found["steps"][0]["type"], found["steps"][0]["value"]) == (1, "statecounter", 1200)
         parts = site.db[alarm_steps.COLLECTION].find()
         assert [len(part["segments"]) for part in parts] == [10, 2]
-        assert {step.e for step in alarm_steps.made_by(site.db, found["older"], {"o1199", "o1099"})} == {
+        assert {step.e for step in alarm_steps.steps_of_events(site.db, found["older"], {"o1199", "o1099"})} == {
             "o1199",
             "o1099",
         }

@@ -16,7 +16,7 @@ from canopsis.ops.prefix import Prefix
 from canopsis.ops.upgrade.broker_move import Move
 from canopsis.transport import topology, verbatim
 from canopsis.transport.connection import connect
-from canopsis.transport.verbatim import Verbatim
+from canopsis.transport.verbatim import RawMessage
 
 pytestmark = pytest.mark.long
 
@@ -31,7 +31,7 @@ DEFINITIONS = {
     ],
     "queues": [{"name": "pages", "vhost": "theirs", "durable": True, "auto_delete": False, "arguments": {}}],
 }
-LARGE_MESSAGE = Verbatim("key.699", b"\x10\x00\x02", b"699".ljust(17 * 2**20))
+LARGE_MESSAGE = RawMessage("key.699", b"\x10\x00\x02", b"699".ljust(17 * 2**20))
 """Larger than the default limit of RabbitMQ 4."""
 
 
@@ -60,7 +60,7 @@ def is_turned_away(settings):
 
 
 def numbered(count):
-    return [Verbatim(f"key.{number}", b"\x10\x00\x02", b"%d" % number) for number in range(count)]
+    return [RawMessage(f"key.{number}", b"\x10\x00\x02", b"%d" % number) for number in range(count)]
 
 
 def bodies(settings, queue):

@@ -21,7 +21,7 @@ from plugin_loader import load
 from servers import HOST, RabbitMQ, eventually, free_port, locate
 
 from canopsis.errors import TransportError
-from canopsis.transport.connection import connect, connect_for_ever
+from canopsis.transport.connection import connect, connect_with_retry
 from canopsis.transport.consumer import Consumer
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
@@ -29,7 +29,7 @@ from canopsis.transport.topology import DEAD, declare, depth, queue_name, site_t
 
 MODULE, USERS = load("modules", "canopsis_rabbitmq_cluster"), load("modules", "canopsis_rabbitmq")
 
-from ansible.module_utils.canopsis_rabbitmq_cluster import force_choice  # noqa: E402
+from ansible.module_utils.canopsis_rabbitmq_cluster import choose_force_boot_node  # noqa: E402
 
 pytestmark = pytest.mark.long
 
@@ -332,7 +332,7 @@ def publish_while_killed(brokers: Brokers, settings: AmqpSettings, queue: str) -
     failures = 0
     killer = threading.Thread(target=leader.kill)
     while len(confirmed) < MESSAGES:
-        connection = connect_for_ever(settings, stop)
+        connection = connect_with_retry(settings, stop)
         assert connection
         try:
             publisher = ConfirmingPublisher(connection)
@@ -454,7 +454,7 @@ def test_the_last_to_stop_is_made_to_boot_without_the_others(brokers):
     reports = {broker.node: seen(brokers, broker) for broker in brokers.all}
     assert [report["running"] for report in reports.values()] == [False] * 3
     # The host of the last one never comes back.
-    chosen = force_choice({node: report for node, report in reports.items() if node != third.node})
+    chosen = choose_force_boot_node({node: report for node, report in reports.items() if node != third.node})
     assert chosen == second.node
     second.ctl("force_boot")
     # One after the other: forced is the next start alone, and that must not be the one that 3.10 gives up.

@@ -17,7 +17,7 @@ from canopsis.ops import wait
 
 MODULE = load("modules", "canopsis_replica_set")
 
-from ansible.module_utils.canopsis_mongodb import ReplicaSet, login_refused, with_newcomer  # noqa: E402
+from ansible.module_utils.canopsis_mongodb import ReplicaSet, login_refused, with_new_member  # noqa: E402
 
 pytestmark = pytest.mark.long
 
@@ -333,7 +333,7 @@ def test_interrupted_runs_are_taken_up(site):
     assert site.run(check_mode=True)[-3:] == MADE
     # Initiated, administrator made, a member added without a vote.
     assert spoken.ensure_admin(three, check_mode=False) == MADE[:1]
-    spoken._reconfigure(lambda members: with_newcomer(members, one))
+    spoken._reconfigure(lambda members: with_new_member(members, one))
     assert site.run() == [
         f"vote {one} (through {three})",
         *(f"{v} {two} (through {three})" for v in ("add", "vote")),

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.rules.notification import USUAL, Folded, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import notifier_of
@@ -37,7 +37,7 @@ _ALARM = Alarm(
 
 def message(*happened: str, **facts: Any) -> Message:
     steps = [{"type": word} for word in happened or ["opened"]]
-    return replace(USUAL.message("n1", standing_alert(_ALARM) | {"steps": steps} | facts), link=LINK)
+    return replace(USUAL.message("n1", snapshot_alert(_ALARM) | {"steps": steps} | facts), link=LINK)
 
 
 GROUP = {"alarms": 480, "hosts": 60, "burning": 480, "state": 2, "by": "parent", "detail": ""}

@@ -20,7 +20,7 @@ from servers import free_port
 
 from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.mail import NOTIFIER, deliver, letter
+from canopsis.notifiers.mail import NOTIFIER, build_email, deliver
 
 ALERT = {"alarm_id": "a1", "component": "web", "output": "no answer: é", "state": 2, "team": "ops"}
 
@@ -93,7 +93,7 @@ def failure(port: int, **settings: Any) -> DeliveryError:
 
 
 def compose(message: Message) -> EmailMessage:
-    return letter(message, NOTIFIER.read({"sender": "canopsis@example.org", "to": ["ops@example.org"]}))
+    return build_email(message, NOTIFIER.read({"sender": "canopsis@example.org", "to": ["ops@example.org"]}))
 
 
 def part(mail: EmailMessage, subtype: str) -> str:

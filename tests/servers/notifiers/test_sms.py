@@ -115,7 +115,7 @@ def test_the_next_attempt_is_for_those_who_lack_it(gateway, said, reached, after
 
 
 def test_a_slow_gateway_gets_the_other_numbers_later(gateway, monkeypatch):
-    monkeypatch.setattr(sms, "PATIENCE", 0.0)
+    monkeypatch.setattr(sms, "MAX_ATTEMPT_SECONDS", 0.0)
     error = failure("sms", PROBLEM, gateway.settings() | {"to": NUMBERS})
     assert (error.again, error.reached, str(error).endswith("2 not tried yet")) == (True, [ONE], True)
 

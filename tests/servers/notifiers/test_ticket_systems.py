@@ -12,8 +12,8 @@ from ticket_systems import Glpi, JiraCloud, JiraDataCenter, ServiceNow, TicketHo
 
 from canopsis.core.rules.notification import Filed, Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.notifier import Ticketed, notifier_of
-from canopsis.notifiers.tickets.jira import INDEXED_IN
+from canopsis.notifiers.notifier import TicketReceipt, notifier_of
+from canopsis.notifiers.tickets.jira import SEARCH_INDEX_DELAY
 
 SEARCHED = (JiraCloud, JiraDataCenter, Glpi, ServiceNow)
 ACK = message("ack")
@@ -29,7 +29,7 @@ def only(*kinds: type[TicketSystem]):
     return pytest.mark.parametrize("system", kinds, indirect=True)
 
 
-def send(system: TicketSystem, sent: Message, ticket: Filed | None = None, **settings: Any) -> Ticketed:
+def send(system: TicketSystem, sent: Message, ticket: Filed | None = None, **settings: Any) -> TicketReceipt:
     notifier = notifier_of(system.kind)
     return notifier.deliver(replace(sent, ticket=ticket), notifier.read(system.settings() | settings))
 
@@ -235,7 +235,7 @@ class TestJira:
 
     def test_a_lost_creation_waits_for_the_search_index(self, system):
         system.lost = 1
-        assert failure(system, PROBLEM).after == INDEXED_IN
+        assert failure(system, PROBLEM).after == SEARCH_INDEX_DELAY
 
     def test_behind_a_gateway_links_lead_to_the_site(self, system):
         assert (
@@ -315,7 +315,7 @@ class TestWebhook:
     @pytest.mark.parametrize("page", [None, 7, "javascript:alert(1)", "https://me:pass@desk.example.org/7"])
     def test_only_a_web_address_becomes_the_link(self, system, page):
         system.script.append(Said(200, {"made": [{"id": "T-7", "page": page}]}))
-        assert send(system, PROBLEM) == Ticketed("made T-7", Filed("T-7"))
+        assert send(system, PROBLEM) == TicketReceipt("made T-7", Filed("T-7"))
 
 
 @pytest.mark.parametrize(

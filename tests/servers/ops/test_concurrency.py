@@ -217,7 +217,7 @@ def leaving(host):
     ending = supervisor.Supervisor(host.prefix.socket)
     processes.end(host.keepers(), signal.SIGTERM, 10)
     ending.shutdown()
-    assert until(ending.is_ending, 60)
+    assert until(ending.is_shutting_down, 60)
     return host
 
 
@@ -266,7 +266,7 @@ def frozen(host, monkeypatch):
     services.start(host.prefix, "collectd", host.say)
     pid = host.supervisord()
     with monkeypatch.context() as patch:
-        patch.setattr(daemon, "_PATIENCE", 0.5)
+        patch.setattr(daemon, "_START_TIMEOUT", 0.5)
         patch.setattr(supervisor, "_TIMEOUT", 0.2)
         processes.end([pid], signal.SIGSTOP, 0.0)
         yield host

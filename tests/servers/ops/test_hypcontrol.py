@@ -217,7 +217,7 @@ class TestKilledSupervisord:
         services.start(host.prefix, "rabbitmq-server", host.say)
         assert until(lambda: len(host.pids().get("rabbitmq-server", [])) == 2, 60)
         host.kill_supervisord()
-        heads = orphans.heads(orphans.find(host.prefix))
+        heads = orphans.main_processes(orphans.find(host.prefix))
         assert len(heads) == 1
         services.start(host.prefix, "rabbitmq-server", host.say)
         assert until(lambda: len(host.pids().get("rabbitmq-server", [])) == 2, 60)

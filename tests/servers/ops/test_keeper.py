@@ -60,12 +60,12 @@ def test_a_killed_one_comes_back_again_and_again(kept):
 
 
 def test_f7_a_keeper_that_is_gone_is_named_and_comes_back_with_the_next_command(kept):
-    assert list(status._unkept(kept.prefix)) == []
+    assert list(status._keeper_problems(kept.prefix)) == []
     assert processes.end(kept.keepers(), signal.SIGKILL, 10) == []
-    (found,) = status._unkept(kept.prefix)
+    (found,) = status._keeper_problems(kept.prefix)
     assert "the keeper is not running" in found.text()
     assert kept.command("hypcontrol", "start").returncode == 0
-    assert list(status._unkept(kept.prefix)) == []
+    assert list(status._keeper_problems(kept.prefix)) == []
 
 
 def test_one_that_was_stopped_stays_away(kept):

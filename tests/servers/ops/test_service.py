@@ -276,7 +276,7 @@ def test_a_hanging_supervisord_is_told_not_doubled(host, monkeypatch):
     services.start(host.prefix, "collectd", host.say)
     pid = host.supervisord()
     host.prefix.socket.rename(host.prefix.run / "moved.sock")
-    monkeypatch.setattr(daemon, "_PATIENCE", 0.3)
+    monkeypatch.setattr(daemon, "_START_TIMEOUT", 0.3)
     try:
         with pytest.raises(SiteError, match=rf"pid {pid}\) runs but does not answer on .*kill -9 {pid}"):
             services.start(host.prefix, "collectd", host.say)

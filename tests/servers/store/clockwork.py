@@ -47,7 +47,7 @@ class Clockwork:
 
     def save(self, kind: str, name: str, **fields: Any):
         """Store a rule, and wait until it is in force."""
-        rules.Stored(kind).put(self.db, parse(kinds()[kind].struct, {"id": name} | fields), "ann", None)
+        rules.RuleStore(kind).put(self.db, parse(kinds()[kind].struct, {"id": name} | fields), "ann", None)
         self.wait(1)
 
     def notify_on(self, *on: str, **fields: Any):
@@ -102,7 +102,7 @@ class Clockwork:
     def alarms(self, name: str = "web/disk") -> list[dict[str, Any]]:
         """Return the alarms of an entity with all their steps, the oldest first."""
         found = self.db[alarms.COLLECTION].find({"entity_id": id_of(*name.split("/"))}, sort=[("created", 1)])
-        return [alarms.whole(self.db, each["_id"]) for each in found]
+        return [alarms.get_with_steps(self.db, each["_id"]) for each in found]
 
     def alarm(self, name: str = "web/disk") -> dict[str, Any]:
         return self.alarms(name)[-1]

@@ -122,7 +122,7 @@ def test_a_view_of_ones_own_is_nobody_elses(store):
 
 
 def test_the_views_of_a_user_are_so_many_and_go_with_them(store, monkeypatch):
-    monkeypatch.setattr(views, "MOST_VIEWS", 2)
+    monkeypatch.setattr(views, "MAX_VIEWS", 2)
     users.save(store, User(name="bob"))
     views.put(store, view("mine"), "bob", None)
     views.put(store, view("ours", shared=True), "bob", None)

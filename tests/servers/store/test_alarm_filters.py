@@ -64,7 +64,7 @@ def test_a_search_finds_the_same_in_the_database_and_in_a_stream(store, stored):
     for text, ids in FOUND.items():
         query = read_object(alarms.AlarmQuery, {"q": text}, 0.0)
         assert "".join(sorted(each["_id"] for each in alarms.listing(store, query).data)) == ids, text
-        assert "".join(each["_id"] for each in stored if alarms.meets(query)(each)) == ids, text
+        assert "".join(each["_id"] for each in stored if alarms.compile_matcher(query)(each)) == ids, text
 
 
 NAMED_WITH_STARS_AND_COLONS = {
@@ -102,7 +102,7 @@ def test_names_with_a_star_and_tags_that_look_like_filters_can_be_found(store, g
     store.alarms.insert_many(stored)
     query = read_object(alarms.AlarmQuery, given, 0.0)
     assert {each["_id"] for each in alarms.listing(store, query).data} == set(expected.split())
-    assert [each["_id"] for each in stored if alarms.meets(query)(each)] == expected.split()
+    assert [each["_id"] for each in stored if alarms.compile_matcher(query)(each)] == expected.split()
 
 
 @pytest.mark.parametrize(

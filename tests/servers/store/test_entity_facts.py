@@ -139,7 +139,7 @@ def test_no_event_of_a_new_type_is_sent_while_an_engine_of_an_earlier_release_ru
 
 
 def test_changes_of_many_hosts_are_told_in_parts(site, monkeypatch):
-    monkeypatch.setattr("canopsis.engines.context.timers.MOST_LOOKED", 8)
+    monkeypatch.setattr("canopsis.engines.context.timers.MAX_ENTITIES_PER_BEAT", 8)
     site.send(*(site.event(f"h{host}/s{service}", state=2) for host in range(5) for service in range(3)))
     site.wait(0)
     site.db[entities.COLLECTION].update_many({"type": "component"}, {"$set": {"team": "net"} | entities.CHANGED})

@@ -300,7 +300,7 @@ def test_no_answer_changes_while_hours_are_compacted_and_merged(series):
 
 def test_merging_pauses_while_new_events_wait(series, monkeypatch):
     monkeypatch.setattr("canopsis.engines.event_log_upkeep.SEGMENTS_AT_ONCE", 10)
-    monkeypatch.setattr(leases, "_TOLD_SECONDS", 600.0)
+    monkeypatch.setattr(leases, "_BACKLOG_REPORT_SECONDS", 600.0)
     leases.announce(series, "worker", "a", 1, {"state": "running", "waited": 9.0})
     beat(series, EventStore(), NOW + 2500)
     assert series.event_log.count_documents({}) == 120 - 9
@@ -348,8 +348,8 @@ READS: dict[str, Callable[[Store], object]] = {
     "known": lambda db: event_log.contents(db, [(f"e{at}", NOW) for at in range(100)]),
     "newest checks": lambda db: event_log.newest_checks(db, {"resource:host1/cpu": NOW - 900}, NOW),
     "a window": lambda db: metrics.window(db, "resource:host1/cpu", "load", NOW - 100, NOW),
-    "not compacted": lambda db: event_log.values_behind(db, 0, segments.position(NOW), 10),
-    "not merged": lambda db: event_log.whole_behind(db, 0, segments.position(NOW), 10),
+    "not compacted": lambda db: event_log.values_after(db, 0, segments.position(NOW), 10),
+    "not merged": lambda db: event_log.segments_after(db, 0, segments.position(NOW), 10),
 }
 
 

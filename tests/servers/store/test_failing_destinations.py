@@ -16,11 +16,11 @@ def attempt(db, alarm, *, receiver="", age=0.0):
 
 
 def warnings(db):
-    return {problem.where: problem.what for problem in deliveries.of_destinations(db, time.time())}
+    return {problem.where: problem.what for problem in deliveries.check_destinations(db, time.time())}
 
 
 def test_failed_and_retried_notifications_are_counted_for_each_destination(store):
-    notifications.again(store, attempt(store, "a", receiver="chat", age=5), "timed out", time.time() + 60)
+    notifications.schedule_retry(store, attempt(store, "a", receiver="chat", age=5), "timed out", time.time() + 60)
     notifications.failed(store, attempt(store, "b", receiver="chat"), "404\x1b[2J")
     notifications.failed(store, attempt(store, "c"), "410")
     notifications.failed(store, attempt(store, "d", receiver="old", age=deliveries.LOOKBACK_SECONDS + 1), "404")
@@ -33,6 +33,8 @@ def test_failed_and_retried_notifications_are_counted_for_each_destination(store
 
 def test_a_later_delivery_ends_the_warning_of_its_destination_only(store):
     for receiver in ("chat", ""):
-        notifications.again(store, attempt(store, "a", receiver=receiver, age=5), "timed out", time.time() + 60)
+        notifications.schedule_retry(
+            store, attempt(store, "a", receiver=receiver, age=5), "timed out", time.time() + 60
+        )
     notifications.sent(store, attempt(store, "b", receiver="chat"), "200")
     assert list(warnings(store)) == ["notification rule night"]

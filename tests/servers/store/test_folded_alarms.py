@@ -78,7 +78,7 @@ def test_h17_a_follower_is_hidden_only_behind_a_line_that_is_shown(store, stored
     query = query_of(q=search)
     page = alarms.listing(store, query)
     assert (ids(page.data), page.total, page.counts) == (lines, len(lines), {"alarms": count})
-    assert ids(filter(alarms.meets(query, alarms.causes(store, query, None)), stored)) == lines
+    assert ids(filter(alarms.compile_matcher(query, alarms.causes(store, query, None)), stored)) == lines
     assert sorted(alarms.matching(store, query, 100)) == sorted(lines)
 
 

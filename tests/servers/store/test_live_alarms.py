@@ -85,7 +85,11 @@ def test_a_filter_finds_what_the_database_finds(store):
     store.alarms.insert_many(documents)
     found_any = 0
     for query in [some_query(chance) for _ in range(500)]:
-        within, meets, may_meet = query.paging.within, alarms.meets(query), alarms.may_meet(query)
+        within, meets, may_meet = (
+            query.paging.within,
+            alarms.compile_matcher(query),
+            alarms.compile_immutable_matcher(query),
+        )
         seen = [each for each in documents if within is None or within.holds(each["entity_id"])]
         found = {each["_id"] for each in seen if meets(each)}
         assert found == set(alarms.matching(store, query, 1000)), query

@@ -17,7 +17,7 @@ from canopsis.store import alarms, entities, metrics, notifications
 from canopsis.store.history import events
 from canopsis.store.lists import members
 from canopsis.store.mongo.field_names import escaped
-from canopsis.store.mongo.query import Listing, held, reached
+from canopsis.store.mongo.query import Listing, restrict_to_scope, scope_expression
 
 HOSTS = ("sw1", "sw2", "a/b", "web1", "web2", "db1", "db2", "$x")
 TERMS = (
@@ -49,12 +49,15 @@ def test_members_are_those_whose_alarms_a_search_would_find(store):
     known = {each["_id"]: each for each in stored}
     facts = {name: fields_of(entities.facts_of(name, known)) | {"open": True} for name in known}
     for text in (*TERMS, *(" ".join(chance.sample(TERMS, chance.randint(2, 3))) for _ in range(60))):
-        meets = alarms.meets(read_object(alarms.AlarmQuery, {"q": text}, 0.0))
+        meets = alarms.compile_matcher(read_object(alarms.AlarmQuery, {"q": text}, 0.0))
         wanted = {name for name in known if meets(facts[name])}
         scope = Scope((frozenset({selection.read(text, "")}),)).resolved(lambda each: members.find(store, each))
         assert {name for name in known if scope.holds(name)} == wanted, text
         lists = [Listing("entities", {}, "", entity="_id", host=host) for host in ("", "component")]
-        for condition in ({"$expr": held(scope, "$_id")}, *(reached(each, {}, scope) for each in lists)):
+        for condition in (
+            {"$expr": scope_expression(scope, "$_id")},
+            *(restrict_to_scope(each, {}, scope) for each in lists),
+        ):
             assert {each["_id"] for each in store.entities.find(condition)} == wanted, text
 
 
@@ -63,7 +66,7 @@ def test_a_scope_may_have_thousands_of_hosts_with_any_names(store):
     names = sorted({"".join(chance.choices("ab.é(-|", k=chance.randint(1, 40))) for _ in range(6000)})
     chosen = Selection(frozenset(), Members(frozenset(names[::2] + names[1::4])))
     store.metric_names.insert_many({"_id": {"e": id_of(each, "disk"), "m": each}} for each in names)
-    condition = reached(metrics.MetricQuery.LIST, {}, Scope((frozenset({chosen}),)))
+    condition = restrict_to_scope(metrics.MetricQuery.LIST, {}, Scope((frozenset({chosen}),)))
     assert {each["_id"]["m"] for each in store.metric_names.find(condition)} == chosen.members.hosts
 
 
@@ -103,7 +106,7 @@ def test_metrics_and_notifications_are_found_by_the_facts_of_their_entities(site
 
 
 def test_a_fact_of_too_many_entities_is_refused(site, monkeypatch):
-    monkeypatch.setattr(members, "MOST", 1)
+    monkeypatch.setattr(members, "MAX_MEMBERS", 1)
     assert found(site, "team:net") == "a"
     with pytest.raises(InputError, match=r"team: .* at most 1 entities"):
         found(site, "team:*")

@@ -9,7 +9,7 @@ import pytest
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Paging
-from canopsis.store.notifications import Claimed, Lane, NotificationQuery
+from canopsis.store.notifications import ClaimedNotification, Lane, NotificationQuery
 
 NOW = 1_800_000_000.0
 
@@ -26,7 +26,7 @@ def put(db: Store, event: str, alarm: str = "a", rule: str = "r", at: float = NO
     return str(write.document["_id"])
 
 
-def claim(db: Store, now: float = NOW + 1, rule: str = "r") -> Claimed:
+def claim(db: Store, now: float = NOW + 1, rule: str = "r") -> ClaimedNotification:
     found = notifications.claim(db, Lane("rule", rule), now, 60.0, set())
     assert found is not None
     return found
@@ -53,7 +53,7 @@ def test_one_is_claimed_once_until_its_time_is_over(db):
 
 def test_what_happened_to_an_alarm_later_is_told_later(db):
     first, other, second = put(db, "e1"), put(db, "x1", "b", at=NOW + 1e-6), put(db, "e2", at=NOW + 2e-6)
-    assert notifications.again(db, claim(db), "503", NOW + 30)
+    assert notifications.schedule_retry(db, claim(db), "503", NOW + 30)
     free = claim(db)
     assert free.id == other
     assert notifications.sent(db, free, "ok")
@@ -72,7 +72,7 @@ def test_lanes_that_have_something_due(db):
     put(db, "e3", "c")
     put(db, "e4", "d", rule="first", at=NOW - 1)
     assert notifications.due_lanes(db, NOW + 2) == [("rule", "first"), ("rule", "r")]
-    assert notifications.told(db, ["a", "b"]) == {("a", "late"), ("b", "r")}
+    assert notifications.notified_pairs(db, ["a", "b"]) == {("a", "late"), ("b", "r")}
 
 
 def test_what_is_looked_for_reads_no_more_than_what_is_found(db):
@@ -89,7 +89,7 @@ def test_what_is_looked_for_reads_no_more_than_what_is_found(db):
     assert max(examined(due)) <= 1
     first: dict[str, Any] = {"alarm_id": "a", "rule": "r", "wake_at": {"$gt": 0}}
     assert max(examined(first)) <= 1
-    assert notifications.told(db, ["a"]) == {("a", "r")}
+    assert notifications.notified_pairs(db, ["a"]) == {("a", "r")}
 
 
 def test_one_that_failed_is_tried_as_if_it_were_new(db):

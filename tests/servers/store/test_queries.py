@@ -202,7 +202,7 @@ def test_open_alarms_of_entities(filled):
 
 
 def test_how_alarms_stand_is_read_without_their_steps_and_texts(filled):
-    (found,) = alarms.standing(filled, ["a002", "none"])
+    (found,) = alarms.summaries_by_ids(filled, ["a002", "none"])
     (whole,) = alarms.by_ids(filled, ["a002"])
     assert whole.steps
     assert whole.output
@@ -238,18 +238,18 @@ def test_alarms_that_may_be_timed_wrong(filled):
     filled.alarms.update_one({"_id": "a000"}, {"$set": {"wake_at": 5.0}})
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"state": 0, "wake_at": None}})
     filled.alarms.update_one({"_id": "a004"}, {"$set": {"cancel": {"author": "a", "message": "", "t": 1.0}}})
-    assert sorted(alarm.id for alarm in alarms.perhaps_mistimed(filled)) == ["a000", "a002", "a004"]
+    assert sorted(alarm.id for alarm in alarms.with_timers(filled)) == ["a000", "a002", "a004"]
 
 
 def test_count_of_open_alarms(filled):
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"snooze": {"author": "ann"}}})
-    standing = alarms.standing_by_state(filled)
+    standing = alarms.count_open_by_state(filled)
     found = {(each.state, each.acknowledged, each.snoozed): each.count for each in standing}
     assert found == {(0, True, False): 13, (0, False, False): 12, (2, False, False): 24, (2, False, True): 1}
     assert min(each.oldest for each in standing) == alarm(0)["created"]
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"maintenance": {"window": "w"}}})
     filled.alarms.update_many({"_id": {"$in": ["a006", "a010"]}}, {"$set": {"pending_until": 5.0}})
-    found = {(each.maintenance, each.pending, each.count) for each in alarms.standing_by_state(filled)}
+    found = {(each.maintenance, each.pending, each.count) for each in alarms.count_open_by_state(filled)}
     assert {each for each in found if any(each[:2])} == {(True, False, 1), (False, True, 2)}
 
 
@@ -402,8 +402,8 @@ INDEXED: dict[str, Call] = {
     "alarms of a component": lambda db: alarms.listing(db, AlarmQuery(component="h", search="x")),
     "open alarms of entities": lambda db: alarms.open_alarms(db, ["component:h"]),
     "due alarms": lambda db: alarms.due(db, 1.0),
-    "perhaps mistimed alarms": alarms.perhaps_mistimed,
-    "count of open alarms": alarms.standing_by_state,
+    "perhaps mistimed alarms": alarms.with_timers,
+    "count of open alarms": alarms.count_open_by_state,
     "count of notifications that wait": notifications.count_waiting,
     "entities": lambda db: entities.listing(db, EntityQuery()),
     "entities of a type": lambda db: entities.listing(db, EntityQuery(type="resource", paging=Paging(sort="name"))),

@@ -10,7 +10,7 @@ import pytest
 from canopsis.core.rules import table
 from canopsis.core.rules.event_filter import KIND, FilterRule
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.store import rules
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
@@ -37,7 +37,7 @@ def test_a_rule_is_made_replaced_and_deleted_by_its_revision(store):
     assert (second["rev"], second["author"], second["created"] <= second["updated"]) == (2, "bob", True)
     found = rules.get(store, FILTER, "a")
     assert found is not None
-    assert rules.written(found) == rule("a", description="x")
+    assert rules.without_metadata(found) == rule("a", description="x")
     assert found["counts"] == {"matched": 0, "dropped": 0, "failed": 0}
     assert not rules.delete(store, FILTER, "a", rev=1)
     assert rules.delete(store, FILTER, "a", rev=2)
@@ -70,7 +70,7 @@ def test_rules_are_listed_in_their_order(store):
 
 
 def test_what_is_usual_has_its_place_in_the_order_too(store):
-    stored = rules.Stored(FILTER)
+    stored = rules.RuleStore(FILTER)
     for fields in ({"id": "usual"}, {"id": "first", "priority": 7}, {"id": "off", "priority": 8, "enabled": False}):
         stored.put(store, parse(FilterRule, rule("") | fields), "ann", None)
     assert [each["id"] for each in stored.listing(store, RuleQuery()).data] == ["first", "off", "usual"]
@@ -82,13 +82,13 @@ def test_rules_of_an_earlier_release_take_their_place(store):
     put(store, "first", priority=7, enabled=False)
     rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))
     for _ in range(2):
-        rules.fill_in_order(store)
+        rules.add_default_order(store)
         found = rules.listing(store, FILTER, RuleQuery()).data
         assert [(each["id"], each["priority"], each["enabled"]) for each in found] == [
             ("first", 7, False),
             ("usual", 100, True),
         ]
-    assert rules.written(rules.listing(store, table.KIND.name, RuleQuery()).data[0]) == {"id": "t", "rows": {}}
+    assert rules.without_metadata(rules.listing(store, table.KIND.name, RuleQuery()).data[0]) == {"id": "t", "rows": {}}
 
 
 def test_rules_are_read_when_their_version_is_another(store):
@@ -112,7 +112,7 @@ def test_times_come_back_as_they_were_stored(store):
     put(store, "a", start=start)
     found = rules.changed(store, KINDS, {})
     assert found is not None
-    assert make(KIND, found.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
+    assert build_rule_set(KIND, found.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
 
 
 def test_counts_are_added_up_and_go_with_the_rule(store):
@@ -141,7 +141,7 @@ def test_e3_no_two_rules_of_the_first_form_become_one_and_their_order_stays(stor
 @pytest.mark.parametrize("old", [{"b": 1.2, "a": 1.5}, {"b": 2e6, "a": 3e6}, {"z": 1, "é": 1}, {"b": None, "a": -1}])
 def test_e3_rules_keep_their_order_where_priority_or_id_cannot_stay(store, old):
     store["filter_rules"].insert_many([{"_id": name, "description": name, "priority": old[name]} for name in old])
-    rules.adopt_first_form(store)
+    rules.migrate_filter_rules(store)
     assert [each["description"] for each in rules.listing(store, FILTER, RuleQuery()).data] == list(old)
 
 
@@ -159,9 +159,9 @@ def test_rules_of_the_first_form_go_on_as_they_were(store, again):
         rules.put(store, RuleUpdate(FILTER, rule("rest")))
     assert any("filter_rules" in change for change in migrations.ensure(store))
     assert store["filter_rules"].count_documents({}) == 3, "engines of that release still read them"
-    found = {each["id"]: rules.written(each) for each in rules.listing(store, FILTER, RuleQuery()).data}
+    found = {each["id"]: rules.without_metadata(each) for each in rules.listing(store, FILTER, RuleQuery()).data}
     assert {name: each["type"] for name, each in found.items()} == {"off": "drop", "keep-it": "break", "rest": "drop"}
-    made = make(KIND, list(found.values()), {})
+    made = build_rule_set(KIND, list(found.values()), {})
     assert made.refused == ()
     assert [ready.rule.id for ready in made.rules] == ["keep-it", "rest"]
     assert [ready.rule.id for ready in made.matching({"connector": "c", "component": "web"}, 0.0)] == [
@@ -181,7 +181,7 @@ def test_e3_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(
     assert [(each.kind, each.id) for each in rules.unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]
     found = rules.get(store, FILTER, "ahead")
     assert found["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is refused")
-    assert rules.written(found) == rule("ahead", pattern=ahead)
+    assert rules.without_metadata(found) == rule("ahead", pattern=ahead)
     assert "unusable" not in put(store, "ahead")
     store[rules.COLLECTION].update_one({"id": "odd"}, {"$set": {"rule.rights": ["alarms:act"]}})
     assert migrations.ensure(store) == ["role/odd works again"]

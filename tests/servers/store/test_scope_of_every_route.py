@@ -77,7 +77,9 @@ class Site(Clockwork):
         for row in self.db[notifications.COLLECTION].find():
             claimed = notifications.claim_one(self.db, row["_id"], self.now)
             if row["receiver"] == "sms":
-                notifications.again(self.db, claimed, "+15555550100: HTTP 503", self.now + 60, ["+15555550100"])
+                notifications.schedule_retry(
+                    self.db, claimed, "+15555550100: HTTP 503", self.now + 60, ["+15555550100"]
+                )
             else:
                 notifications.sent(self.db, claimed, "250 queued for <ann@pager.example>")
 

@@ -19,7 +19,7 @@ from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
 from canopsis.notifiers.webhook import WebhookSettings
 from canopsis.ops.wait import until
-from canopsis.runtime.beat import Beating, Beats, Publishing
+from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.monitoring.counters import Counters
 from canopsis.runtime.partitions.assignment import Instance
@@ -50,8 +50,8 @@ class Sending:
         made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
         monkeypatch.setattr(turns, "notifier_of", made.__getitem__)
         # However slow the machine is, no time passes but that of the test.
-        monkeypatch.setattr(turns.Briefing, "age", 0.0)
-        monkeypatch.setattr(turns.Briefing, "now", property(lambda _briefing: self.now))
+        monkeypatch.setattr(turns.SenderSnapshot, "age", 0.0)
+        monkeypatch.setattr(turns.SenderSnapshot, "now", property(lambda _briefing: self.now))
         self.restart()
 
     def restart(self, **options: Any):
@@ -229,14 +229,16 @@ def test_the_end_waits_for_the_message_of_another_rule(out):
 
 
 def test_messages_leave_while_the_broker_is_down_and_a_ticket_waits_to_be_announced(out):
-    class Down(Publishing):
+    class Down(BeatPublisher):
         def connection(self):
             raise TransportError("away")
 
     out.receiver()
-    tickets.keep(out.db, "mark", "n1", tickets.News("e1", "a", {"component": "a"}, "desk", Filed("T-1")))
-    beating = Beating(out.sender, 0.0, measured=False)
-    beats = Beats(out.db, Down(AmqpSettings(), "sender"), Instance("sender", "host", 1), Counters([]), [beating])
+    tickets.keep(out.db, "mark", "n1", tickets.TicketAnnouncement("e1", "a", {"component": "a"}, "desk", Filed("T-1")))
+    beating = BeatTask(out.sender, 0.0, measured=False)
+    beats = BeatScheduler(
+        out.db, Down(AmqpSettings(), "sender"), Instance("sender", "host", 1), Counters([]), [beating]
+    )
     for host in "ab":
         out.now = time.time()
         out.put(host)
@@ -479,7 +481,7 @@ def test_a_receiver_that_has_become_a_pager_gets_no_digest_that_waited(out):
 
 
 def test_a_digest_has_a_largest_size(out, monkeypatch):
-    monkeypatch.setattr(digests, "MOST_FOLDED", 3)
+    monkeypatch.setattr(digests, "MAX_DIGEST_MESSAGES", 3)
     out.receiver(per_minute=2)
     for host, word in itertools.product("abc", ("opened", "resolve")):
         out.put(host, word)

@@ -156,7 +156,7 @@ def test_a_heartbeat_is_expected_from_the_start_and_no_longer_once_it_is_deleted
 
 
 def test_a_new_rule_reaches_all_entities_part_by_part_and_their_facts_count(site, monkeypatch):
-    monkeypatch.setattr("canopsis.engines.context.timers.MOST_LOOKED", 3)
+    monkeypatch.setattr("canopsis.engines.context.timers.MAX_ENTITIES_PER_BEAT", 3)
     site.send(*(site.event(f"h{number}", state=0, team="ab"[number % 2]) for number in range(8)))
     site.wait(0)
     site.save("silence-rule", "team", pattern={"team": "a"}, after="5m")

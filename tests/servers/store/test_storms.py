@@ -230,7 +230,7 @@ def test_whom_an_operator_sent_an_alarm_hears_of_its_end_without_any_rule(site):
     site.delete("notification-rule", "page")
     site.check(2)
     heard = AlarmChange(site.alarm()["_id"], "click", to=("pager",))
-    news.add(site.db, news.posted(news.NOTICES, [heard], "click", site.now))
+    news.add(site.db, news.insert_entry(news.NOTICES, [heard], "click", site.now))
     site.run(1)
     site.act("comment", output="looking")
     site.run(1)

@@ -17,7 +17,7 @@ from canopsis.cli.daily import rules
 from canopsis.cli.daily.why import command
 from canopsis.cli.main import main
 from canopsis.core.rules.notification import USUAL, Folded, Message
-from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.store import notifications
 from canopsis.store.notifications import Lane
@@ -106,7 +106,7 @@ def run(site, monkeypatch, capsys):
     def ask(_self, method, target, body, headers):
         site.web.now = site.now
         got = site.web.client.open(target, method=method, data=body, headers=headers)
-        return Answer(got.status_code, got.status[4:], got.data, got.content_type)
+        return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 
     monkeypatch.setattr(Api, "_ask", ask)
     for module in (command, rules):
@@ -132,7 +132,7 @@ def test_why_tells_who_was_told_who_is_next_and_which_rules_met_the_alarm(site, 
     assert json.loads(run("why", name, "--json")[1]) == site.why().json["data"][0]
 
     site.wait(899)
-    site.deliver("chat", notifications.again, "HTTP 429", site.now + 30)
+    site.deliver("chat", notifications.schedule_retry, "HTTP 429", site.now + 30)
     site.act("ack")
     site.run(1)
     text = run("why", "web/disk")[1]

@@ -19,7 +19,7 @@ from canopsis.store.coordination.fences import Claim
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened, ping
 from canopsis.store.mongo.operations import Delete, Document, Guarded, Insert, Operation, Upsert
-from canopsis.store.mongo.write import Written, apply, apply_guarded
+from canopsis.store.mongo.write import WriteCounts, apply, apply_guarded
 
 
 def alarm(number: int, entity: str | None = None, **fields: Any) -> Document:
@@ -52,9 +52,9 @@ def opened_alarm(document: Document) -> Insert:
 
 def test_inserts_and_repeats(store):
     batch = inserts(*(alarm(number) for number in range(500)))
-    assert apply(store, batch) == Written(inserted=500)
-    assert apply(store, batch) == Written(repeated=500)
-    assert apply(store, inserts(alarm(499), alarm(500))) == Written(inserted=1, repeated=1)
+    assert apply(store, batch) == WriteCounts(inserted=500)
+    assert apply(store, batch) == WriteCounts(repeated=500)
+    assert apply(store, inserts(alarm(499), alarm(500))) == WriteCounts(inserted=1, repeated=1)
     assert store.alarms.count_documents({}) == 501
 
 
@@ -127,7 +127,7 @@ def test_second_open_alarm_of_an_entity_is_fenced(store, claim):
 
 def test_resolved_alarms_of_an_entity_may_be_many(store):
     closed = [alarm(number, "component:h", open=False) for number in range(3)]
-    assert apply(store, inserts(*closed, alarm(9, "component:h"))) == Written(inserted=4)
+    assert apply(store, inserts(*closed, alarm(9, "component:h"))) == WriteCounts(inserted=4)
 
 
 def test_one_batch_closes_an_alarm_and_opens_the_next(store, claim):
@@ -139,8 +139,8 @@ def test_one_batch_closes_an_alarm_and_opens_the_next(store, claim):
 
 def test_upsert_twice_is_the_same(store):
     change = {"entities": [Upsert("component:h", {"$set": {"name": "h"}, "$addToSet": {"connectors": "c/n"}})]}
-    assert apply(store, change) == Written(inserted=1)
-    assert apply(store, change) == Written(updated=1)
+    assert apply(store, change) == WriteCounts(inserted=1)
+    assert apply(store, change) == WriteCounts(updated=1)
     assert store.entities.find_one() == {"_id": "component:h", "name": "h", "connectors": ["c/n"]}
 
 
@@ -151,7 +151,7 @@ def test_what_is_new_is_inserted_and_what_another_made_meanwhile_is_updated(watc
     change = {"$setOnInsert": {"created": 1.0}, "$addToSet": {"connectors": "c"}}
     new = {"created": 1.0, "connectors": ["c"]}
     done = apply(store, {"entities": [Upsert(name, change, new) for name in "abc"] + [Upsert("d", change)]})
-    assert done == Written(inserted=3, updated=1)
+    assert done == WriteCounts(inserted=3, updated=1)
     assert commands.names() == ["insert", "update"]
     assert list(store.entities.find(sort=[("_id", 1)])) == [
         {"_id": "a", **new},
@@ -163,7 +163,7 @@ def test_what_is_new_is_inserted_and_what_another_made_meanwhile_is_updated(watc
 
 def test_delete_of_what_is_gone(store):
     apply(store, inserts(alarm(1)))
-    assert apply(store, {"alarms": [Delete("a1"), Delete("a2")]}) == Written(deleted=1)
+    assert apply(store, {"alarms": [Delete("a1"), Delete("a2")]}) == WriteCounts(deleted=1)
 
 
 def test_collections_are_written_in_order(watched):

@@ -11,7 +11,7 @@ import pytest
 from servers import eventually
 
 from canopsis.errors import TransportError
-from canopsis.transport.connection import Connection, connect, connect_for_ever
+from canopsis.transport.connection import Connection, connect, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import depth, queue_name
@@ -288,7 +288,7 @@ def test_a_killed_broker_is_noticed_and_found_again(mortal):
         connection.channel()
     tries: list[float] = []
     mortal.launch()
-    again = connect_for_ever(mortal.settings(), stop, on_failure=lambda _error, pause: tries.append(pause))
+    again = connect_with_retry(mortal.settings(), stop, on_failure=lambda _error, pause: tries.append(pause))
     assert again is not None
     assert tries, "the broker was back before anybody looked"
     second = Consumer(again)

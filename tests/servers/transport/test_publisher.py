@@ -10,7 +10,7 @@ import pytest
 from servers import eventually
 
 from canopsis.errors import InputError, TransportError
-from canopsis.transport.connection import Connection, connect, connect_for_ever
+from canopsis.transport.connection import Connection, connect, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import MAX_BODY, ConfirmingPublisher
 from canopsis.transport.topology import depth, queue_name
@@ -190,7 +190,7 @@ def test_nothing_confirmed_is_lost_when_the_broker_is_killed(mortal):
         """Send hundreds at a time, for ever; what failed is sent again."""
         number = 0
         while not stop.is_set():
-            connection = connect_for_ever(mortal.settings(), stop)
+            connection = connect_with_retry(mortal.settings(), stop)
             if connection is None:
                 return
             try:

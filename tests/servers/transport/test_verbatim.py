@@ -10,7 +10,7 @@ from canopsis.errors import TransportError
 from canopsis.ops.upgrade.spool import Batch, Spool
 from canopsis.transport import verbatim
 from canopsis.transport.topology import queue_name
-from canopsis.transport.verbatim import BATCH, Verbatim
+from canopsis.transport.verbatim import BATCH, RawMessage
 
 # A name that is not UTF-8, and a time beyond any calendar.
 TABLE = b"\x02\xff\xfeS\0\0\0\x01x" + b"\x01tT" + b"\xff" * 8
@@ -26,7 +26,7 @@ def taken(settings, queue):
 def test_messages_pass_the_disk_whole_and_in_order(rabbitmq, engine, tmp_path):
     settings, old, new = rabbitmq.settings(), queue_name(engine, 0), queue_name(engine, 1)
     bodies = [b"", b"\xff" * 300_000, *(b"%d" % number for number in range(2 * BATCH))]
-    verbatim.put(settings, old, [Verbatim(f"key.é.{number}", ODD, body) for number, body in enumerate(bodies)])
+    verbatim.put(settings, old, [RawMessage(f"key.é.{number}", ODD, body) for number, body in enumerate(bodies)])
 
     verbatim.take(settings, old, lambda batch: Spool(tmp_path).add(Batch("canopsis", new, batch)))
     for batch in Spool(tmp_path).drain():
@@ -40,7 +40,7 @@ def test_messages_pass_the_disk_whole_and_in_order(rabbitmq, engine, tmp_path):
 
 def test_what_could_not_be_kept_stays_in_its_queue(rabbitmq, engine):
     settings, queue = rabbitmq.settings(), queue_name(engine, 0)
-    verbatim.put(settings, queue, [Verbatim("key", ODD, b"one")])
+    verbatim.put(settings, queue, [RawMessage("key", ODD, b"one")])
 
     def full(_):
         raise RuntimeError("the disk is full")
@@ -51,7 +51,7 @@ def test_what_could_not_be_kept_stays_in_its_queue(rabbitmq, engine):
 
 
 def test_a_batch_stays_on_the_disk_until_a_broker_has_it(rabbitmq, tmp_path):
-    Spool(tmp_path).add(Batch("canopsis", "no-such-queue", [Verbatim("key", ODD, b"one")]))
+    Spool(tmp_path).add(Batch("canopsis", "no-such-queue", [RawMessage("key", ODD, b"one")]))
     batch = next(Spool(tmp_path).drain())
     with pytest.raises(TransportError, match="cannot fill no-such-queue"):
         verbatim.put(rabbitmq.settings(), batch.queue, batch.messages)

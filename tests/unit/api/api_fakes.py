@@ -15,32 +15,32 @@ from flask import Flask, Response, request
 from jsonschema import Draft202012Validator
 from werkzeug.test import TestResponse
 
-from canopsis.api.app import RESOURCES, build
-from canopsis.api.auth.permissions import own_roles
-from canopsis.api.backend.interfaces import Backend, Depth, Look, Publication
-from canopsis.api.http.call import EXTENSION, attach
+from canopsis.api.app import RESOURCES, build_app
+from canopsis.api.auth.permissions import custom_roles
+from canopsis.api.backend.interfaces import Backend, BrokerSnapshot, Publication, QueueDepth
+from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.reference import openapi
 from canopsis.api.resources import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
-from canopsis.core.rules.role import SHIPPED, Role
+from canopsis.core.rules.role import BUILT_IN_ROLES, Role
 from canopsis.errors import StoreError, TransportError
 from canopsis.store import alarm_steps, alarms, dead_letters, entities, metrics, notifications, rules, views
 from canopsis.store.access import accounts, audit, login_attempts, sessions, users
-from canopsis.store.access.login_attempts import Found, Rule
+from canopsis.store.access.login_attempts import BackoffPolicy, ThrottleState
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.alarms import Standing
+from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.coordination import forecasts, leases
 from canopsis.store.history import events
 from canopsis.store.inventory import exports
 from canopsis.store.metrics import Series
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Page, Weigh
+from canopsis.store.mongo.query import Page, SizeCheck
 
 NOW = 1_750_000_000.0
-ROLES = SHIPPED
+ROLES = BUILT_IN_ROLES
 
 
 def sha256(text: str) -> str:
@@ -65,13 +65,13 @@ class FakeBroker:
             raise TransportError(self.away)
         self.published += messages
 
-    def look(self, queues: Sequence[str]) -> Look:
-        return Look({queue: self.depth(queue) for queue in queues}, self.missing, self.silent)
+    def look(self, queues: Sequence[str]) -> BrokerSnapshot:
+        return BrokerSnapshot({queue: self.depth(queue) for queue in queues}, self.missing, self.silent)
 
-    def depth(self, queue: str) -> Depth | None:
+    def depth(self, queue: str) -> QueueDepth | None:
         if self.away:
             raise TransportError(self.away)
-        return Depth(self.waiting[queue], self.readers.get(queue, 1)) if queue in self.waiting else None
+        return QueueDepth(self.waiting[queue], self.readers.get(queue, 1)) if queue in self.waiting else None
 
     def server(self) -> Server:
         return Server("rabbitmq-server", ("127.0.0.1:1",), "3.10.8", self.away, self.blocked)
@@ -109,7 +109,7 @@ class FakeDatabase:
     noted: Document = field(default_factory=dict)
     letters: tuple[int, str] = (0, "")
     size: int = 0
-    standing: list[Standing] = field(default_factory=list)
+    standing: list[OpenAlarmCount] = field(default_factory=list)
     unsent: int = 0
 
     def __post_init__(self):
@@ -128,11 +128,11 @@ class FakeDatabase:
             dead_letters.listing: page,
             metrics.names: page,
             metrics.window: lambda *_series, **_window: self.points,
-            alarms.standing_by_state: lambda: self.standing,
+            alarms.count_open_by_state: lambda: self.standing,
             notifications.count_waiting: lambda: self.unsent,
             alarms.get: self.documents.get,
-            alarms.whole: self.documents.get,
-            alarm_steps.before: self._steps_before,
+            alarms.get_with_steps: self.documents.get,
+            alarm_steps.read_older_steps: self._steps_before,
             dead_letters.get: self._letter,
             dead_letters.mark_replayed: lambda *_letter: True,
             dead_letters.mark_discarded: lambda *_letter: True,
@@ -157,7 +157,7 @@ class FakeDatabase:
             views.listing: page,
             views.get: lambda key, _user: self.documents.get(key),
             sessions.listing: page,
-            own_roles: lambda: self.roles,
+            custom_roles: lambda: self.roles,
             audit.add: self.trail.append,
             audit.conclude: lambda *_outcome: None,
             sessions.create: self._begin,
@@ -189,7 +189,7 @@ class FakeDatabase:
         """Return the arguments of each call of a function of the store."""
         return [args for asked, *args in self.asked if asked is function]
 
-    def _letter(self, letter_id: str, weigh: Weigh) -> Document | None:
+    def _letter(self, letter_id: str, weigh: SizeCheck) -> Document | None:
         weigh(self.size)
         return self.documents.get(letter_id)
 
@@ -215,11 +215,11 @@ class FakeDatabase:
             del self.sessions[token]
         return len(ended)
 
-    def _attempts(self, keys: Sequence[str]) -> dict[str, Found]:
+    def _attempts(self, keys: Sequence[str]) -> dict[str, ThrottleState]:
         known = {key: self.failures[key] for key in keys if key in self.failures}
-        return {key: Found(count, max(0.0, until - self.clock)) for key, (count, until) in known.items()}
+        return {key: ThrottleState(count, max(0.0, until - self.clock)) for key, (count, until) in known.items()}
 
-    def _failed(self, key: str, rule: Rule) -> bool:
+    def _failed(self, key: str, rule: BackoffPolicy) -> bool:
         count, until = self.failures.get(key, (0, 0.0))
         if until > self.clock:
             return False
@@ -240,7 +240,7 @@ DOCUMENT = document_of(RESOURCES)
 @functools.cache
 def application(settings: WebSettings, resources: tuple[Resource, ...]) -> Flask:
     """Return an application that many tests use, each with a site of its own: to make one takes long."""
-    app = build(settings, Backend(FakeDatabase(), FakeBroker(), time.time, str), resources)
+    app = build_app(settings, Backend(FakeDatabase(), FakeBroker(), time.time, str), resources)
 
     def check(answer: Response) -> Response:
         checked: Response = app.extensions[CHECK](answer)
@@ -276,7 +276,7 @@ class Api:
         self.violations: list[str] = []
         settings_of = WebSettings(**facts)
         self.app = application(settings_of, tuple(resources))
-        self.app.extensions |= {EXTENSION: attach(settings_of, backend, self.endpoints), CHECK: self._check}
+        self.app.extensions |= {EXTENSION: create_site(settings_of, backend, self.endpoints), CHECK: self._check}
         self.client = self.app.test_client()
 
     def call(self, method: str, path: str, role: str | None = "admin", **options: Any) -> TestResponse:

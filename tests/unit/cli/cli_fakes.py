@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
-Respond = Callable[["Asked"], Answer]
+Respond = Callable[["Asked"], ApiResponse]
 
 
 @dataclass(frozen=True)
@@ -42,9 +42,9 @@ class FakeApi:
             "data": data,
             "total": more.pop("total", len(data) if isinstance(data, list) else 1),
         }
-        self.respond = lambda _asked: Answer(status, reason, json.dumps(body | more).encode())
+        self.respond = lambda _asked: ApiResponse(status, reason, json.dumps(body | more).encode())
 
     def refuse(self, status: int, detail: str, **more: object):
         """Answer every request with a problem."""
         content = json.dumps({"detail": detail, **more}).encode()
-        self.respond = lambda _asked: Answer(status, "Refused", content, "application/problem+json")
+        self.respond = lambda _asked: ApiResponse(status, "Refused", content, "application/problem+json")

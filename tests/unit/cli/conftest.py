@@ -12,7 +12,7 @@ import pytest
 from cli_fakes import Asked, FakeApi
 
 from canopsis.ops.client import apiclient
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.store import rules
 from canopsis.store.access import audit, users
 from canopsis.store.access.audit import Entry
@@ -45,7 +45,7 @@ def api(prefix, monkeypatch):
         *,
         query: Mapping[str, object] | None = None,
         content_type: str = "application/json",
-    ) -> Answer:
+    ) -> ApiResponse:
         given = {name: value for name, value in (query or {}).items() if value is not None}
         asked = Asked(method, path, body, given, content_type)
         fake.asked.append(asked)

@@ -15,7 +15,7 @@ from cli_fakes import Asked, FakeApi
 from canopsis.cli import send_event
 from canopsis.cli.daily import check
 from canopsis.core.events.normalise import normalise
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
 MINIMAL = {"connector": "send-event", "connector_name": socket.gethostname(), "event_type": "check"}
 
@@ -35,7 +35,7 @@ def sent(api: FakeApi) -> list[dict[str, Any]]:
     return [event for asked in api.asked for event in asked.json]
 
 
-def refuse_state_7(asked: Asked) -> Answer:
+def refuse_state_7(asked: Asked) -> ApiResponse:
     """Answer as the API does for a list of which some are good."""
     refused = {"status": "refused", "detail": "state: 7 is refused; allowed: 0..3", "field": "state"}
     accepted = {"status": "accepted", "warnings": ["tags: 5 is left out"]}
@@ -43,7 +43,7 @@ def refuse_state_7(asked: Asked) -> Answer:
         {"index": index, "event_id": event["event_id"]} | (refused if event.get("state") == 7 else accepted)
         for index, event in enumerate(asked.json)
     ]
-    return Answer(207, "Multi-Status", json.dumps({"data": data}).encode())
+    return ApiResponse(207, "Multi-Status", json.dumps({"data": data}).encode())
 
 
 class TestFlags:

@@ -57,7 +57,7 @@ def test_a_name_that_the_terminal_has_no_letters_for(monkeypatch):
 
     @common.command
     def show(_argv: Sequence[str] | None = None) -> int:
-        common.say("café")
+        common.print_line("café")
         common.show_json("café")
         return 0
 
@@ -165,7 +165,7 @@ def test_json_on_one_line(capsys):
 
 
 def test_progress_goes_beside_the_output(capsys):
-    common.murmur("working")
+    common.print_progress("working")
     assert capsys.readouterr() == ("", "working\n")
 
 

@@ -12,14 +12,14 @@ from ops_scratch import write
 from canopsis.cli import hypcontrol, service
 from canopsis.errors import SiteError
 from canopsis.ops.host import daemon, services
-from canopsis.ops.host.services import Outcome, State
+from canopsis.ops.host.services import ProgramOutcome, ProgramState
 from canopsis.ops.prefix import Prefix
 
 HOST = ("mongodb", "rabbitmq-server", "collectd", "webserver")
 
 
-def state(program: str, name: str = "RUNNING") -> State:
-    return State(program, name, "pid 5", name == "RUNNING", 5)
+def state(program: str, name: str = "RUNNING") -> ProgramState:
+    return ProgramState(program, name, "pid 5", name == "RUNNING", 5)
 
 
 class FakeHost:
@@ -32,29 +32,31 @@ class FakeHost:
 
     def start(
         self, _prefix: object, name: str, _say: object, timeout: float = 0, *, fresh: bool = False
-    ) -> list[Outcome]:
+    ) -> list[ProgramOutcome]:
         assert timeout > 0
         self.calls.append(f"start {name}{' fresh' if fresh else ''}")
         return [self._act(name, up=True)]
 
-    def stop(self, _prefix: object, name: str, _say: object) -> list[Outcome]:
+    def stop(self, _prefix: object, name: str, _say: object) -> list[ProgramOutcome]:
         self.calls.append(f"stop {name}")
         return [self._act(name, up=False)]
 
-    def restart(self, prefix: object, name: str, say: Callable[[str], None], timeout: float = 0) -> list[Outcome]:
+    def restart(
+        self, prefix: object, name: str, say: Callable[[str], None], timeout: float = 0
+    ) -> list[ProgramOutcome]:
         self.stop(prefix, name, say)
         return self.start(prefix, name, say, timeout)
 
-    def status(self, _prefix: object, name: str | None = None) -> list[State]:
+    def status(self, _prefix: object, name: str | None = None) -> list[ProgramState]:
         names = [name] if name else sorted(HOST)
         return [state(each, "RUNNING" if each in self.running else "STOPPED") for each in names]
 
-    def _act(self, name: str, *, up: bool) -> Outcome:
+    def _act(self, name: str, *, up: bool) -> ProgramOutcome:
         if name in self.broken:
             raise SiteError(f"{name} failed to start: FATAL\n  log: x")
         changed = (name in self.running) != up
         (self.running.add if up else self.running.discard)(name)
-        return Outcome(name, f"{name}: {'running' if up else 'stopped'}", changed, 0.5)
+        return ProgramOutcome(name, f"{name}: {'running' if up else 'stopped'}", changed, 0.5)
 
 
 @pytest.fixture
@@ -183,7 +185,7 @@ class TestHypcontrol:
         host.running = {"mongodb"}
         stopped = host.stop
 
-        def stop(prefix: object, name: str, say: object) -> list[Outcome]:
+        def stop(prefix: object, name: str, say: object) -> list[ProgramOutcome]:
             stopped(prefix, name, say)
             raise SiteError("mongodb does not stop")
 

@@ -14,10 +14,10 @@ from canopsis.cli.daily import check
 from canopsis.core.retry_after import seconds_to_wait
 from canopsis.errors import SiteAwayError
 from canopsis.ops.client import spool
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.wait import until
 
-TAKEN = Answer(202, "Accepted", b"{}")
+TAKEN = ApiResponse(202, "Accepted", b"{}")
 
 
 def away(_asked):
@@ -52,11 +52,11 @@ def sent(api, field="component"):
 @pytest.mark.parametrize(
     ("first", "options", "requests"),
     [
-        (Answer(503, "", b"", retry_after=0.01), [], 2),
-        (Answer(429, "", b"", retry_after=0.01), [], 2),
-        (Answer(503, "", b"", retry_after=0.01), ["--retry-for", "0"], 1),
-        (Answer(503, "", b"", retry_after=3600), [], 1),
-        (Answer(502, "", b""), ["--retry-for", "9"], 2),
+        (ApiResponse(503, "", b"", retry_after=0.01), [], 2),
+        (ApiResponse(429, "", b"", retry_after=0.01), [], 2),
+        (ApiResponse(503, "", b"", retry_after=0.01), ["--retry-for", "0"], 1),
+        (ApiResponse(503, "", b"", retry_after=3600), [], 1),
+        (ApiResponse(502, "", b""), ["--retry-for", "9"], 2),
         (None, [], 1),
         (None, ["--retry-for", "9"], 2),
     ],
@@ -116,7 +116,7 @@ def test_parallel_jobs_send_each_event_once_and_the_old_ones_first(api, folder):
 def test_jobs_do_not_pile_up_behind_one_that_hangs(api, folder, monkeypatch):
     answered = threading.Event()
     api.respond = lambda _asked: answered.wait(20) and TAKEN
-    monkeypatch.setattr(spool, "TURN", 0.01)
+    monkeypatch.setattr(spool, "LOCK_TIMEOUT", 0.01)
     with ThreadPoolExecutor(1) as jobs:
         jobs.submit(send, folder, "a")
         assert until(lambda: api.asked, 20)

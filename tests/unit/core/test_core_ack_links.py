@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 import pytest
 
-from canopsis.api.server.access_log import Entry
+from canopsis.api.server.access_log import AccessLogEntry
 from canopsis.core.ack_links import AckLink, derive_link_id, sign_link
 from canopsis.notifiers.notifier import Settings, without_secrets
 from canopsis.ops.support.masking import Mask
@@ -17,7 +17,7 @@ TOKEN = sign_link(LINK, b"key")
 PATH = f"/ack/{TOKEN}"
 
 OUTPUTS = {
-    "access log": lambda text: Entry("127.0.0.1", "GET", text, "HTTP/1.1", 200, 0, 0.0).line(),
+    "access log": lambda text: AccessLogEntry("127.0.0.1", "GET", text, "HTTP/1.1", 200, 0, 0.0).line(),
     "receipt": partial(without_secrets, settings=Settings()),
     "support bundle": Mask([]).text,
 }

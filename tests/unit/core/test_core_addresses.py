@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core.addresses import keeps_secrets
+from canopsis.core.addresses import is_safe_for_secrets
 
 
 @pytest.mark.parametrize(
@@ -20,4 +20,4 @@ from canopsis.core.addresses import keeps_secrets
     ],
 )
 def test_a_secret_is_encrypted_or_stays_on_its_host(url, kept):
-    assert keeps_secrets(url) is kept
+    assert is_safe_for_secrets(url) is kept

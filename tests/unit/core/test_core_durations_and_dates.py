@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from canopsis.api.handlers.rules import parsed
+from canopsis.api.handlers.rules import parse_submitted_rule
 from canopsis.api.http.body import read_struct
 from canopsis.cli.daily.maintenance import times
 from canopsis.core import parameters
@@ -26,11 +26,11 @@ RULE = {"id": "r", "pattern": {"component": "web1"}}
 
 
 def saved(kind: str, **fields: Any) -> Any:
-    return parsed(kinds()[kind], RULE | fields)
+    return parse_submitted_rule(kinds()[kind], RULE | fields)
 
 
 def heartbeat_interval(text: str) -> float:
-    after: float = parsed(kinds()["heartbeat"], {"id": "job", "every": text, "grace": 0}).watch().after
+    after: float = parse_submitted_rule(kinds()["heartbeat"], {"id": "job", "every": text, "grace": 0}).watch().after
     return after
 
 
@@ -42,9 +42,9 @@ def snooze_duration(text: str) -> float:
 
 DURATION_READERS = {
     "rule": heartbeat_interval,
-    "conf": value_types.duration(1, durations.LONGEST).read,
+    "conf": value_types.duration(1, durations.MAX_DURATION_SECONDS).read,
     "command": lambda text: times.length_of(text).total_seconds(),
-    "query": lambda text: parameters.seconds("", 1, durations.LONGEST).read(text, NOW),
+    "query": lambda text: parameters.seconds("", 1, durations.MAX_DURATION_SECONDS).read(text, NOW),
     "ago": lambda text: NOW - parameters.read_moment(f"-{text}", NOW),
     "event": snooze_duration,
 }

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from canopsis.core import health
-from canopsis.core.health import Facts, Instance, Letters, Problem, Process, Queue, Server
+from canopsis.core.health import DeadLetterSummary, HealthFacts, Instance, Problem, Process, Queue, Server
 
 CHAIN = (Process("cleaner", ("in",)), Process("worker", ("w.00", "w.01"), 2))
 CLEANER = Instance("instance:cleaner:h1:1", "cleaner", "h1", 1.0, starts=(500.0,))
@@ -15,7 +15,7 @@ WORKER = Instance("instance:worker:h1:1", "worker", "h1", 1.0, partitions=frozen
 BROKER = Server("rabbitmq-server", ("h1:5672", "h2:5672"))
 DATABASE = Server("mongodb", ("h1:27017",))
 QUEUES = tuple(Queue(name, 0, 1) for name in ("in", "w.00", "w.01"))
-GOOD = Facts((DATABASE, BROKER), (CLEANER, WORKER), CHAIN, QUEUES, (1, 1))
+GOOD = HealthFacts((DATABASE, BROKER), (CLEANER, WORKER), CHAIN, QUEUES, (1, 1))
 
 
 def told(**changes: object) -> list[tuple[str, str, str]]:
@@ -44,7 +44,7 @@ def test_nothing_is_wrong():
 
 def test_the_worst_comes_first_and_names_the_site():
     found = health.problems(
-        replace(GOOD, letters=Letters(99, "x"), servers=(replace(DATABASE, error="timed out"), BROKER))
+        replace(GOOD, letters=DeadLetterSummary(99, "x"), servers=(replace(DATABASE, error="timed out"), BROKER))
     )
     assert [problem.severity for problem in found] == ["down", "degraded"]
     assert health.worst(found) == "down"
@@ -205,8 +205,12 @@ class TestQueues:
 
 
 def test_dead_letters():
-    assert one(letters=Letters(10, "not JSON")) == ("degraded", "dead letters", "10 in 5 minutes, the newest: not JSON")
-    assert told(letters=Letters(9, "not JSON")) == []
+    assert one(letters=DeadLetterSummary(10, "not JSON")) == (
+        "degraded",
+        "dead letters",
+        "10 in 5 minutes, the newest: not JSON",
+    )
+    assert told(letters=DeadLetterSummary(9, "not JSON")) == []
 
 
 def test_the_chain_as_it_is_kept():
@@ -219,7 +223,7 @@ class TestReady:
 
     def refusals(self, entry: Queue | None = QUEUES[0], idle_for: float = 0.0, **changes: object) -> list[str]:
         servers = (DATABASE, replace(BROKER, **changes))
-        return health.refusals(servers, entry, idle_for, 30.0)
+        return health.not_ready_reasons(servers, entry, idle_for, 30.0)
 
     def test_a6_ready(self):
         assert self.refusals() == []
@@ -235,7 +239,7 @@ class TestReady:
 
 
 def test_e3_unusable_rules_are_a_warning_on_a_site_that_is_well():
-    rules = [health.UnusableRule("event-filter", f"r{number}") for number in range(health.NAMED_RULES + 2)]
+    rules = [health.UnusableRule("event-filter", f"r{number}") for number in range(health.MAX_LISTED_RULES + 2)]
     severity, where, what = one(unusable=rules)
     assert (severity, where) == ("warning", "rules (event-filter)")
     assert what.endswith("r19 and 2 more")
@@ -243,16 +247,20 @@ def test_e3_unusable_rules_are_a_warning_on_a_site_that_is_well():
 
 
 def test_silent_sources_are_a_warning_on_a_site_that_is_well():
-    silent = [health.SilentSource("nagios", f"p{number}", 86_460.0) for number in range(health.NAMED_SOURCES + 2)]
+    silent = [health.SilentSource("nagios", f"p{number}", 86_460.0) for number in range(health.MAX_LISTED_SOURCES + 2)]
     what = "has been silent since 1970-01-02 00:01 UTC: its problems go unseen"
     assert one(silent=silent[:1]) == ("warning", "source nagios/p0", what)
     found = health.problems(replace(GOOD, silent=silent))
-    assert (len(found), found[-1].what, health.worst(found)) == (health.NAMED_SOURCES + 1, "2 more are silent", "well")
+    assert (len(found), found[-1].what, health.worst(found)) == (
+        health.MAX_LISTED_SOURCES + 1,
+        "2 more are silent",
+        "well",
+    )
 
 
 def test_unnotified_alarms_of_many_rules_are_summarised():
     rules = range(health.MAX_UNNOTIFIED_FINDINGS + 2)
     groups = [health.UnnotifiedAlarms(f"rule{number}", "a newer reason", 2) for number in rules]
-    first, *_, last = health.problems(health.Facts(unnotified=groups))
+    first, *_, last = health.problems(health.HealthFacts(unnotified=groups))
     assert first.what == "nobody was notified of 2 alarms: a newer reason"
     assert last.what == "nobody was notified of 4 more"

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from canopsis.core.entities.closed_hours import end_of_closed_hours
-from canopsis.core.entities.silence import complaint
+from canopsis.core.entities.silence import silence_output
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.core.rules.timing import maintenance_window
 from canopsis.core.rules.timing.heartbeat import Heartbeat
 from canopsis.errors import InputError
@@ -46,7 +46,7 @@ def test_a_run_at_the_end_of_closed_hours_is_expected():
 
 
 def test_the_alarm_names_the_schedule():
-    output = complaint("resource:db1/job", heartbeat(cron="@daily").watch())
+    output = silence_output("resource:db1/job", heartbeat(cron="@daily").watch())
     assert output == "db1/job has not called within 10m of its scheduled time (@daily, Europe/Paris)"
 
 
@@ -74,12 +74,12 @@ def test_closed_hours_that_touch_count_as_one():
         {"id": name, "type": "inactive", "hosts": ["shop"]} | times
         for name, times in (("nights", nights), ("weekend", weekend))
     ]
-    windows, shop = make(maintenance_window.KIND, documents, {}), {"component": "shop"}
+    windows, shop = build_rule_set(maintenance_window.KIND, documents, {}), {"component": "shop"}
     assert end_of_closed_hours(windows, shop, at("2027-01-08T19:00Z")) == at("2027-01-11T08:00Z")
     assert end_of_closed_hours(windows, shop, at("2027-01-08T12:00Z")) is None
 
 
 def test_hours_that_never_open_have_an_end():
     always = {"start": "2027-01-04T00:00:00Z", "stop": "2027-01-05T00:00:00Z", "rrule": "FREQ=DAILY"}
-    windows = make(maintenance_window.KIND, [{"id": "a", "type": "inactive", "hosts": ["shop"]} | always], {})
+    windows = build_rule_set(maintenance_window.KIND, [{"id": "a", "type": "inactive", "hosts": ["shop"]} | always], {})
     assert end_of_closed_hours(windows, {"component": "shop"}, at("2027-01-04T00:00Z")) == at("2027-04-14T00:00Z")

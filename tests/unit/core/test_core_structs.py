@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from canopsis.core.rules.event_filter import FilterRule
-from canopsis.core.structs import choices, refusal
+from canopsis.core.structs import choices, describe_validation_error
 
 _THREADS = """
 import sys, threading
@@ -101,7 +101,7 @@ class Whole(msgspec.Struct, forbid_unknown_fields=True):
 def test_what_is_wrong_is_named(document, field, value, allowed):
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(document, Whole)
-    found = refusal(caught.value, document, Whole)
+    found = describe_validation_error(caught.value, document, Whole)
     assert (found[0], found[1]) == (field, value)
     assert found[2].startswith(allowed)
 
@@ -127,6 +127,6 @@ def test_an_unknown_field_is_named_as_it_was_written(name):
     sent = {"id": "r", name: "paris"}
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(sent, FilterRule)
-    field, value, allowed = refusal(caught.value, sent, FilterRule)
+    field, value, allowed = describe_validation_error(caught.value, sent, FilterRule)
     assert (field, value) == (name, "paris")
     assert "pattern" in allowed

@@ -41,7 +41,7 @@ def test_g1_a_sample_says_who_logs_in(tmp_path, sample, capsys):
     assert "\nansible_user: root\n" in (tmp_path / "a" / folders.VARIABLES).read_text()
     assert deploy.main(["init", str(tmp_path / "b"), "--inventory", sample, "--user", "debian"]) == 0
     assert "SSH:  as debian" in capsys.readouterr().out
-    assert folders.logs_in_as(tmp_path / "b") == "debian"
+    assert folders.ssh_user_of(tmp_path / "b") == "debian"
 
 
 def test_g1_a_user_that_cannot_be_put_in_is_refused(tmp_path):
@@ -53,7 +53,7 @@ def test_g1_a_user_that_cannot_be_put_in_is_refused(tmp_path):
     folders.init(ROOT, tmp_path / "a", "small")
     with pytest.raises(InputError, match="set ansible_user in"):
         folders.init(ROOT, tmp_path / "a", "small", "debian")
-    assert folders.logs_in_as(tmp_path / "a") == "root"
+    assert folders.ssh_user_of(tmp_path / "a") == "root"
 
 
 def test_only_the_local_sample_brings_its_file_of_secrets(tmp_path):

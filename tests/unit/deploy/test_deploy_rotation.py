@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from canopsis.deploy.home import Site
-from canopsis.deploy.playbooks import Call
+from canopsis.deploy.playbooks import PlaybookCommand
 from canopsis.deploy.rotation import Rotation
 from canopsis.deploy.secrets import load_planner
 from canopsis.deploy.vault import Vault, is_vaulted
@@ -47,7 +47,9 @@ def vault(file: Path, *options: str) -> Vault:
 def rotate(file: Path, plan: object, run: object, *options: str, say=print) -> int:
     """Run the command with a playbook that reports ``plan``, then ``run``; None is a failure."""
     line = (sys.executable, "-c", PLAYBOOK, json.dumps({"plan": plan, "run": run}))
-    return Rotation(ROOT, vault(file, *options), file, Call(file, line), Call(file, line), say).run()
+    return Rotation(
+        ROOT, vault(file, *options), file, PlaybookCommand(file, line), PlaybookCommand(file, line), say
+    ).run()
 
 
 def test_a_run_that_failed_is_finished_with_the_same_values(file, capsys):

@@ -32,18 +32,18 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarms.due: "due_alarms",
     alarms.coverable: "coverable_alarms",
     alarms.last_swings: "last_swings",
-    alarms.perhaps_mistimed: "mistimed_alarms",
-    alarm_steps.made_by: "older_steps",
+    alarms.with_timers: "mistimed_alarms",
+    alarm_steps.steps_of_events: "older_steps",
     event_log.contents: "stored_events",
     event_log.newest_checks: "newest_checks",
     event_log.progress: "log_progress",
-    event_log.values_behind: "log_behind",
-    event_log.whole_behind: "log_behind",
+    event_log.values_after: "log_behind",
+    event_log.segments_after: "log_behind",
     legacy_log.raw_metrics: "former_metrics",
     legacy_log.newest_events: "former_events",
     entities.known: "known_entities",
     rules.changed: "changed_rules",
-    notifications.told: "told_alarms",
+    notifications.notified_pairs: "told_alarms",
     news.unread: "unread_news",
     tickets.unannounced: "new_tickets",
     leases.hosts_before: "hosts_before",
@@ -82,7 +82,7 @@ class FakeContext:
         """Answer for a function of the store."""
         return getattr(self, ANSWERS[read])(*args)
 
-    def new_tickets(self) -> list[tickets.News]:
+    def new_tickets(self) -> list[tickets.TicketAnnouncement]:
         return []
 
     def open_alarms(self, entity_ids: Sequence[str]) -> dict[str, Alarm]:

@@ -14,7 +14,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import alarm_id
-from canopsis.core.alarms.steps import KEPT, Segment, parts
+from canopsis.core.alarms.steps import MAX_INLINE_STEPS, Segment, split_counter
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Event
@@ -22,7 +22,7 @@ from canopsis.core.events.normalise import decode, normalise
 from canopsis.engines import alarm as alarm_module
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.errors import StoreError
-from canopsis.runtime.contract import Batch, Effects, Outgoing
+from canopsis.runtime.contract import Batch, Effects, Publication
 from canopsis.store.alarm_steps import segment_id
 from canopsis.store.mongo.operations import Guarded, Insert, Merge, Operation
 
@@ -88,7 +88,7 @@ class Database:
         return {name: self._whole(document) for name, document in self.documents.items()}
 
     def _whole(self, document: dict[str, Any]) -> dict[str, Any]:
-        steps, older = parts(msgspec.convert(document["steps"], list[Step]))[1], document["older"]
+        steps, older = split_counter(msgspec.convert(document["steps"], list[Step]))[1], document["older"]
         while older:
             steps, older = self.segments[older].steps + steps, self.segments[older].older
         return document | {"steps": steps, "older": ""}
@@ -236,7 +236,7 @@ def test_forgets_a_partition_only():
 
 
 def test_memory_is_bounded(monkeypatch):
-    monkeypatch.setattr(alarm_module, "MOST_REMEMBERED", 2)
+    monkeypatch.setattr(alarm_module, "MAX_CACHED_ENTITIES", 2)
     alarms, ctx = engine(), FakeContext()
     for name in ("a", "b"):
         alarms.process(Batch([check(0, 0, component=name)]), ctx)
@@ -260,7 +260,9 @@ def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
         "nagios.central.resolve.component.web",
         "nagios.central.resolve.resource.web.disk",
     }
-    assert all(isinstance(message, Outgoing) and message.exchange == "canopsis.events" for message in effects.publish)
+    assert all(
+        isinstance(message, Publication) and message.exchange == "canopsis.events" for message in effects.publish
+    )
 
 
 def test_a_beat_times_alarms_anew_once_after_a_start():
@@ -506,7 +508,7 @@ def test_b5_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segme
     assert list(effects.write) == ["alarm_steps", "alarms", "news"], "what an alarm points to is written first"
     (insert,) = writes(effects)
     assert isinstance(insert, Insert)
-    assert len(insert.document["steps"]) == KEPT + 1
+    assert len(insert.document["steps"]) == MAX_INLINE_STEPS + 1
     steps = sum(len(segment.steps) for segment in segments(effects))
     assert insert.document["steps"][0]["value"] == steps
     assert steps + len(insert.document["steps"]) - 1 == 1001
@@ -519,7 +521,7 @@ def test_b5_a_folded_alarm_is_written_whole_under_its_guard():
         batch = [check(at % 2 + 1, at, f"e{at}") for at in range(begin, begin + 50)]
         database.apply(alarms.process(Batch(batch), database.context()))
     (document,) = database.documents.values()
-    assert len(document["steps"]) == KEPT + 1
+    assert len(document["steps"]) == MAX_INLINE_STEPS + 1
     assert document["older"]
     assert msgspec.convert(document, Alarm).steps == alarms._memory["component:web"].alarm.steps
 

@@ -14,7 +14,7 @@ from canopsis.engines import context
 from canopsis.engines.context import ContextEngine
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects
-from canopsis.store.entities import AT_ONCE, CHANGED
+from canopsis.store.entities import CHANGED, DUE_NOW
 from canopsis.store.mongo.operations import Update, Upsert
 
 PARTITIONS = 8
@@ -38,7 +38,7 @@ def test_new_entities_are_written_with_their_parents():
     assert set(changes) == {"resource:web/disk", "component:web", "connector:nagios/central"}
     assert changes["resource:web/disk"] == {
         "$setOnInsert": {"type": "resource", "name": "disk", "created": NOW, "component": "web"},
-        "$set": {"wake_at": AT_ONCE},
+        "$set": {"wake_at": DUE_NOW},
         "$inc": {"rev": 1},
         "$addToSet": {
             "connectors": {"$each": ["connector:nagios/central"]},
@@ -89,7 +89,7 @@ def test_only_what_is_not_stored_is_written_as_new():
         "created": NOW,
         "connectors": ["connector:nagios/central"],
         "parents": ["component:web"],
-        "wake_at": AT_ONCE,
+        "wake_at": DUE_NOW,
         "rev": 1,
     }
 
@@ -135,7 +135,7 @@ def test_forgets_the_entities_of_a_partition_only():
 
 
 def test_memory_is_bounded(monkeypatch):
-    monkeypatch.setattr(context, "MOST_REMEMBERED", 3)
+    monkeypatch.setattr(context, "MAX_CACHED_ENTITIES", 3)
     engine, ctx = ContextEngine(PARTITIONS), FakeContext()
     for number in range(4):
         engine.process(Batch([event(f"c{number}")]), ctx)

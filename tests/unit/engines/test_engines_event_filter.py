@@ -11,7 +11,7 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.engines.event_filter import EventFilter
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Drop, Effects
-from canopsis.store.live_rules import LOOK_SECONDS
+from canopsis.store.live_rules import POLL_SECONDS
 from canopsis.store.rules import RuleCount
 
 FILTER = "event-filter"
@@ -61,13 +61,13 @@ def test_an_event_of_another_entity_goes_to_its_partition():
 
 def test_rules_are_asked_for_once_a_second_and_read_when_they_changed():
     engine, ctx = EventFilter(4), FakeContext()
-    for later in (0.0, 0.5, LOOK_SECONDS - 0.1):
+    for later in (0.0, 0.5, POLL_SECONDS - 0.1):
         ctx.now = NOW + later
         engine.process(Batch([event("noise")]), ctx)
     assert ctx.reads == [("rules", FILTER, "table")]
-    ctx.now, ctx.rules_of = NOW + LOOK_SECONDS, {"event-filter": [rule()]}
+    ctx.now, ctx.rules_of = NOW + POLL_SECONDS, {"event-filter": [rule()]}
     assert len(engine.process(Batch([event("noise")]), ctx).forward) == 1
-    ctx.now, ctx.version = NOW + 2 * LOOK_SECONDS, 2
+    ctx.now, ctx.version = NOW + 2 * POLL_SECONDS, 2
     assert len(engine.process(Batch([event("noise")]), ctx).drop) == 1
     assert len(ctx.reads) == 3
 

@@ -16,7 +16,7 @@ from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError
 from canopsis.ops.configuration.model import keys_of_options
 from canopsis.runtime.contract import Batch, Effects, Engine
-from canopsis.runtime.manifest import Manifest, Options, Place, about, count, paths, placed, seconds
+from canopsis.runtime.manifest import ChainPosition, Manifest, Options, about, count, paths, placed, seconds
 
 ROOT = Path(__file__).parents[3]
 CHAIN = """
@@ -135,23 +135,28 @@ def test_an_engine_writes_only_what_it_needs():
     assert engine.beat(0.0, FakeContext()) == Effects()
 
 
-def names(*manifests: tuple[str, Place]) -> list[tuple[str, tuple[str, ...]]]:
+def names(*manifests: tuple[str, ChainPosition]) -> list[tuple[str, tuple[str, ...]]]:
     made = [Manifest(name, lambda _options, _partitions: Engine(), place=place) for name, place in manifests]
     return [(manifest.name, following) for manifest, following in placed(made)]
 
 
 def test_a_new_engine_finds_its_place_by_itself():
-    line = [("b", Place()), ("a", Place(after=("b",))), ("c", Place(after=("a",))), ("gw", Place(next=("b",)))]
+    line = [
+        ("b", ChainPosition()),
+        ("a", ChainPosition(after=("b",))),
+        ("c", ChainPosition(after=("a",))),
+        ("gw", ChainPosition(next=("b",))),
+    ]
     assert names(*line) == [("gw", ("b",)), ("b", ("a",)), ("a", ("c",)), ("c", ())]
-    between = ("z", Place(after=("b", "gone"), before=("a",)))
+    between = ("z", ChainPosition(after=("b", "gone"), before=("a",)))
     assert names(*line, between)[1:] == [("b", ("z",)), ("z", ("a",)), ("a", ("c",)), ("c", ())]
 
 
 def test_places_that_contradict_each_other_are_refused():
     with pytest.raises(ConfigError, match="contradict each other: "):
-        names(("a", Place(after=("b",))), ("b", Place(after=("a",))))
+        names(("a", ChainPosition(after=("b",))), ("b", ChainPosition(after=("a",))))
 
 
 def test_every_engine_of_ours_has_a_place():
-    assert {engine.name for engine in default_chain().engines} == set(registry.own())
+    assert {engine.name for engine in default_chain().engines} == set(registry.builtin_engines())
     default_chain().check(registry.registry())

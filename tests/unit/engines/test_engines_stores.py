@@ -68,7 +68,7 @@ def test_forgotten_series_are_made_known_again():
 
 
 def test_memory_of_series_is_bounded(monkeypatch):
-    monkeypatch.setattr(perfdata, "MOST_REMEMBERED", 2)
+    monkeypatch.setattr(perfdata, "MAX_CACHED_SERIES", 2)
     engine = Perfdata(PARTITIONS)
     for name in ("a", "b", "a"):
         effects = engine.process(Batch([measured(name)]), FakeContext())
@@ -223,7 +223,7 @@ class TestUpkeep:
         assert merge.document["v"] == b""
 
     def test_segments_stay_as_large_as_one_may_be(self, monkeypatch):
-        monkeypatch.setattr(segments, "MOST_EVENTS", 5)
+        monkeypatch.setattr(segments, "MAX_SEGMENT_EVENTS", 5)
         small = [
             logged(*(measured(event_id=f"{at}-{n}") for n in range(2)), received=NOW - 8000 + at)[0] for at in range(5)
         ]

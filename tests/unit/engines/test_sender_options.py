@@ -1,10 +1,10 @@
 """The defaults of the notification sender."""
 
 from canopsis.engines.notification_sender.options import SenderOptions
-from canopsis.engines.notification_sender.turns import FIRST_PAUSE, LONGEST_PAUSE
+from canopsis.engines.notification_sender.turns import FIRST_PAUSE, MAX_PAUSE
 
 
 def test_the_default_attempts_last_until_a_notification_is_given_up():
     options = SenderOptions()
-    pauses = [min(FIRST_PAUSE * 2**retry, LONGEST_PAUSE) for retry in range(options.attempts - 1)]
+    pauses = [min(FIRST_PAUSE * 2**retry, MAX_PAUSE) for retry in range(options.attempts - 1)]
     assert sum(pauses) >= options.give_up

@@ -50,7 +50,7 @@ def test_what_is_written_reads_back_the_same(entity, separator):
 
 @given(st.sampled_from("=+-@\t\r "), st.text(max_size=5))
 def test_no_text_becomes_a_formula(sign, rest):
-    assert cells.of_value(sign + rest)[0] in "'\""
+    assert cells.encode_value(sign + rest)[0] in "'\""
 
 
 @given(FORMULAS.map(lambda text: f"x{text}1"), st.sampled_from(",;"))
@@ -71,7 +71,7 @@ def test_no_cell_of_an_export_is_a_formula_under_any_separator(text, separator):
 
 @pytest.mark.parametrize("text", ["Paris - rack 4", "web-1, db-2", "ann@example.org", "a=b"])
 def test_ordinary_text_is_exported_as_it_is(text):
-    assert cells.of_value(text) == text
+    assert cells.encode_value(text) == text
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252"])
@@ -90,7 +90,7 @@ def test_a_french_spreadsheet_is_read_however_it_is_cut(encoding):
     [("1.50", "1.50"), ("+33", "+33"), ("9" * 19, "9" * 19), ("'s-Gravenhage", "'s-Gravenhage"), ("[a]", "[a]")],
 )
 def test_what_is_not_plainly_typed_stays_as_it_is(cell, value):
-    assert cells.value_in(cell) == value
+    assert cells.decode_value(cell) == value
 
 
 def test_each_bad_row_is_named_by_line_and_column():

@@ -203,6 +203,6 @@ def test_a_bad_file_is_refused_with_the_line(text, said):
     ],
 )
 def test_what_is_held_of_a_file_is_bounded(monkeypatch, text):
-    monkeypatch.setattr(links, "MOST", 2)
+    monkeypatch.setattr(links, "MAX_LINKS", 2)
     with pytest.raises(InputError, match="more than 2 parents or definitions"):
         read(text)

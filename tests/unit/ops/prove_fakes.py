@@ -10,10 +10,10 @@ from typing import Any
 from urllib.parse import unquote
 
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.prove.alarm import APPLIED, Alarm, Step
 from canopsis.ops.prove.model import Entity
-from canopsis.ops.prove.operator_actions import ACTS
+from canopsis.ops.prove.operator_actions import ACTION_HANDLERS
 
 NOW = 1_800_000_000.0
 """When the API of a site in memory makes events."""
@@ -54,7 +54,7 @@ class FakeSite:
     that the events were taken all the same.
     """
 
-    answers: list[Answer | SiteError] = field(default_factory=list)
+    answers: list[ApiResponse | SiteError] = field(default_factory=list)
     lies: bool = False
     spoil: Spoil = lambda entity: entity
     spoil_log: Callable[[list[Event]], list[Event]] = lambda logged: logged
@@ -63,14 +63,14 @@ class FakeSite:
     posts: list[list[Event]] = field(default_factory=list)
     unanswered: list[list[Event]] = field(default_factory=list)
     tasks: dict[str, Event] = field(default_factory=dict)
-    task_answers: list[Answer] = field(default_factory=list)
+    task_answers: list[ApiResponse] = field(default_factory=list)
     lock: threading.Lock = field(default_factory=threading.Lock)
 
     def call(
         self, method: str, path: str, body: bytes | None = None, *, query: Mapping[str, Any] | None = None
-    ) -> Answer:
+    ) -> ApiResponse:
         if method == "GET":
-            return Answer(200, "OK", json.dumps({"data": self.data(method, path, query=query)}).encode())
+            return ApiResponse(200, "OK", json.dumps({"data": self.data(method, path, query=query)}).encode())
         assert method == "POST"
         assert body is not None
         found = json.loads(body)
@@ -87,9 +87,9 @@ class FakeSite:
                 self.unanswered.append(events)
         if isinstance(answer, SiteError):
             raise answer
-        return answer or Answer(202, "Accepted", b"{}")
+        return answer or ApiResponse(202, "Accepted", b"{}")
 
-    def _act(self, asked: Event) -> Answer:
+    def _act(self, asked: Event) -> ApiResponse:
         """Do an action on many alarms: each that is named is open."""
         if self.task_answers:
             return self.task_answers.pop(0)
@@ -102,7 +102,7 @@ class FakeSite:
         count = len(asked["alarm_ids"])
         task = {name: asked[name] for name in ("task_id", "action")} | {"author": "me", "sent": True, "failures": []}
         self.tasks[asked["task_id"]] = task | {"total": count, "pending": 0, "applied": count, "failed": 0}
-        return Answer(202, "Accepted", json.dumps({"data": [self.tasks[asked["task_id"]]]}).encode())
+        return ApiResponse(202, "Accepted", json.dumps({"data": [self.tasks[asked["task_id"]]]}).encode())
 
     def now(self) -> float:
         """Return a time not before that of any event."""
@@ -119,7 +119,7 @@ class FakeSite:
         logged = self.log.setdefault(name, [])
         if all(other["event_id"] != event["event_id"] for other in logged):
             outcome = APPLIED if event["event_id"] in after.applied else "nothing to do"
-            logged.append(event | ({"outcome": outcome} if event["event_type"] in ACTS else {}))
+            logged.append(event | ({"outcome": outcome} if event["event_type"] in ACTION_HANDLERS else {}))
 
     def data(self, method: str, path: str, *, query: Mapping[str, Any] | None = None) -> list[Any]:
         assert method == "GET"

@@ -14,9 +14,9 @@ from canopsis.errors import ConfigError, InputError, SiteError
 from canopsis.ops.backup import archive, broker, cipher, folder, site_files, take
 from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Origin
-from canopsis.ops.backup.record import Record
+from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.backup.remote import address
-from canopsis.ops.backup.storage import Access
+from canopsis.ops.backup.storage import ArchiveAccess
 from canopsis.ops.prefix import Prefix
 from canopsis.store.backup.oplog import Position
 from canopsis.store.backup.parts import Part
@@ -138,15 +138,15 @@ def test_a_wrong_address_or_file_of_keys_is_refused_without_showing_a_key(tmp_pa
     lay(tmp_path, {"keys": text.encode()})
     (tmp_path / "keys").chmod(mode)
     with pytest.raises((InputError, ConfigError)) as refused:
-        address.place_of(given, tmp_path / "keys")
+        address.open_remote_storage(given, tmp_path / "keys")
     assert said in str(refused.value) and "hunter2" not in str(refused.value)
 
 
 def test_only_one_runs_at_a_time(tmp_path):
     with (
-        folder.alone(tmp_path / "lock"),
+        folder.open_locked(tmp_path / "lock"),
         pytest.raises(SiteError, match="another backup"),
-        folder.alone(tmp_path / "lock"),
+        folder.open_locked(tmp_path / "lock"),
     ):
         pass
 
@@ -155,7 +155,7 @@ def test_a_copy_gains_and_loses_the_files_of_the_controller(tmp_path):
     site = tmp_path / "site"
     lay(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
     with archive.opened(write(Destination(tmp_path)), b"") as found:
-        kept = Path(take.copy(found, str(site / "backups"), 0, Access(b"", None, tmp_path), site).address)
+        kept = Path(take.copy(found, str(site / "backups"), 0, ArchiveAccess(b"", None, tmp_path), site).address)
     assert sorted(read(kept)[0]) == ["controller/hosts.yml", "etc/secrets.yml"]
     assert main(["backup", "copy", str(kept), "--to", str(tmp_path / "sent")]) == 0
     assert read(tmp_path / "sent" / kept.name) == ({"etc/secrets.yml": b"a secret"}, [PART])
@@ -175,10 +175,10 @@ def test_a_local_site_gets_logins_variables_and_packages_back_but_keeps_its_serv
         }
 
     prefix, aside = Prefix(tmp_path), tmp_path / "aside"
-    assert site_files.put_back(prefix, site("old"), aside) == []
+    assert site_files.restore_files(prefix, site("old"), aside) == []
     lay(tmp_path, site("new"))
-    assert len(site_files.put_back(prefix, site("old"), aside)) == 5
-    assert site_files.put_back(prefix, site("old"), aside) == []
+    assert len(site_files.restore_files(prefix, site("old"), aside)) == 5
+    assert site_files.restore_files(prefix, site("old"), aside) == []
     found = dict(site_files.read(tmp_path / "etc", "etc", aside))
     assert json.loads(found.pop("etc/variables.json")) == {"mongodb_data_path": "new", "engines_own": "old"}
     assert found == {
@@ -207,12 +207,16 @@ def test_the_broker_gets_only_what_it_lacks_and_nothing_of_the_chain():
 @pytest.mark.parametrize(
     ("last", "due", "said"),
     [
-        (Record(), 0, ""),
-        (Record("a", 99_000), 2600, ""),
-        (Record("a", 200_000), 0, ""),
-        (Record("a", 89_000), 0, "overdue, the last one is 3 h old"),
-        (Record("a", 99_000, "no disk", 99_900), 500, "the last one failed: no disk"),
-        (Record("a", 99_000, doubt="no engine runs"), 2600, "the last one may lack confirmed events: no engine runs"),
+        (BackupRecord(), 0, ""),
+        (BackupRecord("a", 99_000), 2600, ""),
+        (BackupRecord("a", 200_000), 0, ""),
+        (BackupRecord("a", 89_000), 0, "overdue, the last one is 3 h old"),
+        (BackupRecord("a", 99_000, "no disk", 99_900), 500, "the last one failed: no disk"),
+        (
+            BackupRecord("a", 99_000, doubt="no engine runs"),
+            2600,
+            "the last one may lack confirmed events: no engine runs",
+        ),
     ],
 )
 def test_when_the_next_backup_is_due_and_what_the_status_says(last, due, said):

@@ -12,7 +12,7 @@ def test_a_full_disk_is_named_once(tmp_path, monkeypatch):
     for name in ("var/lib/mongodb", "var/log"):
         (tmp_path / name).mkdir(parents=True)
     usage = shutil.disk_usage(tmp_path)
-    monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=free_disk.FULL))
+    monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=free_disk.MIN_FREE_BYTES))
     assert list(free_disk.problems(prefix)) == []
     monkeypatch.setattr(free_disk.shutil, "disk_usage", lambda _path: usage._replace(free=3 << 20))
     (found,) = free_disk.problems(prefix)

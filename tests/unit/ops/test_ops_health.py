@@ -10,23 +10,23 @@ import pytest
 from canopsis.core.health import Problem
 from canopsis.errors import SiteError
 from canopsis.ops import health, rabbitmqctl
-from canopsis.ops.health import Report
-from canopsis.ops.host.services import State
+from canopsis.ops.health import HealthReport
+from canopsis.ops.host.services import ProgramState
 from canopsis.ops.prefix import Prefix
 
 
-def state(program: str, name: str = "RUNNING") -> State:
-    return State(program, name, "why", name == "RUNNING", 5)
+def state(program: str, name: str = "RUNNING") -> ProgramState:
+    return ProgramState(program, name, "why", name == "RUNNING", 5)
 
 
-def of_programs(programs: list[State], wanted: list[str]) -> list[str]:
-    return [problem.text() for problem in health.of_programs(programs, wanted)]
+def of_programs(programs: list[ProgramState], wanted: list[str]) -> list[str]:
+    return [problem.text() for problem in health.program_problems(programs, wanted)]
 
 
 def test_all_is_well():
     programs = [state("mongodb"), state("engine-worker")]
     assert of_programs(programs, ["mongodb", "amqp2engines"]) == []
-    report = Report(programs, {})
+    report = HealthReport(programs, {})
     assert (report.healthy, report.state, report.exit_code) == (True, "well", 0)
 
 
@@ -39,21 +39,25 @@ def test_a_program_that_does_not_run_tells_what_to_do(name):
 
 def test_f7_after_a_reboot_one_command_is_advised():
     names = ["mongodb", "rabbitmq-server", "engine-cleaner", "engine-worker", "webserver"]
-    programs = [State(name, "STOPPED", "supervisord is not running", False) for name in names]
+    programs = [ProgramState(name, "STOPPED", "supervisord is not running", False) for name in names]
     assert of_programs(programs, ["mongodb", "rabbitmq-server", "amqp2engines", "webserver"]) == [
         f"this host: {', '.join(names)}: STOPPED (supervisord is not running); do: hypcontrol start"
     ]
 
 
 def test_two_processes_of_one_service_are_started_by_it():
-    programs = [State(name, "FATAL", "", False) for name in ("engine-cleaner", "engine-worker")]
+    programs = [ProgramState(name, "FATAL", "", False) for name in ("engine-cleaner", "engine-worker")]
     assert of_programs(programs, ["amqp2engines"]) == [
         f"{name}: is FATAL; do: service amqp2engines start" for name in ("engine-cleaner", "engine-worker")
     ]
 
 
 def test_several_programs_for_several_reasons():
-    programs = [State("mongodb", "FATAL", "", False), state("webserver", "STOPPED"), state("collectd", "STARTING")]
+    programs = [
+        ProgramState("mongodb", "FATAL", "", False),
+        state("webserver", "STOPPED"),
+        state("collectd", "STARTING"),
+    ]
     assert of_programs(programs, ["mongodb", "webserver", "collectd"]) == [
         "this host: mongodb, webserver: FATAL, STOPPED (why); do: hypcontrol start",
         "collectd: is STARTING (why)",
@@ -61,7 +65,7 @@ def test_several_programs_for_several_reasons():
 
 
 def test_a_program_that_is_starting_needs_nothing_but_time():
-    (problem,) = health.of_programs([State("mongodb", "STARTING", "", False)], ["mongodb"])
+    (problem,) = health.program_problems([ProgramState("mongodb", "STARTING", "", False)], ["mongodb"])
     assert (problem.severity, problem.text()) == ("starting", "mongodb: is STARTING")
 
 
@@ -75,37 +79,37 @@ def test_a_service_without_a_program():
 
 def test_a6_what_the_api_says_is_said_here():
     told = [Problem("down", "queue q", "does not exist", "do it"), Problem("starting", "worker:h:1", "starting")]
-    assert health.of_site({"problems": [asdict(problem) for problem in told]}) == told
-    assert health.of_site({"problems": [{"where": "a", "what": "b", "severity": "odd"}]}) == [
+    assert health.site_problems({"problems": [asdict(problem) for problem in told]}) == told
+    assert health.site_problems({"problems": [{"where": "a", "what": "b", "severity": "odd"}]}) == [
         Problem("degraded", "a", "b")
     ]
-    assert health.of_site({}) == []
+    assert health.site_problems({}) == []
 
 
 @pytest.mark.parametrize(("severity", "code"), [("starting", 1), ("degraded", 1), ("down", 3)])
 def test_a6_exit_codes(severity, code):
-    assert Report([], None, [Problem(severity, "a", "b")]).exit_code == code
+    assert HealthReport([], None, [Problem(severity, "a", "b")]).exit_code == code
 
 
 def test_a3_messages_that_are_neither_ready_nor_unacknowledged():
     good = {"name": "fine", "messages": 7, "messages_ready": 4, "messages_unacknowledged": 3}
     stuck = {"name": "Engine_x", "messages": 46, "messages_ready": 0, "messages_unacknowledged": 0}
     busy = {"name": "busy", "messages": "", "messages_ready": 3}
-    (problem,) = health.of_stuck([good, stuck, busy])
+    (problem,) = health.stuck_queue_problems([good, stuck, busy])
     assert (problem.severity, problem.where) == ("degraded", "queue Engine_x")
     assert problem.what == "46 messages are neither ready nor unacknowledged: its log only grows"
 
 
 def test_whose_log_says_more():
     programs = [state("mongodb", "FATAL"), state("engine-cleaner"), state("engine-worker"), state("engine-worker-2")]
-    assert health.programs_in_doubt(programs, None, "h") == ["mongodb"]
+    assert health.failing_programs(programs, None, "h") == ["mongodb"]
     working = {"process": "worker", "host": "h", "alive": True, "state": "running"}
     engines = [
         working | {"n": 1},
         working | {"n": 2, "error": "ValueError: x"},
         working | {"process": "cleaner", "n": 1, "host": "other"},
     ]
-    assert health.programs_in_doubt(programs, {"engines": engines}, "h") == [
+    assert health.failing_programs(programs, {"engines": engines}, "h") == [
         "mongodb",
         "engine-cleaner",
         "engine-worker-2",
@@ -113,7 +117,7 @@ def test_whose_log_says_more():
 
 
 def test_facts():
-    report = Report([state("mongodb", "FATAL")], None, [Problem("down", "it", "is broken", "mend it")])
+    report = HealthReport([state("mongodb", "FATAL")], None, [Problem("down", "it", "is broken", "mend it")])
     assert not report.healthy
     assert report.facts() == {
         "backup": {"archive": "", "at": 0.0, "failure": "", "failed_at": 0.0, "doubt": ""},

@@ -12,16 +12,16 @@ import pytest
 
 from canopsis.ops import plugin_runner
 from canopsis.ops.host import processes
-from canopsis.ops.plugin_runner import Ran
+from canopsis.ops.plugin_runner import PluginResult
 
 
-def run(code: str, timeout: float = 20.0) -> Ran:
+def run(code: str, timeout: float = 20.0) -> PluginResult:
     return plugin_runner.run([sys.executable, "-c", code], timeout)
 
 
 @pytest.mark.parametrize("state", [0, 1, 2, 3])
 def test_the_state_is_the_exit_code(state):
-    assert run(f"print('TEXT | a=1'); raise SystemExit({state})") == Ran(state, "TEXT | a=1")
+    assert run(f"print('TEXT | a=1'); raise SystemExit({state})") == PluginResult(state, "TEXT | a=1")
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ def test_the_state_is_the_exit_code(state):
     ],
 )
 def test_other_exits_are_unknown(code, output, note):
-    assert run(code) == Ran(3, output, note)
+    assert run(code) == PluginResult(3, output, note)
 
 
 def test_c25_a_broken_plugin_may_be_critical():
@@ -44,16 +44,16 @@ def test_c25_a_broken_plugin_may_be_critical():
 
 
 def test_a_plugin_that_prints_nothing_says_so():
-    assert run("raise SystemExit(1)") == Ran(1, "", "it printed nothing")
+    assert run("raise SystemExit(1)") == PluginResult(1, "", "it printed nothing")
 
 
 def test_errors_are_shown_when_there_is_no_output():
-    assert run("import sys; sys.exit('no such device')") == Ran(1, "no such device")
-    assert run("import sys; print('out'); print('err', file=sys.stderr); sys.exit(2)") == Ran(2, "out")
+    assert run("import sys; sys.exit('no such device')") == PluginResult(1, "no such device")
+    assert run("import sys; print('out'); print('err', file=sys.stderr); sys.exit(2)") == PluginResult(2, "out")
 
 
 def test_output_that_is_not_utf8():
-    assert run(r"import sys; sys.stdout.buffer.write(b'caf\xe9')") == Ran(0, "caf\ufffd")
+    assert run(r"import sys; sys.stdout.buffer.write(b'caf\xe9')") == PluginResult(0, "caf\ufffd")
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_output_that_is_not_utf8():
     ],
 )
 def test_a_command_that_cannot_be_run(command, note):
-    assert plugin_runner.run(command, 5) == Ran(3, "", note)
+    assert plugin_runner.run(command, 5) == PluginResult(3, "", note)
 
 
 def test_a_file_that_is_no_program(tmp_path):
@@ -78,7 +78,7 @@ def test_a_file_that_is_no_program(tmp_path):
 def test_what_a_plugin_leaves_behind_goes_on(tmp_path):
     mark = tmp_path / "pid"
     begin = time.monotonic()
-    assert plugin_runner.run(["sh", "-c", f"sleep 1000 & echo $! > '{mark}'; echo begun; exit 1"], 60) == Ran(
+    assert plugin_runner.run(["sh", "-c", f"sleep 1000 & echo $! > '{mark}'; echo begun; exit 1"], 60) == PluginResult(
         1, "begun"
     )
     assert time.monotonic() - begin < 50
@@ -89,7 +89,7 @@ def test_a_plugin_that_does_not_end_is_killed_with_all_it_started(tmp_path):
     mark = tmp_path / "pids"
     code = f"sleep 1000 & echo $$ $! > '{mark}'; echo so far; wait"
     begin = time.monotonic()
-    assert plugin_runner.run(["sh", "-c", code], 2.5) == Ran(3, "so far", "it did not exit within 2.5 s")
+    assert plugin_runner.run(["sh", "-c", code], 2.5) == PluginResult(3, "so far", "it did not exit within 2.5 s")
     assert time.monotonic() - begin < 60
     for pid in mark.read_text().split():
         assert processes.await_end(int(pid), 20)
@@ -97,7 +97,7 @@ def test_a_plugin_that_does_not_end_is_killed_with_all_it_started(tmp_path):
 
 def test_a_plugin_that_closes_its_output_and_stays_is_killed():
     ran = plugin_runner.run(["sh", "-c", "echo x; exec >&- 2>&-; exec sleep 1000"], 1.5)
-    assert ran == Ran(3, "x", "it closed its output but did not exit within 1.5 s")
+    assert ran == PluginResult(3, "x", "it closed its output but did not exit within 1.5 s")
 
 
 @pytest.mark.parametrize("stream", ["stdout", "stderr"])
@@ -109,7 +109,7 @@ def test_a_flood_is_cut(stream):
 
 
 def test_it_reads_nothing_from_us():
-    assert run("import sys; print(repr(sys.stdin.read()))") == Ran(0, "''")
+    assert run("import sys; print(repr(sys.stdin.read()))") == PluginResult(0, "''")
 
 
 def test_it_leaves_no_descriptor_open():

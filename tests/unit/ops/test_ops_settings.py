@@ -174,7 +174,7 @@ def test_a_problem_in_one_file_does_not_stop_others(prefix):
     change(prefix, "storage.conf", "database = canopsis", "databas = x")
     with pytest.raises(ConfigError, match=r"etc/storage.conf \[master\] databas: unknown key"):
         settings.storage(prefix, "engines")
-    assert files.look(prefix, STORAGE).sections["master"]["replica_set"] == "canopsis"
+    assert files.load_unchecked(prefix, STORAGE).sections["master"]["replica_set"] == "canopsis"
     assert settings.amqp(prefix, "engines").user == "engines"
 
 

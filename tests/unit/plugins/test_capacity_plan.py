@@ -7,19 +7,19 @@ from ansible.module_utils.canopsis_capacity import (
     GB,
     MB,
     Finding,
-    Found,
+    HostRequirements,
+    HostResources,
     Listener,
-    Needed,
     as_rows,
     cache_gb,
     check,
-    memory_ask,
+    required_memory_mb,
     table,
     working_set,
 )
 
 ALL = ("mongodb", "rabbitmq", "engines", "webserver", "collectd")
-GOOD = Found(
+GOOD = HostResources(
     name="n1",
     memory=8 * GB,
     free=100 * GB,
@@ -30,7 +30,7 @@ GOOD = Found(
     python=(3, 11),
     machine="x86_64",
 )
-WANTED = Needed(roles=ALL, disk_gb=20, read_share=0.1, data_path="/data", ports={8082: "canopsis_web_port"})
+WANTED = HostRequirements(roles=ALL, disk_gb=20, read_share=0.1, data_path="/data", ports={8082: "canopsis_web_port"})
 
 
 def test_a_good_host_has_no_finding():
@@ -98,7 +98,7 @@ def test_a_host_without_mongodb_needs_no_disk_and_any_processor():
     [((), 200), (("mongodb",), 584), (("rabbitmq", "collectd"), 530), (ALL, 1364), (("unknown",), 200)],
 )
 def test_roles_ask_for_memory(roles, megabytes):
-    assert memory_ask(roles) == megabytes
+    assert required_memory_mb(roles) == megabytes
 
 
 @pytest.mark.parametrize(

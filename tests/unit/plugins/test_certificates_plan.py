@@ -8,11 +8,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from ansible.module_utils.canopsis_certificates import (
     STEPS,
-    Asked,
-    Leaf,
+    HostCertificate,
+    RenewalPolicy,
     Step,
-    authority_note,
-    blocks,
+    ca_expiry_warning,
+    extract_pem_blocks,
     missing_names,
     plan,
     problems,
@@ -20,13 +20,13 @@ from ansible.module_utils.canopsis_certificates import (
 )
 
 NOW = datetime(2026, 3, 1, tzinfo=UTC)
-ASKED = Asked(NOW, timedelta(30))
+ASKED = RenewalPolicy(NOW, timedelta(30))
 NAMES = ("n1", "10.0.0.1")
-GOOD = Leaf(frozenset(NAMES), NOW - timedelta(10), NOW + timedelta(300), "ours")
+GOOD = HostCertificate(frozenset(NAMES), NOW - timedelta(10), NOW + timedelta(300), "ours")
 WANTED = {"n1": NAMES}
 
 
-def whys(leaf: Leaf | None, asked: Asked = ASKED) -> list[str]:
+def whys(leaf: HostCertificate | None, asked: RenewalPolicy = ASKED) -> list[str]:
     """Return why the certificate of the one host is made."""
     return [step.why for step in plan(WANTED, {"n1": leaf}, "ours", asked)]
 
@@ -150,17 +150,17 @@ def test_a_step_that_comes_too_early_is_refused(step, authorities, advice):
 
 
 def test_an_authority_that_lasts_needs_no_word():
-    assert authority_note(NOW + timedelta(1000), ASKED, timedelta(397)) == ""
+    assert ca_expiry_warning(NOW + timedelta(1000), ASKED, timedelta(397)) == ""
 
 
 def test_an_authority_that_ends_before_its_certificates_would_is_told():
-    note = authority_note(NOW + timedelta(396), ASKED, timedelta(397))
+    note = ca_expiry_warning(NOW + timedelta(396), ASKED, timedelta(397))
     assert note.startswith("the authority expires on 2027-04-01: change it with tls_ca_step=trust")
 
 
 def test_an_authority_that_ended_is_refused():
     with pytest.raises(ValueError, match=r"expired on 2026-03-01: remove authority\.pem"):
-        authority_note(NOW, ASKED, timedelta(397))
+        ca_expiry_warning(NOW, ASKED, timedelta(397))
 
 
 def block(kind: str, text: str = "QQ==") -> str:
@@ -171,11 +171,11 @@ def block(kind: str, text: str = "QQ==") -> str:
 @pytest.mark.parametrize("kind", ["PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY", "ENCRYPTED PRIVATE KEY"])
 def test_keys_and_certificates_of_a_file_are_told_apart(kind):
     text = "subject=n1\n" + block("CERTIFICATE", "b25l") + block(kind) + block("CERTIFICATE", "dHdv")
-    assert blocks(text, key=True) == block(kind)
-    assert blocks(text, key=False) == block("CERTIFICATE", "b25l") + block("CERTIFICATE", "dHdv")
+    assert extract_pem_blocks(text, key=True) == block(kind)
+    assert extract_pem_blocks(text, key=False) == block("CERTIFICATE", "b25l") + block("CERTIFICATE", "dHdv")
 
 
 @pytest.mark.parametrize("text", ["", "no PEM", block("CERTIFICATE REQUEST"), "-----BEGIN CERTIFICATE-----\nQQ=="])
 def test_nothing_else_of_a_file_is_taken(text):
-    assert blocks(text, key=False) == ""
-    assert blocks(text, key=True) == ""
+    assert extract_pem_blocks(text, key=False) == ""
+    assert extract_pem_blocks(text, key=True) == ""

@@ -7,7 +7,7 @@ from ansible.module_utils.canopsis_doctor import text
 
 
 def merged(answers):
-    return canopsis_doctor.merged(answers, {host: f"{host}.example" for host in answers})
+    return canopsis_doctor.merge_findings(answers, {host: f"{host}.example" for host in answers})
 
 
 def answer(*findings):

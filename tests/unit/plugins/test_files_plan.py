@@ -7,20 +7,29 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible.module_utils.canopsis_files import Found, Plan, Wanted, differences, inside, octal, plan, wanted_of
+from ansible.module_utils.canopsis_files import (
+    DesiredFile,
+    ExistingFile,
+    Plan,
+    differences,
+    parse_file_mode,
+    parse_files,
+    plan,
+    safe_relative_path,
+)
 
-A = Wanted("etc/a.conf", "one\n", 0o644)
+A = DesiredFile("etc/a.conf", "one\n", 0o644)
 
 
 @pytest.mark.parametrize(
     ("found", "written", "chmodded"),
     [
-        (Found(None), ["etc/a.conf"], []),
-        (Found("one\n", 0o644), [], []),
-        (Found("two\n", 0o644), ["etc/a.conf"], []),
-        (Found("one\n", 0o600), [], ["etc/a.conf"]),
-        (Found("two\n", 0o600), ["etc/a.conf"], []),
-        (Found("", 0o644), ["etc/a.conf"], []),
+        (ExistingFile(None), ["etc/a.conf"], []),
+        (ExistingFile("one\n", 0o644), [], []),
+        (ExistingFile("two\n", 0o644), ["etc/a.conf"], []),
+        (ExistingFile("one\n", 0o600), [], ["etc/a.conf"]),
+        (ExistingFile("two\n", 0o600), ["etc/a.conf"], []),
+        (ExistingFile("", 0o644), ["etc/a.conf"], []),
     ],
 )
 def test_only_what_differs_is_touched(found, written, chmodded):
@@ -40,24 +49,24 @@ def test_only_what_differs_is_touched(found, written, chmodded):
     ],
 )
 def test_pruning_takes_what_nobody_wants(prune, present, removed):
-    assert plan([A], {A.path: Found("one\n", 0o644)}, prune, present).remove == removed
+    assert plan([A], {A.path: ExistingFile("one\n", 0o644)}, prune, present).remove == removed
 
 
 @pytest.mark.parametrize("path", ["/etc/passwd", "../x", "etc/../../x", ""])
 def test_a_path_outside_the_prefix_is_refused(path):
     with pytest.raises(ValueError, match="inside the prefix"):
-        inside(path)
+        safe_relative_path(path)
 
 
 @pytest.mark.parametrize(("mode", "number"), [("0644", 0o644), ("600", 0o600), ("0400", 0o400)])
 def test_modes_are_octal(mode, number):
-    assert octal(mode) == number
+    assert parse_file_mode(mode) == number
 
 
 @pytest.mark.parametrize("mode", ["", "9", "u=rw", "0o644", "00644", "0689"])
 def test_other_modes_are_refused(mode):
     with pytest.raises(ValueError, match="octal digits"):
-        octal(mode)
+        parse_file_mode(mode)
 
 
 @pytest.mark.parametrize(
@@ -66,25 +75,25 @@ def test_other_modes_are_refused(mode):
 )
 def test_a_file_has_one_content(content, secret):
     with pytest.raises(ValueError, match=r"etc/a: give either"):
-        wanted_of([{"path": "etc/a", "mode": "0600", "content": content, "secret_content": secret}])
+        parse_files([{"path": "etc/a", "mode": "0600", "content": content, "secret_content": secret}])
 
 
 def test_texts_end_with_one_newline():
-    (wanted,) = wanted_of([{"path": "etc/a", "mode": "0600", "content": "x\n\n", "secret_content": None}])
-    assert wanted == Wanted("etc/a", "x\n", 0o600)
+    (wanted,) = parse_files([{"path": "etc/a", "mode": "0600", "content": "x\n\n", "secret_content": None}])
+    assert wanted == DesiredFile("etc/a", "x\n", 0o600)
 
 
 def test_differences_of_secret_files_show_no_text():
-    steps = Plan(write=(Wanted("etc/s", "topsecret\n", 0o600, True),))
-    (shown,) = differences(steps, {"etc/s": Found("oldsecret\n", 0o600)})
+    steps = Plan(write=(DesiredFile("etc/s", "topsecret\n", 0o600, True),))
+    (shown,) = differences(steps, {"etc/s": ExistingFile("oldsecret\n", 0o600)})
     assert "secret" not in shown["before"] + shown["after"]
     assert shown["before"] != shown["after"]
 
 
 def test_differences_of_plain_files_show_both_texts_modes_and_removals():
-    b = Wanted("etc/b", "x\n", 0o644)
+    b = DesiredFile("etc/b", "x\n", 0o644)
     steps = Plan(write=(A,), chmod=(b,), remove=("etc/old",))
-    shown = differences(steps, {A.path: Found("zero\n"), b.path: Found("x\n", 0o600)})
+    shown = differences(steps, {A.path: ExistingFile("zero\n"), b.path: ExistingFile("x\n", 0o600)})
     assert [(d["before"], d["after"]) for d in shown] == [
         ("zero\n", "one\n"),
         ("mode 0600\n", "mode 0644\n"),

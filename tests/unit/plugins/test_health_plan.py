@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from ansible.module_utils.canopsis_health import Report, Wanted, check
+from ansible.module_utils.canopsis_health import ExpectedMembers, HostReport, check
 
-WANTED = Wanted(("a:27017", "b:27017", "c:27017"), ("rabbit@a", "rabbit@b", "rabbit@c"))
+WANTED = ExpectedMembers(("a:27017", "b:27017", "c:27017"), ("rabbit@a", "rabbit@b", "rabbit@c"))
 NODES = list(WANTED.nodes)
 CLUSTER = {"running_nodes": NODES, "disk_nodes": NODES, "partitions": {}, "alarms": []}
 MEMBERS = {"a:27017": "primary", "b:27017": "secondary", "c:27017": "secondary"}
 QUEUE = {"name": "Engine_alarm", "type": "quorum", "members": NODES, "online": NODES}
-GOOD = Report({"healthy": True, "problems": []}, MEMBERS, CLUSTER, [QUEUE])
+GOOD = HostReport({"healthy": True, "problems": []}, MEMBERS, CLUSTER, [QUEUE])
 
 
-def found(report: Report, wanted: Wanted = WANTED) -> list[tuple[str, str, str]]:
+def found(report: HostReport, wanted: ExpectedMembers = WANTED) -> list[tuple[str, str, str]]:
     """Return host, check and what was found, as host a says it."""
     return [(each.host, each.check, each.found) for each in check({"a": report}, wanted)]
 
@@ -25,13 +25,13 @@ def test_a_good_site_has_no_finding():
 
 
 def test_a_host_with_engines_alone_is_asked_for_its_services_only():
-    assert check({"a": Report({"problems": []})}, Wanted()) == []
+    assert check({"a": HostReport({"problems": []})}, ExpectedMembers()) == []
 
 
 @pytest.mark.parametrize(
     ("report", "expected"),
     [
-        (Report(silent="timed out"), [("a", "host", "timed out")]),
+        (HostReport(silent="timed out"), [("a", "host", "timed out")]),
         (
             replace(GOOD, status={"problems": ["engine-worker is FATAL", "x"]}),
             [("a", "services", "engine-worker is FATAL"), ("a", "services", "x")],
@@ -92,9 +92,9 @@ def test_what_several_hosts_say_stands_once():
 
 
 def test_one_broker_needs_one_replica():
-    wanted = Wanted((), ("rabbit@a",))
+    wanted = ExpectedMembers((), ("rabbit@a",))
     cluster = {"running_nodes": ["rabbit@a"], "disk_nodes": ["rabbit@a"]}
-    assert found(Report({"problems": []}, None, cluster, [{**QUEUE, "online": ["rabbit@a"]}]), wanted) == []
+    assert found(HostReport({"problems": []}, None, cluster, [{**QUEUE, "online": ["rabbit@a"]}]), wanted) == []
 
 
 @pytest.mark.parametrize(

@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 import pytest
-from ansible.module_utils.canopsis_hosts import Limits, Seen, broker_version, check, offset
+from ansible.module_utils.canopsis_hosts import HostFacts, SiteRequirements, broker_version, check, offset
 
-LIMITS = Limits(clock_seconds=5, systems=("debian 12", "debian 13"))
+LIMITS = SiteRequirements(clock_seconds=5, systems=("debian 12", "debian 13"))
 
 
-def site(*brokers: str, **changes: object) -> dict[str, Seen]:
+def site(*brokers: str, **changes: object) -> dict[str, HostFacts]:
     """Return good hosts n1, n2, …; ``changes`` are fields of n1."""
     names = {f"n{number}": (f"10.0.0.{number}",) for number in range(1, len(brokers) + 1)}
-    found = {name: Seen(names, 0.0, "debian 12", broker) for name, broker in zip(names, brokers, strict=True)}
+    found = {name: HostFacts(names, 0.0, "debian 12", broker) for name, broker in zip(names, brokers, strict=True)}
     if changes:
         values: dict[str, object] = {"names": names, "offset": 0.0, "system": "debian 12", "broker": brokers[0]}
-        found["n1"] = Seen(**{**values, **changes})
+        found["n1"] = HostFacts(**{**values, **changes})
     return found
 
 
-def found(seen: dict[str, Seen], limits: Limits = LIMITS) -> list[tuple[str, str, str]]:
+def found(seen: dict[str, HostFacts], limits: SiteRequirements = LIMITS) -> list[tuple[str, str, str]]:
     """Return host, check and variable of each finding."""
     return [(each.host, each.check, each.variable) for each in check(seen, limits)]
 
@@ -63,7 +63,7 @@ def test_systems(system, refused):
 
 
 def test_without_systems_any_does():
-    assert found(site("3.10", system="gentoo"), Limits()) == []
+    assert found(site("3.10", system="gentoo"), SiteRequirements()) == []
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_it_is_said_which_broker_to_take_out(brokers, have, out, kept):
 @pytest.mark.parametrize(("broker", "refused"), [("3.10", False), ("3.13", False), ("4.0", True), ("", False)])
 def test_mirrored_queues_end_with_3_13(broker, refused):
     expected = [("n1", "RabbitMQ", "rabbitmq_ha_mode")] if refused else []
-    assert found(site(broker), Limits(mirrored=True)) == expected
+    assert found(site(broker), SiteRequirements(mirrored=True)) == expected
 
 
 @pytest.mark.parametrize(
@@ -131,15 +131,16 @@ def test_g9_a_name_of_ipv6_alone_leads_to_no_server(names, expected):
 
 def test_g9_an_address_that_two_hosts_share_by_ipv6_alone_is_none():
     seen = {
-        "n1": Seen({"n2": ("10.0.0.1", "fd00::2")}, system="debian 12"),
-        "n2": Seen({"n2": ("10.0.0.9", "fd00::2")}, system="debian 12"),
+        "n1": HostFacts({"n2": ("10.0.0.1", "fd00::2")}, system="debian 12"),
+        "n2": HostFacts({"n2": ("10.0.0.9", "fd00::2")}, system="debian 12"),
     }
     assert found(seen) == [("inventory", "name n2", "canopsis_address or /etc/hosts")]
 
 
 def test_g9_hosts_of_one_hostname_are_refused():
     seen = {
-        name: Seen(system="debian 12", hostname=own) for name, own in zip("abc", ("debian", "c", "debian"), strict=True)
+        name: HostFacts(system="debian 12", hostname=own)
+        for name, own in zip("abc", ("debian", "c", "debian"), strict=True)
     }
     assert found(seen) == [("a", "hostname", "name of the host"), ("c", "hostname", "name of the host")]
     assert "as c" in check(seen, LIMITS)[0].found
@@ -160,8 +161,8 @@ def test_g9_hosts_of_one_hostname_are_refused():
     ],
 )
 def test_g9_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, listens, refused):
-    limits = Limits(addresses={"n1": "n1"}, listens={"n1": listens})
-    checks = [each.variable for each in check({"n1": Seen({"n1": own} if own else {})}, limits)]
+    limits = SiteRequirements(addresses={"n1": "n1"}, listens={"n1": listens})
+    checks = [each.variable for each in check({"n1": HostFacts({"n1": own} if own else {})}, limits)]
     assert checks == (["canopsis_listen or /etc/hosts"] if refused else [])
 
 
@@ -175,8 +176,8 @@ def test_g9_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, list
     ],
 )
 def test_g7_a_broker_that_would_begin_anew_is_refused(held, refused):
-    limits = Limits(nodes={"n1": "rabbit@Canopsis1", "unseen": "rabbit@unseen"})
-    told = check({"n1": Seen(nodes=held)}, limits)
+    limits = SiteRequirements(nodes={"n1": "rabbit@Canopsis1", "unseen": "rabbit@unseen"})
+    told = check({"n1": HostFacts(nodes=held)}, limits)
     assert [each.check for each in told] == (["node name"] if refused else [])
     assert not told or told[0].found == "rabbit@Canopsis1, but the data here belongs to rabbit@canopsis1"
 
@@ -192,11 +193,13 @@ def test_g7_a_broker_that_would_begin_anew_is_refused(held, refused):
     ],
 )
 def test_g7_a_name_in_other_letters_than_the_running_site_has_is_refused(address, known, refused):
-    told = check({"n1": Seen(known=known), "n2": Seen(known=known)}, Limits(addresses={"n1": address}))
+    told = check(
+        {"n1": HostFacts(known=known), "n2": HostFacts(known=known)}, SiteRequirements(addresses={"n1": address})
+    )
     assert [(each.host, each.check) for each in told] == ([("inventory", "name")] if refused else [])
 
 
 def test_only_an_upgrade_goes_on_with_brokers_in_the_middle_of_their_move():
-    seen = {"a": Seen(broker="4.0", moving=True), "b": Seen(broker="3.10")}
-    assert [(each.host, each.needed) for each in check(seen, Limits())] == [("a", "run the upgrade again")]
-    assert check(seen, Limits(upgrading=True)) == []
+    seen = {"a": HostFacts(broker="4.0", moving=True), "b": HostFacts(broker="3.10")}
+    assert [(each.host, each.needed) for each in check(seen, SiteRequirements())] == [("a", "run the upgrade again")]
+    assert check(seen, SiteRequirements(upgrading=True)) == []

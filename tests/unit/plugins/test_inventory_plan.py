@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible.module_utils.canopsis_inventory import PORTS, Inventory, check, is_ours, options_of
+from ansible.module_utils.canopsis_inventory import PORTS, Inventory, check, is_canopsis_variable, options_of
 from ansible.module_utils.canopsis_values import Option, is_address
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -233,7 +233,7 @@ def test_what_an_address_is(text, does):
     [("webserver_x", True), ("canopsis_x", True), ("webservr_workers", True), ("ansible_host", False), ("ntp", False)],
 )
 def test_which_variables_are_looked_at(name, ours):
-    assert is_ours(name, OPTIONS) is ours
+    assert is_canopsis_variable(name, OPTIONS) is ours
 
 
 def test_the_ports_are_those_of_the_role():

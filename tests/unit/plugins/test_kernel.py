@@ -12,11 +12,11 @@ from ansible.module_utils.canopsis_kernel import (
     HUGE,
     SYSCTL_FILE,
     TMPFILES_FILE,
+    active_value,
     boot_files,
-    chosen,
-    lacking,
     reason_to_skip,
-    wanted,
+    recommended_settings,
+    settings_to_change,
 )
 
 ModuleOf = Callable[[str], ModuleType]
@@ -29,7 +29,7 @@ MAPS = "/proc/sys/vm/max_map_count"
      ("10.0", "always", True)],
 )  # fmt: skip
 def test_huge_pages_go_by_version(version, enabled, overcommit):
-    settings = wanted(version)
+    settings = recommended_settings(version)
     assert settings[f"{HUGE}/enabled"] == enabled
     assert ("/proc/sys/vm/overcommit_memory" in settings) is overcommit
 
@@ -39,7 +39,7 @@ def test_huge_pages_go_by_version(version, enabled, overcommit):
     [("always madvise [never]\n", "never"), ("[always] madvise never", "always"), ("60\n", "60"), ("", "")],
 )
 def test_the_chosen_value_is_read(text, value):
-    assert chosen(text) == value
+    assert active_value(text) == value
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_the_chosen_value_is_read(text, value):
     ],
 )
 def test_only_what_differs_is_written(present, expected):
-    assert lacking("6.0.5", present) == expected
+    assert settings_to_change("6.0.5", present) == expected
 
 
 def test_the_settings_are_there_after_a_boot():

@@ -9,7 +9,7 @@ from types import ModuleType, SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible.module_utils.canopsis_mongodb import login_refused, voting, with_newcomer
+from ansible.module_utils.canopsis_mongodb import login_refused, with_new_member, with_vote
 from ansible.module_utils.canopsis_replica_set import Step
 
 ModuleOf = Callable[[str], ModuleType]
@@ -224,11 +224,11 @@ def test_a_set_without_primary_is_named(module_of):
 
 
 def test_a_newcomer_has_no_vote_until_it_has_the_data():
-    members = with_newcomer([{"_id": 0, "host": "a:1"}, {"_id": 4, "host": "b:1"}], "c:1")
+    members = with_new_member([{"_id": 0, "host": "a:1"}, {"_id": 4, "host": "b:1"}], "c:1")
     assert members[2] == {"_id": 5, "host": "c:1", "priority": 0, "votes": 0}
-    assert with_newcomer(members, "c:1") == members
-    assert voting(members[2], "c:1") == {"_id": 5, "host": "c:1", "priority": 1, "votes": 1}
-    assert voting(members[2], "other:1") == members[2]
+    assert with_new_member(members, "c:1") == members
+    assert with_vote(members[2], "c:1") == {"_id": 5, "host": "c:1", "priority": 1, "votes": 1}
+    assert with_vote(members[2], "other:1") == members[2]
 
 
 def test_a_refused_login_is_known_in_its_disguise():

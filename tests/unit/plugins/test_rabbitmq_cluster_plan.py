@@ -9,12 +9,12 @@ import pytest
 from ansible.module_utils.canopsis_rabbitmq_cluster import (
     Node,
     Plan,
-    Queues,
-    force_choice,
-    growth,
+    QueueReplicas,
+    choose_force_boot_node,
     plan,
     plan_loss,
     plan_removal,
+    plan_replica_growth,
 )
 
 ALL = ("rabbit@a", "rabbit@b", "rabbit@c")
@@ -69,13 +69,15 @@ def test_steps(observed, steps):
     assert lines(*observed) == steps
 
 
-def quorum(**held: str) -> Queues:
+def quorum(**held: str) -> QueueReplicas:
     """Quorum queues by name, on the nodes whose letters are given."""
-    return Queues({("canopsis", name): tuple(f"rabbit@{each}" for each in nodes) for name, nodes in held.items()})
+    return QueueReplicas(
+        {("canopsis", name): tuple(f"rabbit@{each}" for each in nodes) for name, nodes in held.items()}
+    )
 
 
-def classic(**held: str) -> Queues:
-    return Queues(classic=quorum(**held).quorum)
+def classic(**held: str) -> QueueReplicas:
+    return QueueReplicas(classic=quorum(**held).quorum)
 
 
 def texts(found: Plan) -> list[str]:
@@ -123,9 +125,9 @@ def test_queues_are_spread(observed, queues, steps):
 
 def test_growth_goes_to_who_holds_least():
     queues = quorum(one="ab", two="ab", three="ab", four="ab")
-    taken = growth(queues, [f"rabbit@{each}" for each in "abcd"])
+    taken = plan_replica_growth(queues, [f"rabbit@{each}" for each in "abcd"])
     assert {node: len(names) for node, names in taken.items()} == {"rabbit@c": 2, "rabbit@d": 2}
-    assert growth(Queues(), ["rabbit@a"]) == {}
+    assert plan_replica_growth(QueueReplicas(), ["rabbit@a"]) == {}
 
 
 def test_users_of_its_own_keep_a_node_from_joining():
@@ -300,7 +302,7 @@ def said(peers: list[str] | None, written: float = 0.0, *, running: bool = False
     ],
 )
 def test_who_boots_without_the_others(seen, node):
-    assert force_choice(seen) == node
+    assert choose_force_boot_node(seen) == node
 
 
 # --- replicas that RabbitMQ gave up --------------------------------------------------------------
@@ -310,7 +312,7 @@ SILENT = {("canopsis", "one"): ("rabbit@c",), ("canopsis", "two"): ("rabbit@a", 
 
 
 def test_replicas_that_do_not_run_are_revived_before_anything_else():
-    found = plan("canopsis", [member("a"), member("b"), member("c")], queues=Queues(HELD, silent=SILENT))
+    found = plan("canopsis", [member("a"), member("b"), member("c")], queues=QueueReplicas(HELD, silent=SILENT))
     assert [step.text() for step in found.steps] == [
         "revive 1 quorum queues on rabbit@a (through rabbit@a)",
         "revive 2 quorum queues on rabbit@c (through rabbit@a)",
@@ -318,12 +320,12 @@ def test_replicas_that_do_not_run_are_revived_before_anything_else():
 
 
 def test_a_replica_on_a_node_that_is_down_waits_for_its_node():
-    queues = Queues(HELD, silent={("canopsis", "one"): ("rabbit@c",)})
+    queues = QueueReplicas(HELD, silent={("canopsis", "one"): ("rabbit@c",)})
     observed = [member("a", up="ab"), member("b", up="ab"), down("c")]
     assert plan("canopsis", observed, queues=queues).steps == ()
 
 
 def test_replicas_are_revived_before_a_node_leaves():
-    queues = Queues(HELD, silent={("canopsis", "two"): ("rabbit@a",)})
+    queues = QueueReplicas(HELD, silent={("canopsis", "two"): ("rabbit@a",)})
     actions = [step.action for step in plan_removal(member("a"), ["rabbit@c"], queues).steps]
     assert actions == ["revive", "shrink", "expel"]

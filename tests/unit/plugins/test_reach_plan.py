@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible.module_utils.canopsis_reach import LONGEST, unseen
+from ansible.module_utils.canopsis_reach import MAX_MESSAGE_LENGTH, explain_failed_inspection
 
 
 def away(text: str) -> dict[str, Any]:
@@ -30,7 +30,7 @@ def away(text: str) -> dict[str, Any]:
     ],
 )
 def test_g1_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
-    (finding,) = unseen("n1", away(said), "jo")
+    (finding,) = explain_failed_inspection("n1", away(said), "jo")
     assert (finding.host, finding.check, finding.variable) == ("n1", "reach", variable)
     assert needed in finding.needed
     assert finding.found.endswith(said[-40:])
@@ -57,21 +57,21 @@ def test_g1_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
     ],
 )
 def test_g1_a_host_where_nothing_runs_says_what_to_set(result, needed, variable):
-    (finding,) = unseen("n1", result, "jo")
+    (finding,) = explain_failed_inspection("n1", result, "jo")
     assert (finding.check, finding.variable) == ("look", variable)
     assert needed in finding.needed
 
 
 def test_g1_nobody_named_is_told_as_that():
-    (finding,) = unseen("n1", away("Permission denied"), "")
+    (finding,) = explain_failed_inspection("n1", away("Permission denied"), "")
     assert "no ansible_user is set" in finding.needed
 
 
 def test_g2_a_host_that_was_looked_at_is_no_finding_here():
-    assert unseen("n1", {"findings": []}, "jo") == []
+    assert explain_failed_inspection("n1", {"findings": []}, "jo") == []
 
 
 def test_g2_of_much_noise_the_end_is_told():
-    (finding,) = unseen("n1", away("x" * 999 + " refused"), "")
+    (finding,) = explain_failed_inspection("n1", away("x" * 999 + " refused"), "")
     assert finding.found.endswith("x refused")
-    assert len(finding.found) == LONGEST + 2
+    assert len(finding.found) == MAX_MESSAGE_LENGTH + 2

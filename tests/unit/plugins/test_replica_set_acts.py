@@ -11,8 +11,8 @@ from ansible.module_utils.canopsis_mongodb import (
     UNMAPPED,
     RefusedError,
     ReplicaSet,
+    error_message,
     listens,
-    words,
 )
 from ansible.module_utils.canopsis_replica_set import Member, Step
 from pymongo.errors import AutoReconnect, ConnectionFailure, NotPrimaryError, OperationFailure
@@ -145,7 +145,7 @@ def test_g11_an_administrator_whose_answer_was_lost_is_there():
 
 def test_g3_what_a_server_says_is_told_without_its_document():
     error = OperationFailure("not master, full error: {'ok': 0.0}", 10107)
-    assert words(error) == "not master"
+    assert error_message(error) == "not master"
 
 
 def test_a_configuration_that_comes_at_a_bad_moment_is_sent_again():

@@ -10,7 +10,7 @@ from ansible.module_utils.canopsis_replica_set import (
     Account,
     Member,
     Step,
-    actor,
+    choose_acting_host,
     plan,
     plan_accounts,
     plan_expulsion,
@@ -181,7 +181,7 @@ def test_more_than_seven_have_no_vote():
     ],
 )
 def test_one_host_acts(observed, actors, expected):
-    assert actor(observed, actors) == expected
+    assert choose_acting_host(observed, actors) == expected
 
 
 LED = [member("a:1", state="PRIMARY"), member("b:1"), member("c:1")]

@@ -79,12 +79,12 @@ def test_a_playbook_that_has_not_read_the_record_may_try_both():
     ],
 )
 def test_only_the_steps_that_change_something_are_taken(which, steps):
-    assert rotation.plan(State(), rotation.chosen(which, {})).steps == steps
+    assert rotation.plan(State(), rotation.parse_parts(which, {})).steps == steps
 
 
 def test_all_is_what_the_site_has():
     absent = rotation.absent_parts(["rabbitmq", "webserver"], tls=False, own_certificates=False)
-    assert rotation.chosen(["all"], absent) == ["broker", "cookie", "api"]
+    assert rotation.parse_parts(["all"], absent) == ["broker", "cookie", "api"]
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def test_all_is_what_the_site_has():
 )
 def test_what_the_site_has_not_is_refused(which, absent, says):
     with pytest.raises(ValueError, match=says):
-        rotation.chosen([which], absent)
+        rotation.parse_parts([which], absent)
 
 
 def test_only_parts_without_any_previous_value_lack_one():

@@ -101,7 +101,7 @@ HOLDING = [
     ("steps", "states", "now", "held"), [case[1:] for case in HOLDING], ids=[case[0] for case in HOLDING]
 )
 def test_what_runs_can_be_held_for_a_restart_host_by_host(steps, states, now, held):
-    assert steps.holding(states) == (now, held)
+    assert steps.without_restarts(states) == (now, held)
 
 
 PATHS = ["etc/amqp2engines.conf", "etc/engines/worker.conf", "etc/engines/x.conf", "etc/supervisord.d/collectd.conf"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from ansible.module_utils.canopsis_upgrade import Host, System, plan, plan_back, plan_system, preliminary_text, text
+from ansible.module_utils.canopsis_upgrade import Host, System, plan, plan_rollback, plan_system, preliminary_text, text
 
 TODAY = {"mongodb": "8.0.23-a", "erlang": "25.2.3-a", "rabbitmq-server": "3.10.8-1.1-a", "canopsis": "1.0-a"}
 FOUR = {"erlang": "27.3-b", "rabbitmq-server": "4.0.5-6-b"}
@@ -229,7 +229,7 @@ def test_a_move_refuses_what_it_would_lose(kind, found):
 
 def test_going_back_passes_over_hosts_that_are_back_and_minds_no_member_that_is_down():
     a, b, c = three(previous={"mongodb": "8.0.22-z"}, database={"trouble": "no answer"})
-    made = plan_back([replace(a, held=["mongodb"]), b, c], ["mongodb"])
+    made = plan_rollback([replace(a, held=["mongodb"]), b, c], ["mongodb"])
     assert (made.switch, made.findings) == ({"a": [], "b": ["mongodb"], "c": ["mongodb"]}, [])
     assert "8.0.23 to 8.0.22" in text(made)
 
@@ -243,7 +243,9 @@ def test_going_back_passes_over_hosts_that_are_back_and_minds_no_member_that_is_
     ],
 )
 def test_going_back_is_refused_where_there_is_no_way(package, previous, found):
-    assert [each.found for each in plan_back([host("a", previous={package: previous})], [package]).findings] == [found]
+    assert [each.found for each in plan_rollback([host("a", previous={package: previous})], [package]).findings] == [
+        found
+    ]
 
 
 def test_debian_takes_the_unfinished_host_first_and_passes_over_those_that_are_done():

@@ -85,7 +85,7 @@ def test_d6_awkward_passwords_are_read_back_as_they_are(tmp_path, password):
     for file in (model.AMQP, model.STORAGE):
         path = tmp_path / file.name
         path.write_text(written("environment", f"{file.name}.j2", {**OWN, **secrets}))
-        found = ini.demand(ini.read(path, file, file.name)).section("engines", file.name)
+        found = ini.require_valid(ini.read(path, file, file.name)).section("engines", file.name)
         assert found["password"] == password
 
 
@@ -261,7 +261,7 @@ def test_the_proxy_file_carries_the_variables(tmp_path):
     }
     path = tmp_path / "proxy.conf"
     path.write_text(written("environment", "proxy.conf.j2", given))
-    assert ini.demand(ini.read(path, model.PROXY, path.name)).sections["proxy"] == {
+    assert ini.require_valid(ini.read(path, model.PROXY, path.name)).sections["proxy"] == {
         "url": "http://proxy:3128",
         "user": "canopsis",
         "password": "p%s=#é",

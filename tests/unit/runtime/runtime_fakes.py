@@ -13,7 +13,7 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
 from canopsis.errors import StoreError
 from canopsis.runtime import write_retry
-from canopsis.runtime.contract import Batch, Context, Effects, Engine, InternalMessage, Outgoing
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, InternalMessage, Publication
 from canopsis.runtime.manifest import Input, Manifest, Registry
 from canopsis.runtime.partitions import fence
 from canopsis.store.coordination.fences import Claim
@@ -91,11 +91,11 @@ class FakePublishing:
     """What beats publish through."""
 
     def __init__(self):
-        self.published: list[Outgoing] = []
+        self.published: list[Publication] = []
         self.depths: dict[str, int] = {}
         self.closed = False
 
-    def publish(self, messages: Sequence[Outgoing]):
+    def publish(self, messages: Sequence[Publication]):
         self.published += messages
 
     def depth(self, queues: Sequence[str]) -> int:

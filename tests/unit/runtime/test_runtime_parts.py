@@ -18,16 +18,16 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.envelope import Decision, Envelope, decode_batch
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InputError
-from canopsis.runtime.contract import Batch, Dead, Outgoing, encode
+from canopsis.runtime.contract import Batch, Publication, RejectedMessage, encode
 from canopsis.runtime.messages import dead_letters, intake
-from canopsis.runtime.messages.intake import BATCH_EVENTS, BATCH_MESSAGES, Intake, Pace
+from canopsis.runtime.messages.intake import BATCH_EVENTS, BATCH_MESSAGES, BatchSizer, Intake
 from canopsis.runtime.messages.outbox import Outbox, by_partition
 from canopsis.runtime.monitoring import source_counters
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
-from canopsis.runtime.monitoring.own_metrics import METRICS, Metric, Reading, measured, perf_event
-from canopsis.runtime.partitions.assignment import Instance, share
-from canopsis.runtime.pipeline import Outcome
+from canopsis.runtime.monitoring.own_metrics import METRICS, Metric, TallySnapshot, compute_metrics, perf_event
+from canopsis.runtime.partitions.assignment import Instance, assigned_partitions
+from canopsis.runtime.pipeline import BatchResult
 from canopsis.runtime.settings import ChainSettings, EngineSettings
 
 REGISTRY = registry_of(cleaner_events="raw", context="events", alarm="events")
@@ -91,12 +91,12 @@ class TestSourceCounts:
 
     def test_sources_beyond_the_limit_are_counted_together(self):
         counts = source_counters.SourceCounts()
-        for number in range(source_counters.MOST_SOURCES + 7):
+        for number in range(source_counters.MAX_SOURCES + 7):
             counts.add({(f"c/{number}", "refused"): 1})
-        found = counts.untold()
-        assert len(found) == source_counters.MOST_SOURCES + 1
+        found = counts.unpublished()
+        assert len(found) == source_counters.MAX_SOURCES + 1
         assert found[source_counters.OTHER] == {"refused": 7}
-        assert len(counts.documents()) == source_counters.SHOWN
+        assert len(counts.documents()) == source_counters.MAX_SHOWN_SOURCES
         assert counts.documents()[0] == {"source": source_counters.OTHER, "refused": 7}
 
     @pytest.mark.parametrize(
@@ -118,15 +118,15 @@ class TestSourceCounts:
 
 
 class TestLetters:
-    def one(self, dead: Dead, engine: str = "cleaner_events") -> dict[str, Any]:
-        (operation,) = dead_letters.letters([(engine, dead)], NOW)["dead_letters"]
+    def one(self, dead: RejectedMessage, engine: str = "cleaner_events") -> dict[str, Any]:
+        (operation,) = dead_letters.dead_letter_writes([(engine, dead)], NOW)["dead_letters"]
         document = as_stored(operation)
         assert bson.encode(document)
         return document
 
     def test_a_letter_keeps_bytes_reason_and_origin(self):
         raw = message(b"\xff", message_id="m", content_type="text/x", headers={"h": 1}, received=NOW - 9)
-        document = self.one(Dead.of(raw, "not JSON", "body"))
+        document = self.one(RejectedMessage.of(raw, "not JSON", "body"))
         assert document["body"] == b"\xff"
         assert (document["reason"], document["field"], document["engine"]) == ("not JSON", "body", "cleaner_events")
         assert (document["exchange"], document["routing_key"]) == ("canopsis.events", "a.key")
@@ -134,11 +134,11 @@ class TestLetters:
         assert document["received"].timestamp() == NOW - 9
 
     def test_without_a_stamp_it_was_received_now(self):
-        assert self.one(Dead.of(message(b"x"), "r"))["received"].timestamp() == NOW
+        assert self.one(RejectedMessage.of(message(b"x"), "r"))["received"].timestamp() == NOW
 
     def test_the_same_message_makes_the_same_letter(self):
         raw = message(b"x", message_id="m")
-        assert self.one(Dead.of(raw, "r"))["_id"] == self.one(Dead.of(raw, "r"))["_id"]
+        assert self.one(RejectedMessage.of(raw, "r"))["_id"] == self.one(RejectedMessage.of(raw, "r"))["_id"]
 
     @pytest.mark.parametrize(
         ("raw", "index", "engine"),
@@ -150,26 +150,28 @@ class TestLetters:
         ],
     )
     def test_another_message_makes_another_letter(self, raw, index, engine):
-        first = self.one(Dead.of(message(b"x", message_id="m"), "r"))
-        assert self.one(Dead.of(raw, "r", index=index), engine)["_id"] != first["_id"]
+        first = self.one(RejectedMessage.of(message(b"x", message_id="m"), "r"))
+        assert self.one(RejectedMessage.of(raw, "r", index=index), engine)["_id"] != first["_id"]
 
     def test_without_anything_stable_each_letter_is_its_own(self):
-        assert self.one(Dead(b"x", "r"))["_id"] != self.one(Dead(b"x", "r"))["_id"]
+        assert self.one(RejectedMessage(b"x", "r"))["_id"] != self.one(RejectedMessage(b"x", "r"))["_id"]
 
     def test_same_letters_of_one_batch_are_one_write(self):
-        dead = Dead(b"x", "r", key="k")
-        assert len(dead_letters.letters([("a", dead), ("a", dead)], NOW)["dead_letters"]) == 1
-        assert dead_letters.letters([], NOW) == {}
+        dead = RejectedMessage(b"x", "r", key="k")
+        assert len(dead_letters.dead_letter_writes([("a", dead), ("a", dead)], NOW)["dead_letters"]) == 1
+        assert dead_letters.dead_letter_writes([], NOW) == {}
 
     def test_headers_that_bson_cannot_hold_are_kept_as_text(self):
-        document = self.one(Dead.of(message(b"x", headers={"d": Decimal("1.5"), "n\0": 1, "big": 1 << 70}), "r"))
+        document = self.one(
+            RejectedMessage.of(message(b"x", headers={"d": Decimal("1.5"), "n\0": 1, "big": 1 << 70}), "r")
+        )
         assert document["headers"]["d"] == "Decimal('1.5')"
         assert document["headers"]["n\\0"] == 1
         assert document["headers"]["big"] == str(1 << 70)
 
     def test_a_huge_body_is_cut_and_says_so(self, monkeypatch):
         monkeypatch.setattr(dead_letters, "KEPT_BYTES", 3)
-        document = self.one(Dead(b"12345", "r" * 9000))
+        document = self.one(RejectedMessage(b"12345", "r" * 9000))
         assert (document["body"], document["cut_from_bytes"], len(document["reason"])) == (b"123", 5, 4096)
 
 
@@ -179,26 +181,26 @@ NAMES = st.lists(st.text(min_size=1, max_size=8), min_size=1, max_size=6, unique
 class TestSharing:
     @given(NAMES, st.integers(1, 40))
     def test_every_partition_has_one_holder_and_shares_are_even(self, names, partitions):
-        shares = [share(partitions, names, name) for name in names]
+        shares = [assigned_partitions(partitions, names, name) for name in names]
         assert sorted(number for held in shares for number in held) == list(range(partitions))
         assert max(map(len, shares)) <= -(-partitions // len(names))
 
     @given(NAMES, st.integers(1, 40), st.randoms())
     def test_the_order_of_names_does_not_matter(self, names, partitions, random):
-        before = share(partitions, names, names[0])
+        before = assigned_partitions(partitions, names, names[0])
         shuffled = list(names)
         random.shuffle(shuffled)
-        assert share(partitions, shuffled, names[0]) == before
+        assert assigned_partitions(partitions, shuffled, names[0]) == before
 
     def test_few_partitions_move_when_one_comes(self):
         names = [f"instance:worker:host{number}:1" for number in range(4)]
-        before = {number: name for name in names[:3] for number in share(64, names[:3], name)}
-        after = {number: name for name in names for number in share(64, names, name)}
+        before = {number: name for name in names[:3] for number in assigned_partitions(64, names[:3], name)}
+        after = {number: name for name in names for number in assigned_partitions(64, names, name)}
         moved = sum(before[number] != after[number] for number in before)
         assert 16 <= moved <= 40
 
     def test_one_instance_has_all(self):
-        assert share(8, ["me"], "me") == frozenset(range(8))
+        assert assigned_partitions(8, ["me"], "me") == frozenset(range(8))
 
     def test_an_instance_is_named_by_process_host_and_number(self):
         assert Instance("worker", "h", 2).id == "instance:worker:h:2"
@@ -206,7 +208,7 @@ class TestSharing:
 
 class TestIntake:
     def test_pace_learns_how_many_messages_make_a_batch(self):
-        pace = Pace()
+        pace = BatchSizer()
         assert pace.messages() == BATCH_MESSAGES
         for _ in range(20):
             pace.learn(10, 10 * 500)
@@ -218,7 +220,7 @@ class TestIntake:
         assert pace.messages() == BATCH_MESSAGES
 
     def test_f2_what_failed_as_a_whole_comes_again_in_parts(self):
-        pace = Pace()
+        pace = BatchSizer()
         for _ in range(20):
             pace.halve()
         assert pace.messages() == 1
@@ -227,7 +229,7 @@ class TestIntake:
         assert pace.messages() == BATCH_MESSAGES
 
     def test_huge_messages_are_taken_one_by_one(self):
-        pace = Pace()
+        pace = BatchSizer()
         for _ in range(30):
             pace.learn(1, 100_000)
         assert pace.messages() == 1
@@ -248,7 +250,7 @@ class TestIntake:
     def test_what_is_known_of_an_event_reaches_the_next_process(self):
         known, publisher = Envelope(), FakePublisher()
         known.note(check("a"), Decision("event_filter", "enriched"))
-        outcome = Outcome(hops={"context": [check("a"), check("b")]}, envelope=known)
+        outcome = BatchResult(hops={"context": [check("a"), check("b")]}, envelope=known)
         Outbox(publisher, REGISTRY, 1).publish(outcome)
         taken = Intake(CHAIN, "worker", REGISTRY).take([delivery("Engine_context.00", publisher.sent[0][2])])
         assert taken.batches["context"] == Batch([check("a"), check("b")], envelope=known)
@@ -260,20 +262,20 @@ class TestIntake:
 
     def test_a_body_that_is_no_batch_is_refused_and_counted(self):
         taken = Intake(CHAIN, "worker", REGISTRY).take([delivery("Engine_context.00", b"nonsense")])
-        outcome = Outcome()
-        taken.count_in(outcome)
+        outcome = BatchResult()
+        taken.add_rejected(outcome)
         assert [(engine, dead.body) for engine, dead in outcome.dead] == [("context", b"nonsense")]
         assert (outcome.tallies["context"].incoming, outcome.tallies["context"].dead) == (1, 1)
 
     def test_latency_is_that_of_the_oldest_message(self):
-        taken = intake.Taken(oldest={"context": NOW - 2.5})
-        outcome = Outcome(tallies={"context": Tally(10)})
+        taken = intake.ReceivedBatch(oldest={"context": NOW - 2.5})
+        outcome = BatchResult(tallies={"context": Tally(10)})
         taken.time_in(outcome, NOW)
         assert outcome.tallies["context"].latency == 2.5
         assert taken.incoming(outcome) == 10
 
     def test_a_clock_that_went_back_makes_no_negative_latency(self):
-        taken, outcome = intake.Taken(oldest={"context": NOW + 5}), Outcome()
+        taken, outcome = intake.ReceivedBatch(oldest={"context": NOW + 5}), BatchResult()
         taken.time_in(outcome, NOW)
         assert outcome.tallies["context"].latency == 0.0
 
@@ -282,7 +284,7 @@ class TestOutbox:
     def test_events_go_to_the_queue_of_their_partition_in_order(self):
         publisher = FakePublisher()
         events = [check(f"c{number % 5}", event_id=str(number)) for number in range(20)]
-        assert Outbox(publisher, REGISTRY, 4).publish(Outcome(hops={"context": events})) == []
+        assert Outbox(publisher, REGISTRY, 4).publish(BatchResult(hops={"context": events})) == []
         seen = []
         for exchange, key, body, mandatory in publisher.sent:
             assert (exchange, mandatory) == ("", True)
@@ -297,26 +299,26 @@ class TestOutbox:
 
     def test_a_raw_engine_of_another_process_has_one_queue(self):
         publisher = FakePublisher()
-        Outbox(publisher, REGISTRY, 4).publish(Outcome(hops={"cleaner_events": [check("a")]}))
+        Outbox(publisher, REGISTRY, 4).publish(BatchResult(hops={"cleaner_events": [check("a")]}))
         ((exchange, key, body, _),) = publisher.sent
         assert (exchange, key) == ("", "Engine_cleaner_events")
         assert decode(body)[0]["component"] == "a"
 
     def test_alerts_need_no_subscriber_and_events_need_the_chain(self):
         publisher = FakePublisher()
-        sent = [Outgoing("canopsis.alerts", "k", b"{}"), Outgoing("canopsis.events", "k", b"{}")]
-        Outbox(publisher, REGISTRY, 4).publish(Outcome(publish=sent))
+        sent = [Publication("canopsis.alerts", "k", b"{}"), Publication("canopsis.events", "k", b"{}")]
+        Outbox(publisher, REGISTRY, 4).publish(BatchResult(publish=sent))
         assert [mandatory for *_, mandatory in publisher.sent] == [False, True]
 
     def test_nothing_to_say_waits_for_nothing(self):
         publisher = FakePublisher()
-        Outbox(publisher, REGISTRY, 4).publish(Outcome())
+        Outbox(publisher, REGISTRY, 4).publish(BatchResult())
         assert publisher.flushes == 0
 
     def test_what_cannot_travel_is_a_dead_letter(self):
         publisher = FakePublisher(InputError("routing_key", "long", "255 bytes"))
-        sent = [Outgoing("canopsis.alerts", "long", b"{}"), Outgoing("canopsis.alerts", "short", b"{}")]
-        ((who, dead),) = Outbox(publisher, REGISTRY, 4).publish(Outcome(publish=sent))
+        sent = [Publication("canopsis.alerts", "long", b"{}"), Publication("canopsis.alerts", "short", b"{}")]
+        ((who, dead),) = Outbox(publisher, REGISTRY, 4).publish(BatchResult(publish=sent))
         assert (who, dead.field, dead.origin.routing_key) == ("publisher", "routing_key", "long")
         assert [key for _, key, _, _ in publisher.sent] == ["short"]
 
@@ -343,7 +345,7 @@ class TestHealth:
 class TestSelfMetrics:
     def test_every_metric_is_told(self):
         assert set(get_args(Metric)) == set(METRICS)
-        values = measured(Reading(10.0, Tally()), Reading(20.0, Tally(50, 30, 15, 5, 2.5, 0.3)), 7)
+        values = compute_metrics(TallySnapshot(10.0, Tally()), TallySnapshot(20.0, Tally(50, 30, 15, 5, 2.5, 0.3)), 7)
         assert set(values) == set(METRICS)
         assert values["cps_evt_per_sec"] == 5.0
         assert values["cps_sec_per_evt"] == 0.05
@@ -352,16 +354,18 @@ class TestSelfMetrics:
         assert values["cps_latency"] == 0.3
 
     def test_rates_are_those_since_the_last_beat(self):
-        values = measured(Reading(0.0, Tally(100, seconds=1.0)), Reading(2.0, Tally(110, seconds=1.5)), 0)
+        values = compute_metrics(
+            TallySnapshot(0.0, Tally(100, seconds=1.0)), TallySnapshot(2.0, Tally(110, seconds=1.5)), 0
+        )
         assert (values["cps_evt_per_sec"], values["cps_sec_per_evt"]) == (5.0, 0.05)
 
     def test_an_idle_engine_has_figures_too(self):
-        values = measured(Reading(5.0, Tally()), Reading(5.0, Tally()), 0)
+        values = compute_metrics(TallySnapshot(5.0, Tally()), TallySnapshot(5.0, Tally()), 0)
         assert values["cps_evt_per_sec"] == values["cps_sec_per_evt"] == 0.0
 
     @pytest.mark.parametrize(("instance", "resource"), [(1, "Engine_alarm"), (2, "Engine_alarm-2")])
     def test_the_event_is_one_that_the_chain_takes(self, instance, resource):
-        values = measured(Reading(0.0, Tally()), Reading(1.0, Tally(1)), 0)
+        values = compute_metrics(TallySnapshot(0.0, Tally()), TallySnapshot(1.0, Tally(1)), 0)
         event = perf_event("alarm", "host1", instance, NOW, values)
         taken = normalise(decode(encode(event))[0], NOW)
         assert taken.entity_id == f"resource:host1/{resource}"
@@ -370,8 +374,8 @@ class TestSelfMetrics:
 
 def test_d8_a_line_of_the_log_has_an_end():
     record = logging.makeLogRecord({"msg": "begin" + "x" * 1_000_000 + "the reason"})
-    line = log_format.Bounded("%(message)s").format(record)
-    assert len(line) == log_format.LONGEST
+    line = log_format.TruncatingFormatter("%(message)s").format(record)
+    assert len(line) == log_format.MAX_RECORD_LENGTH
     assert line.startswith("begin")
     assert line.endswith("the reason")
     assert "(1000015 characters)" in line

@@ -12,8 +12,8 @@ from runtime_fakes import NOW, FakeContext, FakeEngine, check, forward, message
 from canopsis.core.entities.facts import KnownEntity
 from canopsis.core.events.envelope import Decision, Envelope, decode_batch
 from canopsis.errors import StoreError
-from canopsis.runtime.contract import Batch, Context, Dead, Drop, Effects, Outgoing
-from canopsis.runtime.pipeline import Outcome, Pipeline, Stage, stages_of
+from canopsis.runtime.contract import Batch, Context, Drop, Effects, Publication, RejectedMessage
+from canopsis.runtime.pipeline import BatchResult, Pipeline, Stage, stages_of
 from canopsis.runtime.settings import ChainSettings, EngineSettings
 from canopsis.store.mongo.operations import Insert
 from canopsis.store.rules import RuleCount
@@ -37,7 +37,7 @@ def clumsy(*bad: str) -> FakeEngine:
     return FakeEngine("clumsy", act)
 
 
-def run(*stages: Stage, events: list[str], entry: str = "") -> Outcome:
+def run(*stages: Stage, events: list[str], entry: str = "") -> BatchResult:
     name = entry or stages[0].name
     return Pipeline(stages).run({name: Batch([check(component) for component in events])}, CTX)
 
@@ -105,7 +105,7 @@ def test_effects_of_all_engines_are_gathered():
         def effects(batch: Batch, ctx: Context) -> Effects:
             made = forward(batch, ctx)
             made.write = {"things": [Insert({"_id": name})]}
-            made.publish = [Outgoing("x", name, b"{}")]
+            made.publish = [Publication("x", name, b"{}")]
             return made
 
         return FakeEngine(name, effects)
@@ -118,7 +118,9 @@ def test_effects_of_all_engines_are_gathered():
 def test_each_engine_is_counted():
     def sort(batch: Batch, _ctx: Context) -> Effects:
         first, second, *rest = batch.events
-        return Effects(forward=rest, drop=[Drop(first.event_id, "r", "")], dead=[Dead(b"", "bad", key=second.event_id)])
+        return Effects(
+            forward=rest, drop=[Drop(first.event_id, "r", "")], dead=[RejectedMessage(b"", "bad", key=second.event_id)]
+        )
 
     outcome = run(Stage(FakeEngine("a", sort), "events", ("b",)), Stage(FakeEngine("b"), "events"), events=list("wxyz"))
     a, b = outcome.tallies["a"], outcome.tallies["b"]

@@ -10,13 +10,13 @@ import pytest
 from runtime_fakes import registry_of
 
 from canopsis.engines.chain import default_chain
-from canopsis.engines.registry import own
+from canopsis.engines.registry import builtin_engines
 from canopsis.errors import ConfigError
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
-REGISTRY = own()
+REGISTRY = builtin_engines()
 
 
 def chain(*engines: EngineSettings, partitions: int = 2) -> ChainSettings:

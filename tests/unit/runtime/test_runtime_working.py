@@ -28,9 +28,9 @@ from runtime_fakes import (
 from canopsis.errors import Fenced, StoreError, TransportError
 from canopsis.runtime import process, runner
 from canopsis.runtime.context import StoreContext
-from canopsis.runtime.contract import Batch, Context, Dead, Effects, encode
-from canopsis.runtime.messages.dead_letters import letters
-from canopsis.runtime.messages.intake import Taken
+from canopsis.runtime.contract import Batch, Context, Effects, RejectedMessage, encode
+from canopsis.runtime.messages.dead_letters import dead_letter_writes
+from canopsis.runtime.messages.intake import ReceivedBatch
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.monitoring.counters import Counters
 from canopsis.runtime.monitoring.health import Health
@@ -39,7 +39,7 @@ from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.runtime.pipeline import Pipeline, Stage
 from canopsis.runtime.runner import Runner
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
-from canopsis.runtime.write_retry import SafeStore
+from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store.coordination import fences
 from canopsis.store.coordination.fences import Claim
 from canopsis.store.mongo.operations import Delete, Guarded, Insert, Upsert, Writes
@@ -66,8 +66,8 @@ def nothing():
     """Nobody minds."""
 
 
-def safe_store(stop: threading.Event | None = None) -> SafeStore:
-    return SafeStore(DB, stop or threading.Event(), Health())
+def safe_store(stop: threading.Event | None = None) -> RetryingStore:
+    return RetryingStore(DB, stop or threading.Event(), Health())
 
 
 class TestSafeStore:
@@ -96,7 +96,7 @@ class TestSafeStore:
         said = Health()
         told: list[str] = []
         writes: Writes = {"a": [Insert({"_id": number}) for number in range(7)], "b": [Delete(1)]}
-        store = SafeStore(DB, threading.Event(), said)
+        store = RetryingStore(DB, threading.Event(), said)
         assert store.write(writes, lambda: told.append(said.state)) == []
         done = [each.document["_id"] for part in servers.write.applied for each in part.get("a", ())]
         assert sorted(done) == list(range(7))
@@ -231,8 +231,8 @@ class TestSafeStore:
 
         servers.write.refuse = refuse
         raw = message(b"body", headers={"a": 1})
-        for dead in (Dead.of(raw, "bad", "state"), Dead.of(raw, "a bug")):
-            assert safe_store().write(letters([("alarm", dead)], NOW), nothing) == []
+        for dead in (RejectedMessage.of(raw, "bad", "state"), RejectedMessage.of(raw, "a bug")):
+            assert safe_store().write(dead_letter_writes([("alarm", dead)], NOW), nothing) == []
             least = servers.write.applied[-1]["dead_letters"][0].document
             assert (least["body"], least["engine"], least["exchange"]) == (b"body", "alarm", "canopsis.events")
             assert dead.reason in least["reason"]
@@ -327,7 +327,7 @@ class TestRunner:
 
     def test_dead_letters_are_written_with_the_rest(self, servers):
         def act(batch: Batch, _ctx: Context) -> Effects:
-            return Effects(dead=[Dead(b"x", "bad") for _ in batch.events])
+            return Effects(dead=[RejectedMessage(b"x", "bad") for _ in batch.events])
 
         Work(FakeEngine("context", act)).handle("a")
         (written,) = servers.write.applied
@@ -344,7 +344,7 @@ class TestRunner:
         work = Work(FakeEngine("context", act))
         outcome = work.handle("a", "b")
         assert work.counters.sources.documents() == []
-        work.runner.done(1, Taken(), outcome)
+        work.runner.done(1, ReceivedBatch(), outcome)
         assert work.counters.sources.documents() == [{"source": "c/n", "late": 2}]
 
     def test_a_document_that_cannot_be_written_throws_memory_away(self, servers):
@@ -356,13 +356,15 @@ class TestRunner:
 
     def test_a_message_that_is_put_aside_is_kept(self, servers):
         work = Work(FakeEngine("context"))
-        assert work.runner.put_aside(delivery("Engine_context.00", b"poison"), "processes die of it", nothing)
+        assert work.runner.store_dead_letter(delivery("Engine_context.00", b"poison"), "processes die of it", nothing)
         (written,) = servers.write.applied
         (letter,) = written["dead_letters"]
         assert (as_stored(letter)["body"], as_stored(letter)["reason"]) == (b"poison", "processes die of it")
         servers.fail(FakeWrite(StoreError("away")))
         work.stop.set()
-        assert not work.runner.put_aside(delivery("Engine_context.00", b"poison"), "x", nothing), "it comes again"
+        assert not work.runner.store_dead_letter(delivery("Engine_context.00", b"poison"), "x", nothing), (
+            "it comes again"
+        )
 
     def test_a_lost_broker_comes_out(self, servers):
         work = Work(FakeEngine("context"), FakePublisher(TransportError("lost")))
@@ -399,7 +401,7 @@ class TestRunner:
         monkeypatch.setattr(type(came), "sent", property(lambda _self: time.time() - 150.0))
         work.runner.take([came])
         assert work.runner.waited() == pytest.approx(150, abs=5)
-        work.runner.rested()
+        work.runner.reset_lag()
         assert work.runner.waited() == 0.0
 
     def test_fenced_forgets_and_waits_longer_each_time(self):
@@ -438,7 +440,7 @@ class TestRunner:
 
     def test_without_a_broker_it_waits_until_the_stop(self, monkeypatch):
         work = Work(FakeEngine("context"))
-        monkeypatch.setattr(runner, "connect_for_ever", lambda *_: work.stop.set())
+        monkeypatch.setattr(runner, "connect_with_retry", lambda *_: work.stop.set())
         work.runner.run(Lease(DB, WHO, 2, dict))
         assert work.runner.partitions == frozenset()
 
@@ -475,7 +477,7 @@ class TestProcess:
     def test_the_collector_of_garbage_is_spared_and_still_collects(self):
         before = gc.get_threshold()
         try:
-            process._spare_the_collector()
+            process._tune_garbage_collector()
             assert gc.isenabled()
             assert gc.get_threshold()[0] > before[0]
             assert gc.get_freeze_count() > 0

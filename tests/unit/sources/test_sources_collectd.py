@@ -13,7 +13,7 @@ from canopsis.core.event_types.perf import Perf
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.events.perfdata import PerfData
 from canopsis.errors import InvalidEvent
-from canopsis.sources.collectd import UNKNOWN, Mapped, ValueList, map_message, parse_putval
+from canopsis.sources.collectd import UNKNOWN, ConversionResult, ValueList, map_message, parse_putval
 from canopsis.sources.rates import FIRST, WENT_BACK, Counters
 from canopsis.sources.types_db import default_types
 
@@ -21,23 +21,23 @@ NOW = 1_700_000_000.0
 AT = 1_699_999_000
 
 
-def mapped(body: bytes | str, counters: Counters | None = None) -> list[Mapped]:
+def mapped(body: bytes | str, counters: Counters | None = None) -> list[ConversionResult]:
     data = body.encode() if isinstance(body, str) else body
     return map_message(data, NOW, default_types(), Counters() if counters is None else counters)
 
 
-def only(body: bytes | str, counters: Counters | None = None) -> Mapped:
+def only(body: bytes | str, counters: Counters | None = None) -> ConversionResult:
     (result,) = mapped(body, counters)
     return result
 
 
-def event_of(result: Mapped) -> Perf:
+def event_of(result: ConversionResult) -> Perf:
     assert result.error is None
     assert isinstance(result.event, Perf)
     return result.event
 
 
-def values(result: Mapped) -> dict[str, float]:
+def values(result: ConversionResult) -> dict[str, float]:
     return {item.metric: item.value for item in event_of(result).perf_data_array}
 
 

@@ -15,11 +15,11 @@ import pytest
 import yaml
 
 from canopsis.core.events.normalise import normalise
-from canopsis.core.events.timestamps import moment_of
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.rules.mapper import KIND
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InputError, InvalidEvent
-from canopsis.sources.webhook import Arrival, ByRule, sources
+from canopsis.sources.webhook import RuleOutput, WebhookRequest, sources
 
 ROOT = Path(__file__).parents[3]
 
@@ -35,15 +35,17 @@ PAYLOADS = Path(__file__).parent / "payloads"
 GOLDEN = sorted(PAYLOADS.glob("*/*.json"))
 
 
-MAPPERS = make(KIND, [each for path in sorted((ROOT / "docs" / "mappers").glob("*.yml")) for each in read(path)], {})
+MAPPERS = build_rule_set(
+    KIND, [each for path in sorted((ROOT / "docs" / "mappers").glob("*.yml")) for each in read(path)], {}
+)
 
 
 def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
     """Return the events of a payload. Raises what stands in place of one; generic payloads meet those of the docs."""
     wanted = tuple(each for each in labels.split(",") if each)
     events = []
-    for found in sources().things[kind].map(payload, Arrival(NOW, wanted, "one", MAPPERS)):
-        each = found.found if isinstance(found, ByRule) else found
+    for found in sources().things[kind].map(payload, WebhookRequest(NOW, wanted, "one", MAPPERS)):
+        each = found.found if isinstance(found, RuleOutput) else found
         if isinstance(each, InvalidEvent):
             raise each
         events.append(each)
@@ -102,8 +104,8 @@ def test_a4_shipped_mappers_do_not_guess(payload, wanted):
 
 def test_a4_a_text_with_commas_becomes_a_list():
     fields = {"component": "web1", "state": 2, "tags": "{{ tags|split(',') }}"}
-    mappers = make(KIND, [{"id": "datadog", "pattern": {"tags": {"$exists": True}}, "fields": fields}], {})
-    (made,) = sources().things["generic"].map({"tags": "env:prod,shop"}, Arrival(NOW, (), "one", mappers))
+    mappers = build_rule_set(KIND, [{"id": "datadog", "pattern": {"tags": {"$exists": True}}, "fields": fields}], {})
+    (made,) = sources().things["generic"].map({"tags": "env:prod,shop"}, WebhookRequest(NOW, (), "one", mappers))
     assert made.found["tags"] == ["env:prod", "shop"]
 
 
@@ -144,8 +146,8 @@ def test_an_alert_that_says_of_nothing_what_it_is_about_is_refused_as_an_event()
 
 @pytest.mark.parametrize(("given", "found"), [("2026-11-30T10:00:00Z", 1796032800.0), ("0001-01-01T00:00:00Z", None)])
 def test_times(given, found):
-    assert moment_of(given) == found
-    assert [moment_of(each) for each in ("soon", 5, None, "2026-11-30T10:00:00")] == [None] * 4
+    assert parse_iso_timestamp(given) == found
+    assert [parse_iso_timestamp(each) for each in ("soon", 5, None, "2026-11-30T10:00:00")] == [None] * 4
 
 
 def test_nothing_of_ours_is_broken():

@@ -11,7 +11,7 @@ import pytest
 
 from canopsis.core.rules.event_filter import KIND
 from canopsis.errors import StoreError
-from canopsis.store.live_rules import LOOK_SECONDS, LiveKinds
+from canopsis.store.live_rules import POLL_SECONDS, LiveKinds
 from canopsis.store.rules import Rules
 
 RULE = {"id": "r", "type": "drop", "pattern": {"component": "web1"}}
@@ -42,7 +42,7 @@ def test_a_kind_is_read_once_for_all_who_ask_and_again_when_it_changed():
     live, asking = LiveKinds(), Asking()
     assert [ids(live, asking) for _ in range(5)] == [["r"]] * 5
     assert asking.asked == 1
-    asking.now, asking.version, asking.documents = 1000.0 + LOOK_SECONDS, 2, []
+    asking.now, asking.version, asking.documents = 1000.0 + POLL_SECONDS, 2, []
     assert ids(live, asking) == []
     assert asking.asked == 2
 
@@ -56,11 +56,11 @@ def test_while_one_thread_reads_the_others_go_on_with_what_was_in_force():
         reading.set()
         assert done.wait(10)
 
-    slow = Asking(now=1000.0 + LOOK_SECONDS, version=2, documents=[], before=wait)
+    slow = Asking(now=1000.0 + POLL_SECONDS, version=2, documents=[], before=wait)
     thread = threading.Thread(target=ids, args=(live, slow))
     thread.start()
     assert reading.wait(10)
-    assert ids(live, Asking(now=1000.0 + LOOK_SECONDS)) == ["r"]
+    assert ids(live, Asking(now=1000.0 + POLL_SECONDS)) == ["r"]
     done.set()
     thread.join(10)
     assert ids(live, slow) == []

@@ -19,7 +19,7 @@ from pymongo.errors import (
 from canopsis.errors import InputError, StoreError
 from canopsis.store import metrics
 from canopsis.store.mongo import write
-from canopsis.store.mongo.client import connect, is_away, refusal_of, store_errors
+from canopsis.store.mongo.client import connect, is_transient, rejection_reason, store_errors
 from canopsis.store.mongo.operations import Insert, Upsert, no_writes
 from canopsis.store.mongo.query import (
     MAX_LIMIT,
@@ -165,14 +165,14 @@ def test_a_document_that_is_refused_is_a_bug():
 
 @pytest.mark.parametrize("code", [91, 117, 189, 211, 365, 10107, 11600, 11601, 11602, 13435, 14031])
 def test_a_server_that_goes_is_a_store_error(code):
-    assert is_away(code)
+    assert is_transient(code)
     with pytest.raises(StoreError):
         write._check_duplicates("events", failed({"code": code, "errmsg": "going"}))
 
 
 @pytest.mark.parametrize("code", [None, 2, 9, 14, 40, 11000])
 def test_a_bug_is_not_a_server_that_goes(code):
-    assert not is_away(code)
+    assert not is_transient(code)
 
 
 def test_not_on_a_majority_is_a_store_error():
@@ -207,7 +207,7 @@ def test_a_delete_on_a_server_that_goes_is_a_store_error():
             raise failed({"code": 11602, "errmsg": "going"})
 
     with pytest.raises(StoreError, match="going"):
-        write._change_existing(Going(), "alarms", [], write.Written())
+        write._change_existing(Going(), "alarms", [], write.WriteCounts())
 
 
 def test_errors_that_pass():
@@ -285,12 +285,15 @@ def test_no_writes_are_each_their_own():
 
 def test_d8_the_reason_of_a_refused_write_is_short():
     failures = [{"index": n, "code": 121, "errmsg": "Document failed validation", "op": "x" * 9999} for n in range(3)]
-    assert refusal_of(BulkWriteError({"writeErrors": failures})) == (
+    assert rejection_reason(BulkWriteError({"writeErrors": failures})) == (
         "Document failed validation (code 121); 3 writes are refused"
     )
-    assert refusal_of(BulkWriteError({"writeConcernErrors": failures[:1]})) == "Document failed validation (code 121)"
-    assert refusal_of(BulkWriteError({})) == "None (code None)"
-    text = refusal_of(OperationFailure("begin" + "x" * 9999 + "end", 1))
+    assert (
+        rejection_reason(BulkWriteError({"writeConcernErrors": failures[:1]}))
+        == "Document failed validation (code 121)"
+    )
+    assert rejection_reason(BulkWriteError({})) == "None (code None)"
+    text = rejection_reason(OperationFailure("begin" + "x" * 9999 + "end", 1))
     assert text.startswith("OperationFailure: begin")
     assert "end" in text
     assert len(text) <= 500

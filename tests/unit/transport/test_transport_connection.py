@@ -182,7 +182,7 @@ def test_a_broker_that_does_not_answer_costs_one_timeout(tries):
 
 
 def test_a_broker_that_failed_long_ago_gets_its_share_again(tries, monkeypatch):
-    monkeypatch.setattr(failover, "SUSPECT", 0.0)
+    monkeypatch.setattr(failover, "FAILURE_TTL", 0.0)
     assert tries("mute", "a").count("mute") > 1
 
 
@@ -253,14 +253,14 @@ def test_no_heartbeat_while_there_is_traffic():
 
 
 def test_heartbeats_end_with_the_connection(beating):
-    thread = beating.connection._heart
+    thread = beating.connection._heartbeat_thread
     beating.connection.close()
     thread.join(30)
     assert not thread.is_alive()
 
 
 def test_a_heartbeat_into_a_lost_socket_ends_quietly(beating):
-    thread = beating.connection._heart
+    thread = beating.connection._heartbeat_thread
     beating.wire.transport.sock.close()
     thread.join(30)
     assert not thread.is_alive()

@@ -14,10 +14,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from test_transport_wire import deliver, handled
 
-from canopsis.runtime.messages.dead_letters import plain
+from canopsis.runtime.messages.dead_letters import storable_headers
 from canopsis.transport import header_table, wire
 from canopsis.transport.header_table import MAX_DEPTH, UNREADABLE, read_table
-from canopsis.transport.wire import AHEAD, OLDEST, Delivery, read_properties
+from canopsis.transport.wire import MAX_CLOCK_SKEW, MAX_MESSAGE_AGE, Delivery, read_properties
 
 
 def packed(content: bytes) -> bytes:
@@ -44,7 +44,7 @@ def test_a1_any_bytes_are_read(data):
     for content in (data, packed(data), packed(named(b"a", data)), packed(named(b"a", b"A" + packed(data)))):
         found, end = read_table(content, 0)
         assert end <= len(content)
-        assert bson.encode(plain(found))
+        assert bson.encode(storable_headers(found))
 
 
 @given(st.binary(max_size=60), st.integers(0, 0xFFFF))
@@ -52,7 +52,7 @@ def test_a1_any_content_header_is_read(data, flags):
     content_type, message_id, headers = read_properties(struct.pack(">HHQH", 60, 0, 1, flags) + data)
     assert isinstance(content_type, str)
     assert isinstance(message_id, str)
-    assert bson.encode(plain(headers))
+    assert bson.encode(storable_headers(headers))
 
 
 @pytest.mark.parametrize("depth", [1, MAX_DEPTH, MAX_DEPTH + 1, 3000, 12_000])
@@ -66,7 +66,7 @@ def test_a1_nesting_is_bounded(depth, kind):
     for _ in range(min(depth, MAX_DEPTH)):
         level = level["n"] if kind == b"F" else level[0]
     assert level is True if depth <= MAX_DEPTH else "nested more than" in level
-    assert bson.encode(plain(found))
+    assert bson.encode(storable_headers(found))
 
 
 @pytest.mark.parametrize(
@@ -126,7 +126,7 @@ def test_a2_a_stamp_that_the_broker_did_not_write_is_not_believed():
     assert stamped(now, trusted=False).stamp is None
 
 
-@pytest.mark.parametrize("off", [AHEAD + 60, 10 * 365 * 86400.0, -OLDEST - 60, -1e12, -(2.0**52)])
+@pytest.mark.parametrize("off", [MAX_CLOCK_SKEW + 60, 10 * 365 * 86400.0, -MAX_MESSAGE_AGE - 60, -1e12, -(2.0**52)])
 def test_a2_a_stamp_that_cannot_be_right_is_no_time_of_receipt(off):
     stamp = int((time.time() + off) * 1000)
     assert stamped(stamp).received is None

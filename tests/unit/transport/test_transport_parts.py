@@ -20,14 +20,14 @@ from hypothesis import strategies as st
 from canopsis.errors import TransportError
 from canopsis.transport import connection, topology
 from canopsis.transport.codec import pack
-from canopsis.transport.connection import broker_errors, connect_for_ever
+from canopsis.transport.connection import broker_errors, connect_with_retry
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import (
     ALERTS,
     COLLECTD,
     DEAD,
-    DOORS,
     EVENTS,
+    INPUT_EXCHANGES,
     Queue,
     queue_arguments,
     queue_name,
@@ -226,7 +226,9 @@ class Clock(threading.Event):
 def test_connecting_goes_on_with_longer_waits(monkeypatch):
     monkeypatch.setattr(connection, "connect", Tries(12))
     clock, told = Clock(), []
-    got: Any = connect_for_ever(AmqpSettings(), clock, on_failure=lambda error, pause: told.append((str(error), pause)))
+    got: Any = connect_with_retry(
+        AmqpSettings(), clock, on_failure=lambda error, pause: told.append((str(error), pause))
+    )
     assert got == "connected"
     assert len(clock.waits) == 12
     assert [pause for _, pause in told] == clock.waits
@@ -239,14 +241,14 @@ def test_connecting_goes_on_with_longer_waits(monkeypatch):
 def test_connecting_ends_when_told_to_stop(monkeypatch):
     stop = threading.Event()
     monkeypatch.setattr(connection, "connect", Tries(10**9))
-    assert connect_for_ever(AmqpSettings(), stop, on_failure=lambda *_: stop.set()) is None
+    assert connect_with_retry(AmqpSettings(), stop, on_failure=lambda *_: stop.set()) is None
 
 
 def test_a_set_stop_does_not_even_try(monkeypatch):
     stop = threading.Event()
     stop.set()
     monkeypatch.setattr(connection, "connect", lambda *_: pytest.fail("tried"))
-    assert connect_for_ever(AmqpSettings(), stop) is None
+    assert connect_with_retry(AmqpSettings(), stop) is None
 
 
 def test_every_host_is_named_when_none_answers():
@@ -263,5 +265,5 @@ def test_d8_the_web_server_may_write_to_the_doors_alone():
     (rights,) = [user for user in task["vars"]["rabbitmq_services"] if user["name"] == "webserver"]
     others = [ALERTS, DEAD, "amq.default", "amq.direct", "canopsis.eventsX", "canopsisXevents"]
     others += [queue_name("cleaner_events"), queue_name("alarm", 0)]
-    assert [name for name in (*DOORS, *others) if re.search(rights["write"], name)] == list(DOORS)
+    assert [name for name in (*INPUT_EXCHANGES, *others) if re.search(rights["write"], name)] == list(INPUT_EXCHANGES)
     assert rights.keys() == {"name", "write"}

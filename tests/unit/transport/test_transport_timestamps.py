@@ -27,7 +27,7 @@ class Link:
 def test_a2_the_broker_is_asked(monkeypatch, version, headers, expected):
     monkeypatch.setattr(timestamps, "connect", lambda *_: Link())
     monkeypatch.setattr(timestamps, "echo", lambda _link: headers)
-    assert timestamps.stamps(version, AmqpSettings()) is expected
+    assert timestamps.broker_adds_timestamps(version, AmqpSettings()) is expected
 
 
 def test_a2_a_broker_that_does_not_answer_is_not_believed(monkeypatch):
@@ -35,4 +35,4 @@ def test_a2_a_broker_that_does_not_answer_is_not_believed(monkeypatch):
         raise TransportError("away")
 
     monkeypatch.setattr(timestamps, "connect", away)
-    assert timestamps.stamps((4, 0, 5), AmqpSettings()) is False
+    assert timestamps.broker_adds_timestamps((4, 0, 5), AmqpSettings()) is False

@@ -9,10 +9,10 @@ from typing import ClassVar
 
 from werkzeug.wrappers import Request
 
-from canopsis.api.auth import BEARER, Identity, Parts, Schemes, unauthorized
-from canopsis.api.auth.cache import Lookups
-from canopsis.api.auth.key_usage import KeyUses
-from canopsis.api.auth.logins import Logins
+from canopsis.api.auth import BEARER, Identity, LoginContext, Schemes, unauthorized
+from canopsis.api.auth.cache import LookupCache
+from canopsis.api.auth.key_usage import KeyUsageRecorder
+from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.http import masking
 from canopsis.core.events.fields import SCALES, is_scale
@@ -23,7 +23,7 @@ from canopsis.store.access.users import AuthKey, User
 HEADER = "X-Canopsis-Authkey"
 PARAMETER = masking.KEY
 
-LONGEST = 3650 * 86_400
+MAX_KEY_LIFETIME = 3650 * 86_400
 """Maximum lifetime of an API key that has an expiry date, in seconds."""
 
 _UNKNOWN = "this key is not known, or its user is disabled"
@@ -66,8 +66,8 @@ class AuthKeys:
         "bearer": {"type": "http", "scheme": "bearer"},
     }
 
-    def __init__(self, database: Database, now: Callable[[], float], uses: KeyUses) -> None:
-        self._users = Lookups(lambda key: database.ask(users.by_key, key))
+    def __init__(self, database: Database, now: Callable[[], float], uses: KeyUsageRecorder) -> None:
+        self._users = LookupCache(lambda key: database.ask(users.by_key, key))
         self._now = now
         self._uses = uses
 
@@ -96,5 +96,5 @@ class AuthKeys:
         return user, key
 
 
-def provider(parts: Parts, _passwords: Logins) -> AuthKeys:
-    return AuthKeys(parts.database, parts.now, KeyUses(parts))
+def provider(parts: LoginContext, _passwords: PasswordLogin) -> AuthKeys:
+    return AuthKeys(parts.database, parts.now, KeyUsageRecorder(parts))

@@ -11,16 +11,16 @@ from typing import ClassVar
 
 from werkzeug.wrappers import Request
 
-from canopsis.api.auth import Identity, Parts, Schemes, unauthorized
-from canopsis.api.auth.cache import Lookups
-from canopsis.api.auth.logins import Logins
+from canopsis.api.auth import Identity, LoginContext, Schemes, unauthorized
+from canopsis.api.auth.cache import LookupCache
+from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.settings import Network
 from canopsis.store.access import users
 from canopsis.store.access.users import User
 
-REMEMBERED = 60.0
+PASSWORD_CACHE_TTL = 60.0
 """Seconds to cache a successful password check, because each check uses all processors for a quarter of a second."""
 
 _MAX_CACHED = 1000
@@ -31,8 +31,8 @@ class BasicUsers:
     login_hint: ClassVar[str] = "a name and a password by HTTP Basic"
     schemes: ClassVar[Schemes] = {"basic": {"type": "http", "scheme": "basic"}}
 
-    def __init__(self, database: Database, logins: Logins, trusted: tuple[Network, ...] = ()) -> None:
-        self._users = Lookups(lambda name: database.ask(users.get, name))
+    def __init__(self, database: Database, logins: PasswordLogin, trusted: tuple[Network, ...] = ()) -> None:
+        self._users = LookupCache(lambda name: database.ask(users.get, name))
         self._logins = logins
         self._trusted = trusted
         self._secret = secrets.token_bytes(32)
@@ -59,7 +59,7 @@ class BasicUsers:
         """Return the user if these credentials were verified recently and the account has not changed since."""
         since, name, binding = self._verified.get(key, (float("-inf"), "", ""))
         # LDAP users can type their name in several forms, so the cache holds the account name.
-        user = self._users.get(name) if time.monotonic() - since < REMEMBERED else None
+        user = self._users.get(name) if time.monotonic() - since < PASSWORD_CACHE_TTL else None
         return user if user and user.enabled and hmac.compare_digest(binding, user.binding) else None
 
     def _remember(self, key: bytes, user: User) -> None:
@@ -69,5 +69,5 @@ class BasicUsers:
             self._verified[key] = (time.monotonic(), user.name, user.binding)
 
 
-def provider(parts: Parts, passwords: Logins) -> BasicUsers:
+def provider(parts: LoginContext, passwords: PasswordLogin) -> BasicUsers:
     return BasicUsers(parts.database, passwords, parts.settings.trusted_proxies)

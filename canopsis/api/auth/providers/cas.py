@@ -11,8 +11,8 @@ from xml.etree.ElementTree import Element, ParseError
 from defusedxml import DefusedXmlException
 from defusedxml.ElementTree import fromstring
 
-from canopsis.api.auth import Parts, RedirectLogin, unauthorized
-from canopsis.api.auth.external_users import Accounts, Asking, Person
+from canopsis.api.auth import LoginContext, RedirectLogin, unauthorized
+from canopsis.api.auth.external_users import Accounts, LoginServerLimiter, Person
 from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import CasSettings
 from canopsis.core.health import Server
@@ -35,7 +35,7 @@ class Cas(RedirectLogin):
     def __init__(self, settings: CasSettings, accounts: Accounts) -> None:
         self._settings = settings
         self._accounts = accounts
-        self._limiter = Asking(self.source)
+        self._limiter = LoginServerLimiter(self.source)
 
     def leave(self, callback: str, state: str) -> tuple[str, Mapping[str, str]]:
         """Return the URL of the CAS login page, and the service URL that is needed to validate the ticket."""
@@ -97,6 +97,6 @@ def _parse_xml(data: bytes) -> Element:
     return found
 
 
-def login(parts: Parts) -> Cas:
+def login(parts: LoginContext) -> Cas:
     settings = parts.settings.login(CasSettings)
     return Cas(settings, Accounts(parts.database, settings))

@@ -9,16 +9,16 @@ from http import HTTPStatus
 import msgspec
 
 from canopsis.api.login_settings import ServerSettings
-from canopsis.core.addresses import keeps_secrets
+from canopsis.core.addresses import is_safe_for_secrets
 from canopsis.errors import HttpError, LoginServerError
 from canopsis.http_client import Client, host_of
 from canopsis.outbound_proxy import site_proxy
 
-LONGEST = 1 << 20
+MAX_RESPONSE_BYTES = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class Fetched:
+class LoginServerResponse:
     """An HTTP response from a login server."""
 
     url: str
@@ -32,7 +32,7 @@ class Fetched:
         except msgspec.MsgspecError as error:
             raise LoginServerError(f"{host_of(self.url)} answers {self.status} without a JSON object") from error
 
-    def require_ok(self) -> Fetched:
+    def require_ok(self) -> LoginServerResponse:
         """Return this response if its status is 200; otherwise raise LoginServerError."""
         if self.status != HTTPStatus.OK:
             raise LoginServerError(f"{host_of(self.url)} answers {self.status}")
@@ -41,13 +41,13 @@ class Fetched:
 
 def fetch(
     url: str, settings: ServerSettings, body: bytes | None = None, headers: Mapping[str, str] | None = None
-) -> Fetched:
+) -> LoginServerResponse:
     """Send a GET request to a login server, or a POST if there is a ``body``. Raises LoginServerError."""
-    if not keeps_secrets(url):
+    if not is_safe_for_secrets(url):
         raise LoginServerError(f"{host_of(url)} is not encrypted; use https")
-    client = Client(settings.timeout, settings.ca_file, max_bytes=LONGEST, proxy=site_proxy())
+    client = Client(settings.timeout, settings.ca_file, max_bytes=MAX_RESPONSE_BYTES, proxy=site_proxy())
     try:
         response = client.request("GET" if body is None else "POST", url, body, {"Accept": "*/*", **(headers or {})})
     except HttpError as error:
         raise LoginServerError(f"{host_of(url)}: {error}") from None
-    return Fetched(url, response.status, response.content)
+    return LoginServerResponse(url, response.status, response.content)

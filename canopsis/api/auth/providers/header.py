@@ -6,10 +6,10 @@ from typing import ClassVar
 
 from werkzeug.wrappers import Request
 
-from canopsis.api.auth import Identity, Parts, Schemes, of_user, unauthorized
-from canopsis.api.auth.cache import Lookups
+from canopsis.api.auth import Identity, LoginContext, Schemes, identity_of_user, unauthorized
+from canopsis.api.auth.cache import LookupCache
 from canopsis.api.auth.external_users import Accounts, Person
-from canopsis.api.auth.logins import Logins
+from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.auth.proxies import is_one_of
 from canopsis.api.login_settings import HeaderSettings
 from canopsis.api.settings import Network
@@ -27,7 +27,7 @@ class ProxyHeader:
         self._settings = settings
         self._accounts = accounts
         self._trusted = trusted
-        self._users = Lookups(self._account)
+        self._users = LookupCache(self._account)
 
     def identify(self, request: Request) -> Identity | None:
         """Return the user named in the header; None if it is missing or the request is not from a trusted proxy."""
@@ -35,7 +35,7 @@ class ProxyHeader:
         if not name or not is_one_of(request.remote_addr or "", self._trusted):
             return None
         user = self._users.get(f"{name}\n{_text(request, self._settings.groups)}")
-        found = of_user(user, "header") if user else None
+        found = identity_of_user(user, "header") if user else None
         if found is None:
             raise unauthorized("the proxy authenticated you, but your account here is disabled")
         return found
@@ -51,6 +51,6 @@ def _text(request: Request, name: str) -> str:
     return request.headers.get(name, "").encode("latin-1", "replace").decode("utf-8", "replace").strip()
 
 
-def provider(parts: Parts, _passwords: Logins) -> ProxyHeader:
+def provider(parts: LoginContext, _passwords: PasswordLogin) -> ProxyHeader:
     settings = parts.settings.login(HeaderSettings)
     return ProxyHeader(settings, Accounts(parts.database, settings), parts.settings.trusted_proxies)

@@ -10,15 +10,15 @@ from ldap3 import NO_ATTRIBUTES
 from ldap3.utils.conv import escape_bytes, escape_filter_chars
 from ldap3.utils.dn import escape_rdn, parse_dn
 
-from canopsis.api.auth import Parts, PasswordChecker
-from canopsis.api.auth.external_users import Accounts, Asking, Person
-from canopsis.api.auth.providers.ldap_connection import Directory, Entry, Reader
-from canopsis.api.login_settings import NAME, LdapSettings
+from canopsis.api.auth import LoginContext, PasswordChecker
+from canopsis.api.auth.external_users import Accounts, LoginServerLimiter, Person
+from canopsis.api.auth.providers.ldap_connection import Directory, LdapEntry, LdapReader
+from canopsis.api.login_settings import NAME_PLACEHOLDER, LdapSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError
 from canopsis.store.access.users import User
 
-IDS = ("entryUUID", "objectGUID", "ipaUniqueID", "nsUniqueId")
+ID_ATTRIBUTES = ("entryUUID", "objectGUID", "ipaUniqueID", "nsUniqueId")
 """LDAP attributes that still identify a user after a rename or move. The first one present is used."""
 
 _PRIMARY = ("objectSid", "primaryGroupID")
@@ -26,7 +26,7 @@ _PRIMARY = ("objectSid", "primaryGroupID")
 
 _MATCH_ALL = "(objectClass=*)"
 
-MOST_GROUPS = 500
+MAX_GROUPS = 500
 """Maximum number of LDAP groups that are read for one user."""
 
 
@@ -37,7 +37,7 @@ class Ldap(PasswordChecker):
         self._settings = settings
         self._accounts = accounts
         self._directory = Directory(settings)
-        self._limiter = Asking(self.source)
+        self._limiter = LoginServerLimiter(self.source)
 
     def check(self, name: str, password: str, known: User | None) -> User | None:  # noqa: ARG002 - interface
         """Return the user if the directory accepts the name and password, else None."""
@@ -64,7 +64,7 @@ class Ldap(PasswordChecker):
     def _person(self, name: str, password: str) -> Person | None:
         """Return the directory user with these credentials, or None if they are wrong. Raises LoginServerError."""
         if self._settings.user_dn:
-            dn = self._settings.user_dn.replace(NAME, escape_rdn(name))
+            dn = self._settings.user_dn.replace(NAME_PLACEHOLDER, escape_rdn(name))
             with self._directory.bound(dn, password) as as_user:
                 found = as_user.find(dn, self._settings.filter, self._user_attributes, below=False) if as_user else []
                 return self._person_from_entry(as_user, found[0], name) if as_user and found else None
@@ -75,7 +75,7 @@ class Ldap(PasswordChecker):
             with self._directory.bound(found[0].dn, password) as as_user:
                 return self._person_from_entry(reader, found[0], name) if as_user else None
 
-    def _find_by_login_name(self, reader: Reader, typed: str) -> list[Entry]:
+    def _find_by_login_name(self, reader: LdapReader, typed: str) -> list[LdapEntry]:
         """Return the LDAP entries that match a typed login name, including Active Directory's name@domain form."""
         attribute, escaped_name = self._settings.name, escape_filter_chars(typed)
         name, _, domain = typed.rpartition("@")
@@ -87,11 +87,11 @@ class Ldap(PasswordChecker):
             return self._search_users(reader, f"({attribute}={escape_filter_chars(name)})")
         return found
 
-    def _search_users(self, reader: Reader, condition: str) -> list[Entry]:
+    def _search_users(self, reader: LdapReader, condition: str) -> list[LdapEntry]:
         return reader.find(self._settings.base, f"(&{condition}{self._settings.filter})", self._user_attributes)
 
     @contextmanager
-    def _search_connection(self) -> Iterator[Reader]:
+    def _search_connection(self) -> Iterator[LdapReader]:
         """Yield a connection bound as the search account. Raises LoginServerError."""
         with self._directory.bound(self._settings.bind_dn, self._settings.bind_password) as reader:
             if reader is None:
@@ -105,16 +105,18 @@ class Ldap(PasswordChecker):
             if not reader.find(base, _MATCH_ALL, (NO_ATTRIBUTES,), below=False):
                 raise LoginServerError(f"there is no base {base}, or bind_dn may not read it")
 
-    def _person_from_entry(self, reader: Reader, entry: Entry, typed: str) -> Person:
+    def _person_from_entry(self, reader: LdapReader, entry: LdapEntry, typed: str) -> Person:
         """Build the user's profile, including groups, from an LDAP entry. ``typed`` is the name entered at login."""
         names = entry.texts(self._settings.name) or [typed]
         name = next((each for each in names if each.casefold() == typed.casefold()), names[0])
-        subject = next((entry.attributes[each.lower()][0].hex() for each in IDS if entry.texts(each)), entry.dn)
+        subject = next(
+            (entry.attributes[each.lower()][0].hex() for each in ID_ATTRIBUTES if entry.texts(each)), entry.dn
+        )
         groups = frozenset(self._groups(reader, entry, name))
         mail, full_name = entry.text(self._settings.mail), entry.text(self._settings.full_name)
         return Person(self.source, subject, name, groups, full_name, mail)
 
-    def _groups(self, reader: Reader, entry: Entry, name: str) -> Iterator[str]:
+    def _groups(self, reader: LdapReader, entry: LdapEntry, name: str) -> Iterator[str]:
         """Yield the DN and the name of each LDAP group that a user belongs to, including nested groups.
 
         Some directories store membership on the group and others on the user, so both are read.
@@ -123,7 +125,7 @@ class Ldap(PasswordChecker):
         level, extra_filter = [entry], f"(memberUid={escape_filter_chars(name)})"
         for _ in range(self._settings.group_depth):
             parents = {each.dn.casefold(): each for each in self._parent_groups(reader, level, extra_filter)}
-            level = [group for dn, group in parents.items() if dn not in seen][: MOST_GROUPS - len(seen)]
+            level = [group for dn, group in parents.items() if dn not in seen][: MAX_GROUPS - len(seen)]
             extra_filter = ""
             seen.update(each.dn.casefold() for each in level)
             for group in level:
@@ -131,7 +133,9 @@ class Ldap(PasswordChecker):
             if not level:
                 return
 
-    def _parent_groups(self, reader: Reader, entries: Sequence[Entry], extra_filter: str) -> Iterator[Entry]:
+    def _parent_groups(
+        self, reader: LdapReader, entries: Sequence[LdapEntry], extra_filter: str
+    ) -> Iterator[LdapEntry]:
         """Yield the LDAP groups that have any of ``entries`` as a direct member."""
         attributes = ("cn", "memberOf")
         members = "".join(_member_filter(each.dn) for each in entries)
@@ -139,7 +143,7 @@ class Ldap(PasswordChecker):
             self._settings.group_base or self._settings.base, f"(|{members}{extra_filter})", attributes
         )
         for dn in dict.fromkeys(dn for each in entries for dn in each.texts("memberOf")):
-            yield from reader.find(dn, _MATCH_ALL, attributes, below=False) or [Entry(dn, {})]
+            yield from reader.find(dn, _MATCH_ALL, attributes, below=False) or [LdapEntry(dn, {})]
         for each in entries:
             if sid := _primary_group(each):
                 root = ",".join(f"dc={label}" for label in _domain(each.dn))
@@ -147,7 +151,14 @@ class Ldap(PasswordChecker):
 
     @property
     def _user_attributes(self) -> Sequence[str]:
-        return (self._settings.name, self._settings.full_name, self._settings.mail, "memberOf", *_PRIMARY, *IDS)
+        return (
+            self._settings.name,
+            self._settings.full_name,
+            self._settings.mail,
+            "memberOf",
+            *_PRIMARY,
+            *ID_ATTRIBUTES,
+        )
 
 
 def _member_filter(dn: str) -> str:
@@ -160,7 +171,7 @@ def _domain(dn: str) -> list[str]:
     return [value for name, value, _ in parse_dn(dn) if name.lower() == "dc"]
 
 
-def _primary_group(entry: Entry) -> bytes:
+def _primary_group(entry: LdapEntry) -> bytes:
     """Return the SID of an Active Directory user's primary group, or empty bytes if there is none.
 
     It equals the user's own SID, except for the last four bytes, which hold the group id in little-endian order.
@@ -169,6 +180,6 @@ def _primary_group(entry: Entry) -> bytes:
     return user_sid[:-4] + int(group_id).to_bytes(4, "little") if user_sid and group_id else b""
 
 
-def login(parts: Parts) -> Ldap:
+def login(parts: LoginContext) -> Ldap:
     settings = parts.settings.login(LdapSettings)
     return Ldap(settings, Accounts(parts.database, settings))

@@ -14,7 +14,7 @@ from ldap3.core.exceptions import LDAPExceptionError
 from ldap3.core.tls import Tls
 
 from canopsis.api.login_settings import LdapSettings
-from canopsis.core.addresses import keeps_secrets
+from canopsis.core.addresses import is_safe_for_secrets
 from canopsis.errors import LoginServerError, bounded
 
 _BIND_REJECTED = frozenset({19, 32, 34, 48, 49, 50, 53})
@@ -23,7 +23,7 @@ _BIND_REJECTED = frozenset({19, 32, 34, 48, 49, 50, 53})
 _SEARCH_SUCCEEDED = frozenset({0, 4, 32})
 """LDAP result codes that are not search failures: success, sizeLimitExceeded and noSuchObject."""
 
-MOST = 1000
+MAX_SEARCH_RESULTS = 1000
 
 
 class _CheckedTls(Tls):  # type: ignore[misc] # ldap3 has no types
@@ -38,7 +38,7 @@ class _CheckedTls(Tls):  # type: ignore[misc] # ldap3 has no types
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class LdapEntry:
     """An LDAP entry. The attribute names are in lower case."""
 
     dn: str
@@ -53,14 +53,14 @@ class Entry:
         return next(iter(self.texts(name)), "")
 
 
-class Reader:
+class LdapReader:
     """A bound LDAP connection that can run searches."""
 
     def __init__(self, connection: ldap3.Connection, timeout: int) -> None:
         self._connection = connection
         self._timeout = timeout
 
-    def find(self, base: str, condition: str, attributes: Sequence[str], *, below: bool = True) -> list[Entry]:
+    def find(self, base: str, condition: str, attributes: Sequence[str], *, below: bool = True) -> list[LdapEntry]:
         """Search the subtree of the DN ``base`` with an LDAP filter, or only that entry if ``below`` is false.
 
         The result is empty if ``base`` does not exist. Raises LoginServerError.
@@ -68,14 +68,19 @@ class Reader:
         scope = ldap3.SUBTREE if below else ldap3.BASE
         with _translate_errors(self._connection.server.host):
             self._connection.search(
-                base, condition, scope, attributes=list(attributes), size_limit=MOST, time_limit=self._timeout
+                base,
+                condition,
+                scope,
+                attributes=list(attributes),
+                size_limit=MAX_SEARCH_RESULTS,
+                time_limit=self._timeout,
             )
         result = self._connection.result
         if result["result"] not in _SEARCH_SUCCEEDED:
             raise LoginServerError(f"{self._connection.server.host}: {result['description']} below {base}")
         found = [each for each in self._connection.response or () if each["type"] == "searchResEntry"]
         return [
-            Entry(each["dn"], {name.lower(): values for name, values in each["raw_attributes"].items()})
+            LdapEntry(each["dn"], {name.lower(): values for name, values in each["raw_attributes"].items()})
             for each in found
         ]
 
@@ -89,7 +94,7 @@ class Directory:
         self._urls = settings.servers
 
     @contextmanager
-    def bound(self, dn: str, password: str) -> Iterator[Reader | None]:
+    def bound(self, dn: str, password: str) -> Iterator[LdapReader | None]:
         """Yield a connection bound as ``dn`` (anonymous if empty), or None if the credentials are rejected.
 
         Raises LoginServerError.
@@ -100,7 +105,7 @@ class Directory:
                 is_bound = connection.bind()
             if not is_bound and connection.result["result"] not in _BIND_REJECTED:
                 raise LoginServerError(f"{connection.server.host}: {connection.result['description']}")
-            yield Reader(connection, self._timeout) if is_bound else None
+            yield LdapReader(connection, self._timeout) if is_bound else None
         finally:
             with suppress(LDAPExceptionError):
                 connection.unbind()
@@ -143,7 +148,7 @@ class Directory:
                 server, dn or None, password or None, auto_referrals=False, receive_timeout=self._timeout
             )
             connection.open()
-            if not keeps_secrets(url):
+            if not is_safe_for_secrets(url):
                 connection.start_tls()
         return connection
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from canopsis.api.auth import Parts, PasswordChecker
+from canopsis.api.auth import LoginContext, PasswordChecker
 from canopsis.api.auth.passwords import verify
 from canopsis.store.access.users import User
 
@@ -21,5 +21,5 @@ class LocalUsers(PasswordChecker):
         return own if verify(own.password if own else "", password) else None
 
 
-def login(_parts: Parts) -> LocalUsers:
+def login(_parts: LoginContext) -> LocalUsers:
     return LocalUsers()

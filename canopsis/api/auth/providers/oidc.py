@@ -11,10 +11,10 @@ from authlib.oauth2.auth import ClientAuth
 from authlib.oauth2.rfc6749.parameters import prepare_grant_uri, prepare_token_request
 from authlib.oauth2.rfc7636 import create_s256_code_challenge
 
-from canopsis.api.auth import Parts, RedirectLogin, unauthorized
-from canopsis.api.auth.external_users import Accounts, Asking, Person, refused, texts
+from canopsis.api.auth import LoginContext, RedirectLogin, unauthorized
+from canopsis.api.auth.external_users import Accounts, LoginServerLimiter, Person, access_denied, string_values
 from canopsis.api.auth.providers.fetch import fetch
-from canopsis.api.auth.providers.oidc_issuer import Claims, Issuer, no_proof
+from canopsis.api.auth.providers.oidc_issuer import Claims, Issuer, invalid_token
 from canopsis.api.login_settings import OidcSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError, shorten
@@ -38,7 +38,7 @@ class OpenIdConnect(RedirectLogin):
         self._settings = settings
         self._accounts = accounts
         self._issuer = Issuer(settings)
-        self._limiter = Asking(self.source)
+        self._limiter = LoginServerLimiter(self.source)
 
     def leave(self, callback: str, state: str) -> tuple[str, Mapping[str, str]]:
         """Return the issuer's authorization URL, and the PKCE verifier and nonce to keep for the callback."""
@@ -87,7 +87,7 @@ class OpenIdConnect(RedirectLogin):
         response = fetch(url, self._settings, body.encode(), headers)
         tokens = response.json()
         if "error" in tokens:
-            raise no_proof(shorten(tokens["error"]))
+            raise invalid_token(shorten(tokens["error"]))
         return response.require_ok().json()
 
     def _client(self) -> ClientAuth:
@@ -111,13 +111,13 @@ class OpenIdConnect(RedirectLogin):
         headers = {"Authorization": f"Bearer {tokens['access_token']}"}
         userinfo = fetch(url, self._settings, headers=headers).require_ok().json()
         if userinfo.get("sub") != claims["sub"]:
-            raise no_proof("userinfo describes a different user")
+            raise invalid_token("userinfo describes a different user")
         return {**userinfo, **claims}
 
     def _person(self, claims: Claims) -> Person:
         """Build the user's profile from the claims. Raises RequestError (403) if the name or groups are withheld."""
         name, full_name, mail = (
-            next(iter(texts(_claim(claims, each))), "")
+            next(iter(string_values(_claim(claims, each))), "")
             for each in (self._settings.name, self._settings.full_name, self._settings.mail)
         )
         name = name or _verified_mail(claims)
@@ -127,23 +127,23 @@ class OpenIdConnect(RedirectLogin):
         person = Person(self.source, subject, name, groups, full_name, mail)
         if not name:
             missing = f"neither {self._settings.name} nor a verified e-mail address"
-            raise refused(person, f"the issuer sends {missing}: set name in [auth:oidc] to a claim that it sends")
+            raise access_denied(person, f"the issuer sends {missing}: set name in [auth:oidc] to a claim that it sends")
         if self._settings.roles and not groups and _groups_were_omitted(claims, self._settings.groups):
             # Without the groups, an administrator would silently get default_role.
-            raise refused(person, f"it is in more groups than the issuer sends: {_FEWER_GROUPS}")
+            raise access_denied(person, f"it is in more groups than the issuer sends: {_FEWER_GROUPS}")
         return person
 
 
 def _verified_mail(claims: Claims) -> str:
     """Return the ``email`` claim, or an empty string if the issuer marks it as unverified."""
     is_unverified = claims.get("email_verified") in (False, "false")
-    return "" if is_unverified else next(iter(texts(claims.get("email"))), "")
+    return "" if is_unverified else next(iter(string_values(claims.get("email"))), "")
 
 
 def _groups(claims: Claims, path: str) -> frozenset[str]:
     """Return the groups in the claim ``path``. If that claim is ``email``, an unverified address is ignored."""
     found = _verified_mail(claims) if path == "email" else _claim(claims, path)
-    return frozenset(texts(found))
+    return frozenset(string_values(found))
 
 
 def _groups_were_omitted(claims: Claims, path: str) -> bool:
@@ -162,6 +162,6 @@ def _claim(claims: Claims, path: str) -> object:
     return found
 
 
-def login(parts: Parts) -> OpenIdConnect:
+def login(parts: LoginContext) -> OpenIdConnect:
     settings = parts.settings.login(OidcSettings)
     return OpenIdConnect(settings, Accounts(parts.database, settings))

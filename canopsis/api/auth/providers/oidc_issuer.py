@@ -17,7 +17,7 @@ from joserfc.jwk import JWKRegistry, Key, KeySet
 from joserfc.jws import JWSRegistry
 
 from canopsis.api.auth import unauthorized
-from canopsis.api.auth.external_users import texts
+from canopsis.api.auth.external_users import string_values
 from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import LoginServerError, RequestError
@@ -25,7 +25,7 @@ from canopsis.errors import LoginServerError, RequestError
 ALGORITHMS = ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA")
 """The accepted signature algorithms. All are asymmetric, so only the issuer can sign a token."""
 
-KEPT = 3600.0
+DISCOVERY_TTL = 3600.0
 """Seconds to cache the issuer's discovery document."""
 
 LEEWAY = 60
@@ -53,7 +53,7 @@ class Issuer:
 
         Raises LoginServerError.
         """
-        methods = texts(self._cached_metadata().get("token_endpoint_auth_methods_supported"))
+        methods = string_values(self._cached_metadata().get("token_endpoint_auth_methods_supported"))
         only_post = "client_secret_post" in methods and "client_secret_basic" not in methods
         return "client_secret_post" if only_post else "client_secret_basic"
 
@@ -64,7 +64,7 @@ class Issuer:
     def _cached_metadata(self) -> Mapping[str, object]:
         """Return the cached discovery document, fetching it if it has expired. Raises LoginServerError."""
         with self._lock:
-            if time.monotonic() - self._fetched_at > KEPT:
+            if time.monotonic() - self._fetched_at > DISCOVERY_TTL:
                 self._metadata = self._fetch_metadata()
                 self._fetched_at = time.monotonic()
             return self._metadata
@@ -91,7 +91,7 @@ class Issuer:
             claims = CodeIDToken(decoded.claims, decoded.header, options, given)
             claims.validate(leeway=LEEWAY)
         except (JoseError, AuthlibBaseError, ValueError) as error:
-            raise no_proof(str(error)) from error
+            raise invalid_token(str(error)) from error
         return dict(claims)
 
     def _decoded(self, token: str) -> jwt.Token:
@@ -117,7 +117,7 @@ class Issuer:
 
 
 def _address(metadata: Mapping[str, object], name: str) -> str:
-    return next(iter(texts(metadata.get(name))), "")
+    return next(iter(string_values(metadata.get(name))), "")
 
 
 def _signing_key(jwk: object) -> Key | None:
@@ -130,6 +130,6 @@ def _signing_key(jwk: object) -> Key | None:
         return None
 
 
-def no_proof(why: str) -> RequestError:
+def invalid_token(why: str) -> RequestError:
     """Return the 401 error for an invalid token from the issuer."""
     return unauthorized(f"the issuer's token is invalid: {why}")

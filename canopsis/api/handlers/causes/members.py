@@ -14,7 +14,7 @@ from canopsis.core.event_types.declaration import Objection
 from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
 
-MOST = 10_000
+MAX_ALARMS_PER_ACTION = 10_000
 
 WithFollowers = Annotated[
     bool,
@@ -22,21 +22,19 @@ WithFollowers = Annotated[
 ]
 
 
-def of_lines(call: Call, named: Sequence[Alarm], rejection_reason: Objection) -> list[Alarm]:
+def expand_with_followers(call: Call, named: Sequence[Alarm], rejection_reason: Objection) -> list[Alarm]:
     """Expand the named alarms with the alarms grouped under them, keeping those that the action applies to.
 
     If it applies to no member of a group, the named alarm is kept so that the caller can report the rejection. Raises
     InputError, StoreError.
     """
     groups = {each.id: [each] for each in named}
-    for follower in call.ask(alarms.followers, list(groups), call.scope, MOST + 1):
+    for follower in call.ask(alarms.followers, list(groups), call.scope, MAX_ALARMS_PER_ACTION + 1):
         if follower.cause is not None:
             groups[follower.cause.alarm_id].append(follower)
     follower_ids = {each.id for group in groups.values() for each in group[1:]}
-    if len(follower_ids | groups.keys()) > MOST:
-        allowed = (
-            f"at most {MOST} alarms with their followers: act on fewer at a time, filtering by cause and other fields"
-        )
+    if len(follower_ids | groups.keys()) > MAX_ALARMS_PER_ACTION:
+        allowed = f"at most {MAX_ALARMS_PER_ACTION} alarms with their followers: use filters to act on fewer at a time"
         raise InputError("with_followers", True, allowed)
     # If both a cause and one of its followers are named, treat that follower like the others.
     selected_groups = [group for name, group in groups.items() if name not in follower_ids or len(group) > 1]
@@ -46,7 +44,7 @@ def of_lines(call: Call, named: Sequence[Alarm], rejection_reason: Objection) ->
     return list({each.id: each for each in chosen}.values())
 
 
-def along(alarm: Alarm, named: Collection[str]) -> dict[str, bool]:
+def indirect_action_fields(alarm: Alarm, named: Collection[str]) -> dict[str, bool]:
     """Return the event field that marks an indirect action: the alarm is in a group and was not named itself."""
     return {WITH_CAUSE: True} if alarm.cause is not None and alarm.id not in named else {}
 

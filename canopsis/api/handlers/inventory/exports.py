@@ -10,7 +10,7 @@ from flask import Response
 
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
-from canopsis.core.entities.edits import GIVEN, NAMING
+from canopsis.core.entities.edits import EDITABLE_FIELDS, IDENTITY_FIELDS
 from canopsis.core.parameters import choice
 from canopsis.errors import InputError
 from canopsis.formats.entities import columns, objects, sheets
@@ -22,7 +22,7 @@ from canopsis.store.mongo.pages import Condition
 resource = Resource("entity_exports", service="entities")
 
 _SEPARATORS = {"comma": ",", "semicolon": ";"}
-_MAX_INFOS = columns.MOST_COLUMNS - len(NAMING) - len(GIVEN)
+_MAX_INFOS = columns.MAX_COLUMNS - len(IDENTITY_FIELDS) - len(EDITABLE_FIELDS)
 
 
 class ExportQuery(EntityQuery, frozen=True):

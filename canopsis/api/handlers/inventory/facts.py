@@ -14,22 +14,22 @@ from canopsis.api.http import slashes
 from canopsis.api.http.body import JSON, body_of, object_in
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import MERGE_PATCH, Deleted
-from canopsis.api.http.endpoints import Resource, Thing
-from canopsis.api.http.etags import demand, is_conditional, refusal, tagged
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
 from canopsis.api.http.responses import one
-from canopsis.core.entities.edits import GIVEN, Edit, edit_of
+from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities
 from canopsis.store.entities import Entity
 from canopsis.store.inventory import edits, plans
-from canopsis.store.inventory.edits import EntityOutcome, Terms
+from canopsis.store.inventory.edits import EditOptions, EntityOutcome
 from canopsis.store.inventory.plans import Plan
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("entity_facts", service="entities")
 slashes.allow(resource.blueprint, "/entities")
 
-ENTITY = Thing("entity", "entity_id", entities.show, entity="_id")
+ENTITY = ItemLookup("entity", "entity_id", entities.show, entity="_id")
 PATH = "/entities/<entity_id>"
 
 BATCH = 1000
@@ -76,7 +76,7 @@ resource.item(PATH, "Show an entity.", ENTITY, answer=Entity)
     answers={201: "Created; `Location` has its URL.", 409: "This entity already exists; use PATCH to change it."},
 )
 def create_entity(call: Call) -> Response:
-    edit = edit_of(_raw_body(call, ("component", "resource", *GIVEN)))
+    edit = edit_of(_raw_body(call, ("component", "resource", *EDITABLE_FIELDS)))
     if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
         members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
         raise RequestError(409, f"entity {edit.id} already exists", members)
@@ -95,15 +95,17 @@ def create_entity(call: Call) -> Response:
 )
 def change_entity(call: Call) -> Response:
     found = ENTITY.find(call)
-    demand(request, found)
-    return tagged(request, _store(call, edit_of(_raw_body(call, GIVEN) | {"entity_id": found["_id"]}, "update"), found))
+    check_preconditions(request, found)
+    return tagged(
+        request, _store(call, edit_of(_raw_body(call, EDITABLE_FIELDS) | {"entity_id": found["_id"]}, "update"), found)
+    )
 
 
 @resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ITEM_OPTIONS)
 def delete_entity(call: Call) -> Response:
     """Delete an entity. Dependent entities are handled first, so that a retry after an outage can finish the job."""
     found = ENTITY.find(call)
-    demand(request, found)
+    check_preconditions(request, found)
     edit = Edit(found["_id"], "delete")
     _apply(call, _dependent_edits(call, edit))
     _apply_one(call, edit, found)
@@ -136,11 +138,11 @@ def _dependent_edits(call: Call, edit: Edit) -> list[Edit]:
     plan.add(edit)
     dependent = call.ask(plans.complete, plan)
     if plan.errors:
-        raise refusal_of(plan.errors[0], str(plan.errors[0]))
+        raise request_error_of(plan.errors[0], str(plan.errors[0]))
     return dependent
 
 
-def refusal_of(error: InputError, detail: str, **more: object) -> RequestError:
+def request_error_of(error: InputError, detail: str, **more: object) -> RequestError:
     """Convert an entity validation error to an HTTP error: 403 if it is outside the user's scope, otherwise 400."""
     status = HTTPStatus.FORBIDDEN if error.allowed == plans.IN_SCOPE else HTTPStatus.BAD_REQUEST
     return RequestError(status, detail, {"field": error.field, "value": error.value, "allowed": error.allowed} | more)
@@ -148,13 +150,13 @@ def refusal_of(error: InputError, detail: str, **more: object) -> RequestError:
 
 def _apply_one(call: Call, edit: Edit, found: Document | None) -> None:
     rev = found["rev"] if found is not None and is_conditional(request) else None
-    outcomes: list[EntityOutcome] = call.ask(edits.apply, [edit], Terms(call.now, rev=rev), call.weigh)
+    outcomes: list[EntityOutcome] = call.ask(edits.apply, [edit], EditOptions(call.now, rev=rev), call.weigh)
     if not outcomes:
-        raise refusal(request, "If-Match", "it has changed since you read it")
+        raise precondition_failed(request, "If-Match", "it has changed since you read it")
     if outcomes[0].reason:
         raise RequestError(400, outcomes[0].reason)
 
 
 def _apply(call: Call, wanted: Sequence[Edit]) -> None:
     for start in range(0, len(wanted), BATCH):
-        call.ask(edits.apply, wanted[start : start + BATCH], Terms(call.now))
+        call.ask(edits.apply, wanted[start : start + BATCH], EditOptions(call.now))

@@ -15,7 +15,7 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response
 
-from canopsis.api.handlers.inventory.facts import BATCH, refusal_of
+from canopsis.api.handlers.inventory.facts import BATCH, request_error_of
 from canopsis.api.http.body import ANY, MAX_BODY, WORD, WORDS, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -28,9 +28,9 @@ from canopsis.core.text import MAX_NAME
 from canopsis.errors import InputError, RequestError
 from canopsis.formats.entities import files
 from canopsis.formats.entities.columns import HostColumn
-from canopsis.formats.entities.files import MOST_PARTS, PART
+from canopsis.formats.entities.files import MAX_PARTS, PART_BYTES
 from canopsis.store.inventory import edits, plans, staging
-from canopsis.store.inventory.edits import EntityOutcome, Terms
+from canopsis.store.inventory.edits import EditOptions, EntityOutcome
 from canopsis.store.inventory.plans import Plan
 from canopsis.store.inventory.staging import Series
 
@@ -55,7 +55,7 @@ class ImportQuery(msgspec.Struct, frozen=True):
     whole: Annotated[bool, flag("Also delete what this origin brought before and the file no longer has.")] = False
     dry_run: Annotated[bool, flag("Only show what would change.")] = False
     upload: Annotated[str, text("The file was sent in parts, under this name; the body is empty.", 64)] = ""
-    parts: Annotated[int, integer("With upload: the number of parts.", 1, MOST_PARTS)] = 1
+    parts: Annotated[int, integer("With upload: the number of parts.", 1, MAX_PARTS)] = 1
     host_column: Annotated[str, text("For CSV: the column that names the hosts.", MAX_NAME)] = ""
     skip_bad_rows: Annotated[bool, flag("Leave out rows that are invalid or repeat an entity.")] = False
 
@@ -105,7 +105,7 @@ class _BadRows:
 
     def add(self, error: InputError) -> None:
         self.count += 1
-        if len(self.errors) < plans.MOST_TOLD:
+        if len(self.errors) < plans.MAX_MESSAGES:
             self.errors.append(error)
 
 
@@ -149,14 +149,16 @@ def import_entities(call: Call) -> Response:
     """Validate an import file. Apply it at once if it fits in one batch, otherwise stage its batches."""
     plan = Plan(call.scope, _origin(call.query))
     batches = _Batches(call, plan.origin)
-    call.weigh(2 * PART)
+    call.weigh(2 * PART_BYTES)
     host_column = HostColumn(requested=call.query.host_column)
     try:
         bad_rows = _read(call, plan=plan, batches=batches, host_column=host_column)
     except InputError as error:
         if not host_column.available:
             raise
-        raise refusal_of(error, str(error), columns=host_column.available, host_column=host_column.chosen) from error
+        raise request_error_of(
+            error, str(error), columns=host_column.available, host_column=host_column.chosen
+        ) from error
     dependent = call.ask(plans.complete, plan)
     if plan.errors:
         can_skip = not call.query.skip_bad_rows and bool(plan.places) and bad_rows.count == plan.error_count
@@ -198,13 +200,13 @@ def import_batch(call: Call) -> Response:
     "/entity-uploads/<upload>/<number>",
     "Upload one part of a large file, which may be split at any byte.",
     segments={"upload": "A name of your choice for the file.", "number": "Number of the part, from 1."},
-    body=Body({"type": "string"}, (ANY,), limit=PART),
+    body=Body({"type": "string"}, (ANY,), limit=PART_BYTES),
     answer=UploadedPart,
     audited=False,
     **_ROUTE_OPTIONS,
 )
 def upload_part(call: Call) -> Response:
-    series, number = Series("part", _validate_name("upload", call.path["upload"]), call.user), _number(call, MOST_PARTS)
+    series, number = Series("part", _validate_name("upload", call.path["upload"]), call.user), _number(call, MAX_PARTS)
     call.ask(staging.put, series, number, call.content.data, call.now)
     return one(UploadedPart(number, len(call.content.data)))
 
@@ -286,7 +288,7 @@ def _parts(call: Call) -> Iterator[bytes]:
 def _import_error(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> RequestError:
     first = plan.errors[0]
     more = f" (and {plan.error_count - 1} more)" if plan.error_count > 1 else ""
-    return refusal_of(
+    return request_error_of(
         first,
         f"nothing is imported: {first}{more}",
         errors=list(map(str, plan.errors)),
@@ -298,7 +300,7 @@ def _import_error(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> Req
 
 
 def _apply_batch(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
-    outcomes = call.ask(edits.apply, batch.edits, Terms(call.now, batch.origin, batch.dry_run), call.weigh)
+    outcomes = call.ask(edits.apply, batch.edits, EditOptions(call.now, batch.origin, batch.dry_run), call.weigh)
     shown = [each for each in outcomes if each.outcome != "unchanged"]
     report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
     call.changes["after"] = _audit_options(batch) | {"counts": report.counts}

@@ -11,17 +11,17 @@ import msgspec
 from flask import Response
 from msgspec import Meta
 
-from canopsis.api.handlers.maintenance.windows import checked, find, get_all
+from canopsis.api.handlers.maintenance.windows import find, get_all, validate_window
 from canopsis.api.http.call import Call
-from canopsis.api.http.responses import calendar, many, partly
+from canopsis.api.http.responses import calendar, many, partial_success
 from canopsis.core import budget
-from canopsis.core.calendars.entries import Entry
+from canopsis.core.calendars.entries import CalendarEntry
 from canopsis.core.maintenance.calendar_export import calendar_of
-from canopsis.core.maintenance.calendar_import import PART, entries_of, window_of
+from canopsis.core.maintenance.calendar_import import PART_ID_PATTERN, entries_of, window_of
 from canopsis.core.maintenance.calendar_versions import ImportRecord, digest_of, is_unchanged, outdated_ids
 from canopsis.core.parameters import text
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.timing.maintenance_window import KIND, MOST_LISTED, MaintenanceWindow
+from canopsis.core.rules.timing.maintenance_window import KIND, MAX_COVERED, MaintenanceWindow
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError, RequestError
 from canopsis.store import rules
@@ -33,10 +33,10 @@ _BATCH_SIZE = 500
 _LOCAL_CHANGE_KEPT = "the window was ended or changed in Canopsis, and stays so until the event changes"
 
 Outcome = Literal["made", "replaced", "unchanged", "refused"]
-_Names = Annotated[list[str], Meta(max_length=MOST_LISTED)]
+_Names = Annotated[list[str], Meta(max_length=MAX_COVERED)]
 
 
-class Which(msgspec.Struct, frozen=True):
+class WindowExportQuery(msgspec.Struct, frozen=True):
     """Selects the maintenance windows to export."""
 
     id: Annotated[str | None, text("Only this window, even if it has ended.", 64)] = None
@@ -74,7 +74,7 @@ def export(call: Call) -> Response:
     return calendar(calendar_of(found, call.now), "maintenance")
 
 
-def take(call: Call) -> Response:
+def import_windows(call: Call) -> Response:
     """Import calendar events as maintenance windows, skipping invalid events. Raises InputError, StoreError."""
     sent: CalendarImport = call.body
     zone_of(sent.timezone or "UTC")
@@ -85,7 +85,7 @@ def take(call: Call) -> Response:
         _store(call, results)
     reports = [each.report for each in results]
     refused = sum(each.outcome == "refused" for each in reports)
-    return partly(reports, refused) if refused else many(reports)
+    return partial_success(reports, refused) if refused else many(reports)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,7 @@ class _Item:
     """
 
     id: str
-    entry: Entry
+    entry: CalendarEntry
     stored: Document | None
     record: ImportRecord | None = None
     is_outdated: bool = False
@@ -121,7 +121,7 @@ class _Result:
     record: ImportRecord | None = None
 
 
-def _compare_with_stored(call: Call, entries: Mapping[str, Entry]) -> list[_Item]:
+def _compare_with_stored(call: Call, entries: Mapping[str, CalendarEntry]) -> list[_Item]:
     """Pair each calendar entry with its stored data. Add entries that disable parts removed from a recurring event."""
     stored = call.ask(get_all, list(entries))
     # Ignore the records of deleted windows: users delete a window to import it again from scratch.
@@ -147,10 +147,12 @@ def _compare_with_stored(call: Call, entries: Mapping[str, Entry]) -> list[_Item
         for each in items
         if each.entry.fields and not (each.entry.is_ours or each.is_outdated or each.is_unchanged)
     }
-    stored_parts = call.ask(windows.current_ids, call.now, PART)
-    dropped = [each for each in stored_parts if each not in entries and re.sub(PART, r"\1", each) in changed_series]
+    stored_parts = call.ask(windows.current_ids, call.now, PART_ID_PATTERN)
+    dropped = [
+        each for each in stored_parts if each not in entries and re.sub(PART_ID_PATTERN, r"\1", each) in changed_series
+    ]
     return items + [
-        _Item(window_id, Entry({"enabled": False}, title=window.get("reason", "")), window)
+        _Item(window_id, CalendarEntry({"enabled": False}, title=window.get("reason", "")), window)
         for window_id, window in call.ask(get_all, dropped).items()
     ]
 
@@ -168,9 +170,9 @@ def _plan(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
 def _plan_window(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
     """Decide whether an entry creates, replaces or keeps its window. Raises InputError, RequestError (403)."""
     entry, stored = item.entry, item.stored
-    before = None if stored is None else rules.written(stored)
+    before = None if stored is None else rules.without_metadata(stored)
     wanted = before if item.is_outdated else window_of(entry, before, covers, keep_times=item.is_unchanged)
-    window = None if wanted is None else checked(call, wanted | {"id": item.id}, stored)
+    window = None if wanted is None else validate_window(call, wanted | {"id": item.id}, stored)
     if item.is_outdated:
         return _Result(item.report("unchanged", "ignored: a newer version of this event has been imported"))
     if window is None:
@@ -200,7 +202,7 @@ def _new_record(item: _Item, *, has_window: bool) -> ImportRecord | None:
 
 
 def _store(call: Call, results: Sequence[_Result]) -> None:
-    stored = rules.Stored[MaintenanceWindow](KIND.name)
+    stored = rules.RuleStore[MaintenanceWindow](KIND.name)
     changed = [each.window for each in results if each.window is not None]
     batches = (changed[start : start + _BATCH_SIZE] for start in range(0, len(changed), _BATCH_SIZE))
     with budget.unlimited():

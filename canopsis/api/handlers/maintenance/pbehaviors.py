@@ -18,15 +18,15 @@ from canopsis.api.handlers.maintenance.entity_patterns import FieldCondition, co
 from canopsis.api.http.body import WORD, read_struct
 from canopsis.api.http.call import Call
 from canopsis.core.parameters import LATEST
-from canopsis.core.rules.rule import demand_storable
-from canopsis.core.rules.timing.maintenance_window import MOST_COMMENTS, MOST_REASON, USUAL_TYPE, WindowType
+from canopsis.core.rules.rule import check_storable
+from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE, MAX_COMMENTS, MAX_REASON, WindowType
 from canopsis.core.structs import prepare
-from canopsis.core.text import name_of, whole
+from canopsis.core.text import name_of, replace_surrogates
 from canopsis.errors import InputError, RequestError, shorten
-from canopsis.store.rules import written
+from canopsis.store.rules import without_metadata
 
 JsonObject = Mapping[str, Any]
-Work = Callable[[Call, str, JsonObject], None]
+PbehaviorOperation = Callable[[Call, str, JsonObject], None]
 """An operation on a pbehavior. It receives the call, the maintenance window's id and the submitted JSON object."""
 
 TYPES = {f"Default {name}": name for name in get_args(WindowType)}
@@ -65,7 +65,7 @@ class PbehaviorResult(msgspec.Struct, omit_defaults=True):
     error: str = ""
 
 
-def attempt(call: Call, operation: Work, sent: object) -> PbehaviorResult:
+def attempt(call: Call, operation: PbehaviorOperation, sent: object) -> PbehaviorResult:
     """Run a pbehavior operation. Return permanent errors as a result, so that the client does not retry.
 
     Errors that a retry can fix are raised: RequestError (409), StoreError.
@@ -81,8 +81,8 @@ def attempt(call: Call, operation: Work, sent: object) -> PbehaviorResult:
         if status == HTTPStatus.CONFLICT:
             raise
         # Log the error, because Centreon's connector ignores the body of a 2xx response.
-        _LOG.warning("the pbehavior %s of %s is refused: %s", window_id, call.user, whole(str(error)))
-        return PbehaviorResult(window_id, int(status), whole(str(error)))
+        _LOG.warning("the pbehavior %s of %s is refused: %s", window_id, call.user, replace_surrogates(str(error)))
+        return PbehaviorResult(window_id, int(status), replace_surrogates(str(error)))
     return PbehaviorResult(window_id, HTTPStatus.OK)
 
 
@@ -91,23 +91,27 @@ def _id_of(sent: JsonObject) -> str:
     name = sent.get("pbehavior") or sent.get("name") or sent.get("_id")
     if not isinstance(name, str):
         raise InputError("name", name, "the name of the pbehavior")
-    return name if fullmatch(WORD, name) else f"pbehavior-{blake2b(whole(name).encode(), digest_size=12).hexdigest()}"
+    return (
+        name
+        if fullmatch(WORD, name)
+        else f"pbehavior-{blake2b(replace_surrogates(name).encode(), digest_size=12).hexdigest()}"
+    )
 
 
 def begin(call: Call, window_id: str, sent: JsonObject) -> None:
     """Create a maintenance window unless it exists, so that a repeated request cannot revive an ended window."""
-    demand_storable(dict(sent), "body")
+    check_storable(dict(sent), "body")
     given = read_struct(_replace_invalid_utf8(sent), Pbehavior)
     for name in ("exdates", "exceptions"):
         if getattr(given, name):
             raise InputError(name, getattr(given, name), "none; add exceptions to the window in Canopsis")
-    if windows.find(windows.entitled(call, "create"), window_id) is None:
+    if windows.find(windows.authorize_call(call, "create"), window_id) is None:
         windows.save(call, {"id": window_id, "description": _text(sent.get("name"))} | _window_of(given), 0)
 
 
 def _replace_invalid_utf8(value: Any) -> Any:  # noqa: ANN401 - JSON is anything
     """Replace invalid UTF-8 in a JSON value. Old Centreon databases contain Latin-1 text."""
-    return msgspec.json.decode(whole(json.dumps(value, ensure_ascii=False)))
+    return msgspec.json.decode(replace_surrogates(json.dumps(value, ensure_ascii=False)))
 
 
 def _window_of(given: Pbehavior) -> dict[str, Any]:
@@ -115,7 +119,7 @@ def _window_of(given: Pbehavior) -> dict[str, Any]:
         "start": datetime.fromtimestamp(given.tstart, UTC),
         "stop": datetime.fromtimestamp(given.tstop, UTC) if given.tstop else None,
         "enabled": given.enabled,
-        "type": TYPES.get(given.type or "", USUAL_TYPE),
+        "type": TYPES.get(given.type or "", DEFAULT_TYPE),
         "reason": _text(given.reason),
         "requested_by": name_of(given.author or ""),
         "rrule": given.rrule or "",
@@ -123,25 +127,27 @@ def _window_of(given: Pbehavior) -> dict[str, Any]:
     }
 
 
-def _text(value: object, max_length: int = MOST_REASON) -> str:
-    return whole(value[:max_length]) if isinstance(value, str) else ""
+def _text(value: object, max_length: int = MAX_REASON) -> str:
+    return replace_surrogates(value[:max_length]) if isinstance(value, str) else ""
 
 
 def comment(call: Call, window_id: str, sent: JsonObject) -> None:
     """Add a comment to a window. The first one also replaces Centreon's default reason, so that alarms show it."""
-    found = windows.find(windows.entitled(call, "update"), window_id)
+    found = windows.find(windows.authorize_call(call, "update"), window_id)
     if found is None:
         raise RequestError(404, f"there is no maintenance window {shorten(window_id)}")
     message, comments = _text(sent.get("message"), _MAX_MESSAGE_LENGTH), found.get("comments", [])
     if message and all(each["message"] != message for each in comments):
         added = {"author": found.get("requested_by", call.user), "message": message, "t": call.now}
         reason = {"reason": _text(message)} if found.get("reason", REASON) == REASON else {}
-        windows.save(call, written(found) | reason | {"comments": [*comments, added][-MOST_COMMENTS:]}, found["rev"])
+        windows.save(
+            call, without_metadata(found) | reason | {"comments": [*comments, added][-MAX_COMMENTS:]}, found["rev"]
+        )
 
 
 def end(call: Call, window_id: str, _sent: JsonObject) -> None:
     """End a maintenance window, including its future periods. A missing window is not an error."""
-    found = windows.find(windows.entitled(call, "update"), window_id)
+    found = windows.find(windows.authorize_call(call, "update"), window_id)
     if found is not None:
         windows.withdraw(call, found, permanently=True)
 

@@ -20,10 +20,10 @@ from canopsis.core.maintenance.periods import Span, schedule_of, span_of
 from canopsis.core.rules.rule import document_of
 from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow
 from canopsis.store.maintenance import coverage
-from canopsis.store.maintenance.coverage import MOST_SHOWN
+from canopsis.store.maintenance.coverage import MAX_ALARMS_SHOWN
 
 MAX_PERIODS = 10
-SECONDS = 4.0
+TIME_LIMIT = 4.0
 """Time limit of the search for covered entities and alarms, in seconds."""
 
 
@@ -70,13 +70,13 @@ def preview(call: Call) -> Response:
     WINDOWS.allow(call, window, None)
     # Permission to read windows must not reveal alarms that the user may not read.
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
-    found = call.ask(coverage.covered, window.selector(), SECONDS, visible)
+    found = call.ask(coverage.covered, window.selector(), TIME_LIMIT, visible)
     hosts, worst = found.hosts(), msgspec.convert(found.worst, list[CoveredAlarm])
     periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
     return one(
         Preview(
             [span_of(each) for each in periods],
-            NameSample(len(hosts), nsmallest(MOST_SHOWN, hosts)),
+            NameSample(len(hosts), nsmallest(MAX_ALARMS_SHOWN, hosts)),
             len(found.entities),
             CoveredAlarms(found.states.total(), found.states[STATES.index("critical")], worst),
             _unknown(call, window),
@@ -88,4 +88,4 @@ def preview(call: Call) -> Response:
 def _unknown(call: Call, window: MaintenanceWindow) -> NameSample:
     listed = {id_of(each): each for each in window.hosts} | {each: each for each in window.entities}
     missing = call.ask(coverage.missing, list(listed))
-    return NameSample(len(missing), [listed[each] for each in missing[:MOST_SHOWN]])
+    return NameSample(len(missing), [listed[each] for each in missing[:MAX_ALARMS_SHOWN]])

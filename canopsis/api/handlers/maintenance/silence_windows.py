@@ -12,7 +12,7 @@ import msgspec
 from canopsis.api.handlers.label_matchers import Matcher, derived_pattern_of, one_of, pattern_of, read, time_text
 from canopsis.core.maintenance.periods import schedule_of
 from canopsis.core.parameters import LATEST
-from canopsis.core.rules.timing.maintenance_window import MOST_REASON
+from canopsis.core.rules.timing.maintenance_window import MAX_REASON
 from canopsis.core.text import is_name, name_of
 from canopsis.errors import InputError
 from canopsis.store.mongo.operations import Document
@@ -48,7 +48,7 @@ class Silence(msgspec.Struct, rename="camel"):
     status: SilenceStatus
 
 
-class WantedSilence(msgspec.Struct, kw_only=True, rename="camel"):
+class SubmittedSilence(msgspec.Struct, kw_only=True, rename="camel"):
     """A silence submitted by a client. If it has an ``id``, it replaces the existing silence."""
 
     matchers: Annotated[list[Matcher], msgspec.Meta(min_length=1, max_length=100)]
@@ -59,10 +59,10 @@ class WantedSilence(msgspec.Struct, kw_only=True, rename="camel"):
     id: str | None = None
 
 
-def window_of(wanted: WantedSilence, start: float, stop: float, old: Document) -> Document:
+def window_of(wanted: SubmittedSilence, start: float, stop: float, old: Document) -> Document:
     """Convert a silence to a maintenance window, keeping the other fields of ``old``. Raises InputError."""
     times = {"start": datetime.fromtimestamp(start, UTC), "stop": datetime.fromtimestamp(stop, UTC)}
-    description = {"reason": wanted.comment[:MOST_REASON], "requested_by": name_of(wanted.created_by)}
+    description = {"reason": wanted.comment[:MAX_REASON], "requested_by": name_of(wanted.created_by)}
     if old and wanted.matchers == matchers_of(old):
         return old | times | description
     rest = {name: value for name, value in old.items() if name not in _COVERAGE_FIELDS}

@@ -15,8 +15,8 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.core.alarms.change import display_name
 from canopsis.core.entities.scope import Scope
-from canopsis.core.maintenance.periods import Span, ended, schedule_of, span_of
-from canopsis.core.maintenance.reach import beyond, lies_in
+from canopsis.core.maintenance.periods import Span, end_current_period, schedule_of, span_of
+from canopsis.core.maintenance.reach import is_within_scope, parts_outside_scope
 from canopsis.core.rules.role import Verb
 from canopsis.core.rules.rule import document_of
 from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow
@@ -46,10 +46,10 @@ def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -
     """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope."""
     if call.scope is None:
         return
-    if found is not None and not lies_in(call.scope, found):
+    if found is not None and not is_within_scope(call.scope, found):
         detail = f"the id {found['id']} belongs to a window outside your scope: choose another id"
         raise RequestError(403, detail, {"field": "id", "value": found["id"], "allowed": "an unused id"})
-    for field, value in beyond(call.scope, document_of(sent)) if sent is not None else ():
+    for field, value in parts_outside_scope(call.scope, document_of(sent)) if sent is not None else ():
         allowed = "hosts and entities in your scope, and no conditions"
         detail = f"{field}: {shorten(value)} reaches beyond the scope of {call.user}; allowed: {allowed}"
         raise RequestError(403, detail, {"field": field, "value": shorten(value), "allowed": allowed})
@@ -70,7 +70,7 @@ _BASE_CRUD = cast(Crud[MaintenanceWindow, WindowQuery], crud_of(KIND))
 
 WINDOWS = replace(
     _BASE_CRUD,
-    thing=replace(_BASE_CRUD.thing, lies_in=lies_in),
+    thing=replace(_BASE_CRUD.thing, lies_in=is_within_scope),
     answer=msgspec.defstruct(
         "TimedWindow", (("active", _Active), ("next", _Next)), bases=(_BASE_CRUD.answer,), kw_only=True
     ),
@@ -85,7 +85,7 @@ WINDOWS = replace(
 )
 
 
-def entitled(call: Call, verb: Verb) -> Call:
+def authorize_call(call: Call, verb: Verb) -> Call:
     """Return ``call`` with the user's scope for this operation on maintenance windows. Raises RequestError (403)."""
     return replace(call, scope=call.site.roles.scope(cast(Identity, call.identity), f"{SERVICE}:{verb}"))
 
@@ -93,7 +93,11 @@ def entitled(call: Call, verb: Verb) -> Call:
 def find(call: Call, window_id: str) -> Document | None:
     """Return a window in its API format, or None if it is missing or outside the call's scope. Raises StoreError."""
     found = call.ask(get_all, [window_id]).get(window_id)
-    return _with_current_period(call, found) if found and (call.scope is None or lies_in(call.scope, found)) else None
+    return (
+        _with_current_period(call, found)
+        if found and (call.scope is None or is_within_scope(call.scope, found))
+        else None
+    )
 
 
 def scope_of(call: Call, *verbs: Verb) -> Scope | None:
@@ -106,10 +110,10 @@ def readable(call: Call, window_id: str) -> Document | None:
     return find(replace(call, scope=scope_of(call, "read")), window_id)
 
 
-def checked(call: Call, sent: Mapping[str, Any], found: Document | None) -> MaintenanceWindow:
+def validate_window(call: Call, sent: Mapping[str, Any], found: Document | None) -> MaintenanceWindow:
     """Parse a submitted window and check that the user may save it. Raises InputError, RequestError (403)."""
     window = WINDOWS.read(call, sent, found)
-    _allow(entitled(call, "update" if found else "create"), window, found)
+    _allow(authorize_call(call, "update" if found else "create"), window, found)
     return window
 
 
@@ -121,7 +125,9 @@ def save(call: Call, sent: Mapping[str, Any], rev: int | None = None) -> Documen
     """
     key = str(sent.get("id") or "")
     found = call.ask(get_all, [key]).get(key)
-    return _with_current_period(call, WINDOWS.store(replace(call, scope=None), checked(call, sent, found), rev, found))
+    return _with_current_period(
+        call, WINDOWS.store(replace(call, scope=None), validate_window(call, sent, found), rev, found)
+    )
 
 
 def end(call: Call, found: Document) -> Document:
@@ -129,7 +135,7 @@ def end(call: Call, found: Document) -> Document:
 
     Raises RequestError (403; 409 if no period is running), InputError, StoreError.
     """
-    replacing = ended(rules.written(found), call.now)
+    replacing = end_current_period(rules.without_metadata(found), call.now)
     if not replacing:
         detail = f"the maintenance window {found['id']} is not running: delete it, or add an exception to skip a period"
         raise RequestError(409, detail, {"field": "id", "value": found["id"], "allowed": "an active window"})
@@ -149,4 +155,4 @@ def withdraw(call: Call, found: Document, *, permanently: bool = False) -> None:
     if found["active"] or (found["next"] and recurs and not permanently):
         found = end(call, found)
     if found["next"] and (permanently or not recurs) and not found["active"]:
-        save(call, rules.written(found) | {"enabled": False}, found["rev"])
+        save(call, rules.without_metadata(found) | {"enabled": False}, found["rev"])

@@ -7,15 +7,15 @@ from typing import Annotated
 import msgspec
 from flask import Response
 
-from canopsis.api.handlers.alarm_actions import Accepted
+from canopsis.api.handlers.alarm_actions import AcceptedAction
 from canopsis.api.handlers.rules import stored_rule, stored_rules
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.rules.notification import BY_HAND
+from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.rules.notifying.receiver import KIND
 from canopsis.errors import InputError, RequestError, bounded
 from canopsis.notifiers.notifier import notifiers
@@ -42,7 +42,7 @@ _RESPONSES = {
 }
 
 
-def declare(resource: Resource, thing: Thing) -> None:
+def declare(resource: Resource, thing: ItemLookup) -> None:
 
     @resource.post(
         "/alarms/<alarm_id>/send",
@@ -52,7 +52,7 @@ def declare(resource: Resource, thing: Thing) -> None:
         bounded=True,
         segments=thing.segments,
         body=body_of(SendRequest),
-        answer=Accepted,
+        answer=AcceptedAction,
         answers=_RESPONSES,
     )
     def send(call: Call) -> Response:
@@ -79,8 +79,8 @@ def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
         raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")
     event_id = call.backend.new_id()
     change = AlarmChange(alarm.id, event_id, to=(receiver,), at=call.now)
-    call.ask(news.add, news.posted(news.NOTICES, [change], event_id, call.now))
-    return one(Accepted(alarm.id, event_id), status=202)
+    call.ask(news.add, news.insert_entry(news.NOTICES, [change], event_id, call.now))
+    return one(AcceptedAction(alarm.id, event_id), status=202)
 
 
 def _rejection_reason(call: Call, alarm: Alarm, receiver: str) -> str:

@@ -9,13 +9,13 @@ from typing import Any, TypeVar
 
 from msgspec import structs
 
-from canopsis.api.handlers.rules import Masked, crud_of, parsed, stored_rule
+from canopsis.api.handlers.rules import MaskedRuleStore, crud_of, parse_submitted_rule, stored_rule
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.core.config.items import without_defaults
-from canopsis.core.rules.notification import NotificationRule
+from canopsis.core.notifications.rule import NotificationRule
 from canopsis.core.rules.notifying.receiver import Receiver
-from canopsis.core.rules.rule import DeclaredKind, parse
+from canopsis.core.rules.rule import ConfigKind, parse
 from canopsis.errors import InputError, InvalidRule
 from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
 from canopsis.store.mongo.operations import Document
@@ -24,8 +24,10 @@ from canopsis.store.rules import RuleQuery
 N = TypeVar("N", NotificationRule, Receiver)
 
 
-def crud_with_settings(kind: DeclaredKind[N]) -> Crud[N, RuleQuery]:
-    return replace(crud_of(kind, Masked(kind.name, shown, _restored)), parse=partial(_parsed, kind), normal=_normal)
+def crud_with_settings(kind: ConfigKind[N]) -> Crud[N, RuleQuery]:
+    return replace(
+        crud_of(kind, MaskedRuleStore(kind.name, shown, _restored)), parse=partial(_parsed, kind), normal=_normal
+    )
 
 
 def shown(item: Document) -> Document:
@@ -52,10 +54,10 @@ def demand_complete(call: Call, item: NotificationRule | Receiver) -> None:
         notifier_of(item.notifier).read(item.settings, masked=True).completed(partial(stored_rule, call))
 
 
-def _parsed(kind: DeclaredKind[N], sent: Mapping[str, Any]) -> N:
+def _parsed(kind: ConfigKind[N], sent: Mapping[str, Any]) -> N:
     # Let the notifier validate first, because its error messages never contain secrets.
     demand_settings(parse(kind.struct, sent))
-    item = parsed(kind, sent)
+    item = parse_submitted_rule(kind, sent)
     # The console sends every checkbox. In a rolling upgrade, an older sender would reject a setting that it lacks.
     if item.settings.get("use_proxy") is True:
         settings = {name: value for name, value in item.settings.items() if name != "use_proxy"}

@@ -7,7 +7,7 @@ from functools import partial
 
 from canopsis.api.handlers.rules import stored_rule, stored_rules
 from canopsis.api.http.call import Call
-from canopsis.core.config.items import NAME_EACH_OTHER
+from canopsis.core.config.items import MUTUALLY_REFERRING_KINDS
 from canopsis.core.notifications.addresses import address_of
 from canopsis.core.notifications.directory import KINDS, Directory
 from canopsis.core.rules import mail_server, notification
@@ -17,7 +17,7 @@ from canopsis.errors import InputError, bounded
 from canopsis.notifiers import mail
 from canopsis.store.live_rules import LiveDeclared
 from canopsis.store.mongo.operations import Document
-from canopsis.store.rules import written
+from canopsis.store.rules import without_metadata
 
 Reference = tuple[str, str]
 """The kind and the id of a referenced item."""
@@ -41,7 +41,7 @@ def demand_stored(call: Call, named: Reference, field: str, text: str) -> None:
     raise InputError(field, text, allowed)
 
 
-def demand_no_circle(call: Call, origin: Reference, address: str, field: str) -> None:
+def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> None:
     """Raise InputError if an address creates a reference cycle among contacts and rotas. Raises StoreError."""
     finders, seen = _reference_finders(call), set()
     paths = [[origin, named] for named in [_reference_of(address, field)] if named]
@@ -50,7 +50,7 @@ def demand_no_circle(call: Call, origin: Reference, address: str, field: str) ->
         if last == origin:
             cycle = bounded(" > ".join(map(":".join, path)))
             raise InputError(field, address, f"an address that does not refer back to this item: {cycle} is a circle")
-        if last[0] in NAME_EACH_OTHER and last not in seen and (found := stored_rule(call, *last)):
+        if last[0] in MUTUALLY_REFERRING_KINDS and last not in seen and (found := stored_rule(call, *last)):
             seen.add(last)
             paths += [[*path, each] for each in finders[last[0]](found)]
 
@@ -107,7 +107,7 @@ def _rule_references(rule: Document) -> Iterator[Reference]:
 
 
 def _rota_references(now: float, item: Document) -> Iterator[Reference]:
-    return ((contact.KIND.name, each) for each in parse(rota.Rota, written(item)).contacts(now))
+    return ((contact.KIND.name, each) for each in parse(rota.Rota, without_metadata(item)).contacts(now))
 
 
 def _reference_finders(call: Call) -> dict[str, Callable[[Document], Iterator[Reference]]]:

@@ -8,8 +8,8 @@ import msgspec
 
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
-from canopsis.core.rules.notification import TEST
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.notifications.happenings import TEST
 from canopsis.store import notifications
 
 _SAMPLE = Alarm(
@@ -29,22 +29,26 @@ _SAMPLE = Alarm(
 )
 
 
-class Queued(msgspec.Struct, omit_defaults=True):
+class QueuedTestMessage(msgspec.Struct, omit_defaults=True):
     """A queued test message. ``GET /api/v1/notifications/ID`` shows its delivery result."""
 
     notification_id: str
     receiver: str = ""
 
 
-def queue_test(call: Call, rule: str, receivers: Sequence[str] = ("",), output: str = _SAMPLE.output) -> list[Queued]:
+def queue_test(
+    call: Call, rule: str, receivers: Sequence[str] = ("",), output: str = _SAMPLE.output
+) -> list[QueuedTestMessage]:
     """Queue a message about a dummy alarm for each receiver, or by default for the rule's own notifier.
 
     Raises StoreError.
     """
     now, event_id = call.now, call.backend.new_id()
     facts = {"alarm_id": f"{TEST}-{event_id}", "event_id": event_id, "timestamp": now, "steps": [{"type": TEST}]}
-    alert = standing_alert(_SAMPLE) | facts | {"created": now, "updated": now, "output": output}
+    alert = snapshot_alert(_SAMPLE) | facts | {"created": now, "updated": now, "output": output}
     writes = [notifications.waiting(rule, alert, [TEST], now, receiver) for receiver in receivers]
     for write in writes:
         call.ask(notifications.add, write)
-    return [Queued(write.document["_id"], receiver) for write, receiver in zip(writes, receivers, strict=True)]
+    return [
+        QueuedTestMessage(write.document["_id"], receiver) for write, receiver in zip(writes, receivers, strict=True)
+    ]

@@ -10,32 +10,32 @@ from flask import Response
 from canopsis.api.auth import Identity
 from canopsis.api.handlers.notifying.references import directory
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.circumstances import TimingRules
 from canopsis.core.notifications.notice import Phase
+from canopsis.core.notifications.rule import BY_HAND, KIND
 from canopsis.core.notifications.wording import name_of
-from canopsis.core.rules.notification import BY_HAND, KIND
 from canopsis.core.rules.timing import delay, flapping
 from canopsis.core.why import rules_met
-from canopsis.core.why.explanation import Delivery, EventTrail, Why
+from canopsis.core.why.explanation import AlarmExplanation, Delivery, EventTrail
 from canopsis.core.why.findings import Finding, log_of
 from canopsis.core.why.forecast import Scenario, forecast
-from canopsis.core.why.summary import Record, folded_by, through_cause
+from canopsis.core.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
 from canopsis.store import alarms, notices, notifications
 from canopsis.store.history import event_log
 from canopsis.store.outbox import about_alarm
 
 MAX_UNMATCHED_RULES = 50
 
-_ALARM = Thing("alarm", "alarm_id", alarms.whole, entity="entity_id")
+_ALARM = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
 
 
 def declare(resource: Resource) -> None:
     """Add the route to the notifications resource, so that it requires the permission to read notifications."""
     summary = "Show who was notified of an alarm, who was not and why, who is next, and which rules matched."
-    facts = {"segments": _ALARM.segments, "bounded": True, "answer": Why, "answers": {404: _ALARM.none}}
+    facts = {"segments": _ALARM.segments, "bounded": True, "answer": AlarmExplanation, "answers": {404: _ALARM.none}}
     resource.get("/alarms/<alarm_id>/why", summary, **facts)(why)
 
 
@@ -59,18 +59,18 @@ class _AlarmExplainer:
         self._is_cause_hidden = len(self._causes) < len(causes)
         found = call.ask(notices.of_alarms, [alarm.id, *(each.id for each in self._causes)])
         self._alarm_notices = [each for each in found if each.alarm_id == alarm.id]
-        self._grouping_rule_ids = {*folded_by(self._alarm_notices)}
+        self._grouping_rule_ids = {*rules_that_grouped(self._alarm_notices)}
         self._cause_notices = [each for each in found if each.alarm_id != alarm.id]
 
-    def answer(self) -> Why:
+    def answer(self) -> AlarmExplanation:
         alarm, alerts = self._alarm, rules_met.alerts_of(self._alarm)
         matched_rules = {each.rule.id: each for alert in alerts for each in self._rules.matching_ever(alert)}
         (messages, is_truncated), events = self._messages(), self._events()
         own = {each.rule: each for each in self._alarm_notices}
-        record = Record(alarm, self._now, matched_rules, own, events, messages, self._forecast())
+        record = NotificationSummary(alarm, self._now, matched_rules, own, events, messages, self._forecast())
         matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
         others = [] if "rules" in withheld else [each for each in self._rules.rules if each.rule.id not in matching]
-        return Why(
+        return AlarmExplanation(
             alarm_id=alarm.id,
             display_name=alarm.display_name,
             name=name_of(alerts[0]),
@@ -81,7 +81,7 @@ class _AlarmExplainer:
             held=record.held(),
             next=record.next(),
             matching=sorted(matching),
-            unmatched=[rules_met.missed(each.rule, alerts[-1]) for each in others[:MAX_UNMATCHED_RULES]],
+            unmatched=[rules_met.explain_mismatch(each.rule, alerts[-1]) for each in others[:MAX_UNMATCHED_RULES]],
             unmatched_total=len(others),
             timing=rules_met.timing_of(alarm, self._timing_rules(), self._now),
             cause=alarm.cause,
@@ -106,7 +106,7 @@ class _AlarmExplainer:
         found, is_truncated = self._call.ask(about_alarm.deliveries, self._alarm.id)
         for cause in self._causes:
             more, is_cause_truncated = self._call.ask(about_alarm.deliveries, cause.id, self._grouping_rule_ids)
-            found += through_cause(more, self._alarm)
+            found += label_cause_messages(more, self._alarm)
             is_truncated |= is_cause_truncated
         return sorted(found, key=lambda each: each.created), is_truncated
 

@@ -12,19 +12,19 @@ from canopsis.api.handlers.notifying.references import demand_stored
 from canopsis.api.handlers.on_call.rotas import change_overrides, demand_contact, find, names_of, rota_of
 from canopsis.api.handlers.rules import stored_rule, stored_rules
 from canopsis.api.http.call import Call
-from canopsis.api.http.responses import calendar, many, partly
+from canopsis.api.http.responses import calendar, many, partial_success
 from canopsis.core.on_call import calendar_export, calendar_import, overrides
-from canopsis.core.on_call.names import Names
+from canopsis.core.on_call.names import ContactMatcher
 from canopsis.core.parameters import text
 from canopsis.core.rules.notifying import contact, rota
-from canopsis.core.rules.notifying.rota import Place
+from canopsis.core.rules.notifying.rota import OnCallPosition
 from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError, RequestError
 
 
-class Whose(msgspec.Struct, frozen=True):
+class ShiftExportQuery(msgspec.Struct, frozen=True):
     """Selects the shifts to export. Give either ``rota`` or ``contact``."""
 
     rota: Annotated[str | None, text("The primary on-call shifts and gaps of this rota.", 64)] = None
@@ -36,7 +36,7 @@ class ShiftImport(msgspec.Struct, forbid_unknown_fields=True):
 
     rota: Annotated[str, Meta(description="The id of the rota.", max_length=64)]
     content: Annotated[str, Meta(description="The text of the iCalendar file.")]
-    place: Place = 1
+    place: OnCallPosition = 1
     names: Annotated[
         dict[str, str], Meta(description="Maps calendar names to contacts, as in Al: alice.", max_length=1000)
     ] = {}
@@ -47,7 +47,7 @@ class ShiftImport(msgspec.Struct, forbid_unknown_fields=True):
 
 def export(call: Call) -> Response:
     """Return the shifts of a rota or a contact as iCalendar. Raises InputError, RequestError (404), StoreError."""
-    query: Whose = call.query
+    query: ShiftExportQuery = call.query
     if query.rota and not query.contact:
         found = rota_of(find(call, query.rota))
         return calendar(calendar_export.of_rota(found, names_of(call, found.contacts()), call.now), query.rota)
@@ -60,25 +60,25 @@ def export(call: Call) -> Response:
     return calendar(calendar_export.of_contact(query.contact, own, call.now), query.contact)
 
 
-def take(call: Call) -> Response:
+def import_shifts(call: Call) -> Response:
     """Import calendar events as rota overrides, skipping invalid events. Raises InputError, RequestError."""
     sent: ShiftImport = call.body
     found, now = rota_of(find(call, sent.rota)), call.now
     period, zone = Period(now, now + sent.days * 86_400), zone_of(sent.timezone or found.timezone)
-    wanted = calendar_import.Wanted(period, zone.key, _names(call, sent), sent.place, call.user)
+    wanted = calendar_import.ImportOptions(period, zone.key, _names(call, sent), sent.place, call.user)
     new, results = calendar_import.read(sent.content, wanted)
     for name in {each.contact for each in new}:
         demand_contact(call, found.id, name, "content")
     if sent.dry_run:
-        overrides.tidied(overrides.imported(found.overrides, new, now), now)
+        overrides.prune_overrides(overrides.replace_imported(found.overrides, new, now), now)
     else:
-        change_overrides(call, found.id, lambda before: overrides.imported(before, new, now))
+        change_overrides(call, found.id, lambda before: overrides.replace_imported(before, new, now))
     refused = sum(each.outcome == "refused" for each in results)
-    return partly(results, refused) if refused else many(results)
+    return partial_success(results, refused) if refused else many(results)
 
 
-def _names(call: Call, sent: ShiftImport) -> Names:
+def _names(call: Call, sent: ShiftImport) -> ContactMatcher:
     for name, contact_id in sent.names.items():
         demand_stored(call, (contact.KIND.name, contact_id), f"names.{name}", contact_id)
     stored = stored_rules(call, contact.KIND.name)[contact.KIND.name]
-    return Names((parse(contact.Contact, each) for each in stored), sent.names)
+    return ContactMatcher((parse(contact.Contact, each) for each in stored), sent.names)

@@ -8,10 +8,10 @@ from typing import Any
 
 from msgspec import structs
 
-from canopsis.api.handlers.notifying.references import demand_no_circle, demand_stored, demand_unused
+from canopsis.api.handlers.notifying.references import demand_no_cycle, demand_stored, demand_unused
 from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
-from canopsis.core.on_call.overrides import tidied
+from canopsis.core.on_call.overrides import prune_overrides
 from canopsis.core.on_call.turns import counting_of
 from canopsis.core.rules.notifying import contact
 from canopsis.core.rules.notifying.rota import KIND, Override, Rota
@@ -71,11 +71,11 @@ ROTAS = replace(crud_of(KIND), allow=_allow, fill=_fill, get_all=_get_all, norma
 def demand_contact(call: Call, rota_id: str, name: str, field: str) -> None:
     """Raise InputError if a rota's contact does not exist or refers back to the rota. Raises StoreError."""
     demand_stored(call, (contact.KIND.name, name), field, name)
-    demand_no_circle(call, (KIND.name, rota_id), f"contact:{name}", field)
+    demand_no_cycle(call, (KIND.name, rota_id), f"contact:{name}", field)
 
 
 def rota_of(stored: Document) -> Rota:
-    return parse(Rota, rules.written(stored))
+    return parse(Rota, rules.without_metadata(stored))
 
 
 def find(call: Call, rota_id: str) -> Document:
@@ -97,7 +97,7 @@ def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]]
     for _ in range(_MAX_ATTEMPTS):
         found = find(call, rota_id)
         rota = rota_of(found)
-        changed = structs.replace(rota, overrides=tidied(change(rota.overrides), call.now))
+        changed = structs.replace(rota, overrides=prune_overrides(change(rota.overrides), call.now))
         if changed == rota:
             return
         if stored := call.ask(ROTAS.put, changed, call.user, found["rev"]):

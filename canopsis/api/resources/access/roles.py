@@ -11,7 +11,7 @@ from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
-from canopsis.core.rules.role import KIND, SHIPPED, Role, Shipped
+from canopsis.core.rules.role import BUILT_IN_ROLES, KIND, BuiltInRole, Role
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("roles", service="roles")
@@ -20,7 +20,7 @@ resource = Resource("roles", service="roles")
 def _allow(call: Call, sent: Role | None, _found: Document | None) -> None:
     """Raise RequestError (403) if a submitted role grants permissions that the caller does not have."""
     if sent is not None:
-        call.site.roles.demand_all_of(call.identity, sent)
+        call.site.roles.require_rights_of_role(call.identity, sent)
 
 
 ROLES = replace(crud_of(KIND), reading="admin", allow=_allow)
@@ -31,10 +31,12 @@ class Right(msgspec.Struct):
     """A right (permission), and the built-in roles that have it."""
 
     right: str
-    roles: list[Shipped]
+    roles: list[BuiltInRole]
 
 
 @resource.get("/rights", "List the rights that a role can have.", role="admin", answer=Right)
 def rights(call: Call) -> Response:
     lowest = call.site.roles.lowest
-    return many([Right(right, [*SHIPPED[SHIPPED.index(role) :]]) for right, role in sorted(lowest.items())])
+    return many(
+        [Right(right, [*BUILT_IN_ROLES[BUILT_IN_ROLES.index(role) :]]) for right, role in sorted(lowest.items())]
+    )

@@ -17,12 +17,12 @@ from canopsis.api.http import slashes
 from canopsis.api.http.body import read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.core.structs import HIDDEN
 from canopsis.errors import InputError
 from canopsis.store.access import accounts, users
 from canopsis.store.access.accounts import UserQuery
-from canopsis.store.access.users import MOST_NAME, NAME, NAMES, User
+from canopsis.store.access.users import MAX_USER_NAME_LENGTH, NAME, NAMES, User
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 
@@ -34,7 +34,7 @@ MAX_ROLES = 50
 _NAME = msgspec.Meta(
     description="The login name.",
     min_length=1,
-    max_length=MOST_NAME,
+    max_length=MAX_USER_NAME_LENGTH,
     pattern=NAME,
     extra={"allowed": NAMES},
 )
@@ -81,9 +81,9 @@ def _allow(call: Call, sent: Account | None, found: Document | None) -> None:
     """Raise RequestError (403) if the account has, or would get, permissions that the caller does not have."""
     if sent is not None:
         call.site.roles.demand_known({f"roles[{place}]": name for place, name in enumerate(sent.roles)})
-        call.site.roles.demand_as_much(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
+        call.site.roles.require_rights_of_user(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
     if found is not None:
-        call.site.roles.demand_as_much(call.identity, Identity(found["id"], tuple(found["roles"]), "session"))
+        call.site.roles.require_rights_of_user(call.identity, Identity(found["id"], tuple(found["roles"]), "session"))
 
 
 def _put(db: Store, sent: Account, _author: str, rev: int | None) -> Document | None:
@@ -108,7 +108,7 @@ def _delete(db: Store, name: str, rev: int | None) -> bool:
 
 USERS = Crud(
     "/users",
-    Thing("user", "user_id", accounts.get),
+    ItemLookup("user", "user_id", accounts.get),
     Account,
     ShownUser,
     UserQuery,

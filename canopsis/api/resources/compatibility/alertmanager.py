@@ -10,7 +10,7 @@ from flask import Response
 
 from canopsis import __version__
 from canopsis.api.handlers import silences
-from canopsis.api.handlers.label_matchers import Matcher, burning, labels_of, read, time_text
+from canopsis.api.handlers.label_matchers import Matcher, firing_alarms, labels_of, read, time_text
 from canopsis.api.handlers.maintenance import snoozes
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -109,7 +109,7 @@ def _matching_alerts(call: Call) -> Iterator[Alert]:
     wanted = [read(each) for each in query.filter or ()]
     if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
         return
-    for alarm in burning(call, wanted):
+    for alarm in firing_alarms(call, wanted):
         is_requested = query.silenced if alarm.snooze or alarm.maintenance else query.active
         if is_requested:
             yield _alert(alarm, call.now)

@@ -16,7 +16,7 @@ from msgspec import Meta
 
 from canopsis.api.auth.providers.authkey import AuthKeys
 from canopsis.api.handlers import legacy_formats, login_logout
-from canopsis.api.handlers.login_logout import Done, Login, Logout, Me
+from canopsis.api.handlers.login_logout import CurrentUser, Login, LogoutQuery, StatusMessage
 from canopsis.api.http import arguments
 from canopsis.api.http.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
@@ -53,8 +53,8 @@ resource.post(
     "Log in with a form or JSON; the response sets the session cookie.",
     role=None,
     body=body_of(Login, types=(FORM, JSON)),
-    answer=Me,
-    answers=login_logout.ANSWERS,
+    answer=CurrentUser,
+    answers=login_logout.LOGIN_RESPONSES,
 )(login_logout.login)
 
 
@@ -63,7 +63,7 @@ resource.post(
     "Start a session with an API key, for an unattended browser.",
     role=None,
     segments={"key": "A key with all the rights of its user and no expiry."},
-    answer=Me,
+    answer=CurrentUser,
     answers={
         401: "The key is not known.",
         403: "The key has fewer rights than its user.",
@@ -77,12 +77,14 @@ def autologin(call: Call) -> Response:
     user, key = keys.holder(call.path["key"], request)
     if key.role is not None or key.until is not None:
         raise RequestError(403, f"the key {key.id} has its own role or expiry, which a session cannot enforce")
-    return login_logout.welcome(call, user)
+    return login_logout.login_response(call, user)
 
 
-@resource.get("/logout", "End the current session.", role=None, answer=Done, answers=login_logout.OFF)
+@resource.get(
+    "/logout", "End the current session.", role=None, answer=StatusMessage, answers=login_logout.SESSIONS_DISABLED
+)
 def logout_with_get(call: Call) -> Response:
-    return login_logout.logout(replace(call, query=Logout()))
+    return login_logout.logout(replace(call, query=LogoutQuery()))
 
 
 class Account(msgspec.Struct):

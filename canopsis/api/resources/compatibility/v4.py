@@ -12,19 +12,19 @@ from flask import Response
 
 from canopsis import __version__
 from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.event_intake import Wish
+from canopsis.api.handlers.event_intake import IntakeOptions
 from canopsis.api.handlers.maintenance import pbehaviors
 from canopsis.api.handlers.maintenance.pbehaviors import PbehaviorResult
-from canopsis.api.http.arguments import Foreign
+from canopsis.api.http.arguments import ThirdPartyQuery
 from canopsis.api.http.body import MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
-from canopsis.api.resources.events import EVENTS, wish_of
+from canopsis.api.resources.events import EVENTS, intake_options_of
 from canopsis.core.events.json_body import encode, loads
 from canopsis.core.events.normalise import elements_of
 from canopsis.core.parameters import text
-from canopsis.core.text import whole
+from canopsis.core.text import replace_surrogates
 from canopsis.errors import InputError
 
 resource = Resource("v4", service="v4", prefix="/api/v4")
@@ -48,7 +48,7 @@ class SendEventsResult(msgspec.Struct):
     role="operator",
     subject="events",
     audited=False,
-    query=Wish,
+    query=IntakeOptions,
     answer=SendEventsResult,
     bare=True,
     bounded=True,
@@ -57,10 +57,10 @@ class SendEventsResult(msgspec.Struct):
     answers={200: "`sent_events` are safely queued; `failed_events` are permanently refused."},
 )
 def send(call: Call) -> Response:
-    options = wish_of(call)
+    options = intake_options_of(call)
     given = elements_of(loads(call.content.data))
     scaled = options if options.state_scale else msgspec.structs.replace(options, state_scale=DEFAULT_STATE_SCALE)
-    validated = event_intake.examine(given, call.backend, scaled, event_intake.sender_of(call))
+    validated = event_intake.validate_events(given, call.backend, scaled, event_intake.sender_of(call))
     if validated.taken:
         event_intake.send(validated, call.backend, scaled)
     errors = [each for each in validated.results if each["status"] == "refused"]
@@ -134,12 +134,12 @@ def _parse_body(call: Call) -> object:
         return call.content.data
 
 
-def _run_one(call: Call, operation: pbehaviors.Work, sent: object) -> Response:
+def _run_one(call: Call, operation: pbehaviors.PbehaviorOperation, sent: object) -> Response:
     result = pbehaviors.attempt(call, operation, sent)
     return bare(IdResult(result.id, result.error))
 
 
-def _run_each(call: Call, operation: pbehaviors.Work) -> Response:
+def _run_each(call: Call, operation: pbehaviors.PbehaviorOperation) -> Response:
     sent = _parse_body(call)
     items = sent if isinstance(sent, list) else [sent]
     response = bare([pbehaviors.attempt(call, operation, each) for each in items])
@@ -161,10 +161,10 @@ def comment(call: Call) -> Response:
 def reason(call: Call) -> Response:
     """Return a reason's name as its id. Nothing is stored, because a maintenance window's reason is free text."""
     sent = _parse_body(call)
-    return bare(IdResult(whole(str(sent.get("name", ""))) if isinstance(sent, dict) else ""))
+    return bare(IdResult(replace_surrogates(str(sent.get("name", ""))) if isinstance(sent, dict) else ""))
 
 
-class PbehaviorQuery(Foreign, frozen=True):
+class PbehaviorQuery(ThirdPartyQuery, frozen=True):
     """Selects the maintenance window to end."""
 
     name: Annotated[str | None, text("The name of the pbehavior.")] = None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from canopsis.api.handlers.notifying.references import demand_known, demand_no_circle, demand_unused
+from canopsis.api.handlers.notifying.references import demand_known, demand_no_cycle, demand_unused
 from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -17,7 +17,7 @@ resource = Resource("contacts", service="contacts")
 def _allow(call: Call, sent: Contact | None, found: Document | None) -> None:
     if sent is not None:
         for place, address in enumerate(sent.to):
-            demand_no_circle(call, (KIND.name, sent.id), address, f"to[{place}]")
+            demand_no_cycle(call, (KIND.name, sent.id), address, f"to[{place}]")
         demand_known(call, sent.to, "to")
     elif found is not None:
         demand_unused(call, KIND.name, found["id"])

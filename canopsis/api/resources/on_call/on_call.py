@@ -12,17 +12,17 @@ from msgspec import Meta
 
 from canopsis.api.handlers.on_call import calendars
 from canopsis.api.handlers.on_call.rotas import ROTAS, change_overrides, demand_contact, names_of, rota_of
-from canopsis.api.handlers.rules import LARGEST
+from canopsis.api.handlers.rules import MAX_RULE_BYTES
 from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import CALENDAR, many, one, page_of
 from canopsis.core.on_call import overrides, shifts
-from canopsis.core.on_call.calendar_import import Found
+from canopsis.core.on_call.calendar_import import EventImportResult
 from canopsis.core.on_call.duty import Duty, duty_of
 from canopsis.core.parameters import integer, moment
-from canopsis.core.rules.notifying.rota import Override, Place
+from canopsis.core.rules.notifying.rota import OnCallPosition, Override
 from canopsis.core.rules.rule import Time
 from canopsis.core.schedules.schedule import YEARS
 from canopsis.errors import InputError, RequestError
@@ -69,7 +69,7 @@ class NewOverride(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     ] = ""
     start: Annotated[Time | None, Meta(description="The override begins at this time; empty: now.")] = None
     stop: Annotated[Time, Meta(description="The override ends at this time.")]
-    place: Place = 1
+    place: OnCallPosition = 1
 
 
 class ShownOverride(Override, kw_only=True, frozen=True):
@@ -107,7 +107,7 @@ def list_shifts(call: Call) -> Response:
     f"{_PATH}/overrides", "List the overrides of a rota that have not ended.", answer=ShownOverride, **_OF_ROTA
 )
 def list_overrides(call: Call) -> Response:
-    found = overrides.coming(rota_of(ROTAS.thing.find(call)).overrides, call.now)
+    found = overrides.not_ended(rota_of(ROTAS.thing.find(call)).overrides, call.now)
     return many([_shown(each) for each in sorted(found, key=lambda each: each.start)])
 
 
@@ -132,7 +132,7 @@ def add_override(call: Call) -> Response:
     new.check()
     if stop.timestamp() <= call.now:
         raise InputError("stop", stop.isoformat(), "a time in the future")
-    change_overrides(call, rota_id, lambda before: overrides.added(before, new))
+    change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
     return one(_shown(new), status=201)
 
 
@@ -148,8 +148,8 @@ def remove_override(call: Call) -> Response:
     rota_id, name = call.path[ROTAS.thing.segment], call.path["override_id"]
 
     def without(before: list[Override]) -> list[Override]:
-        if to_remove := overrides.named(before, name, call.now):
-            return overrides.removed(before, to_remove, call.now)
+        if to_remove := overrides.find_overrides(before, name, call.now):
+            return overrides.remove_overrides(before, to_remove, call.now)
         detail = f"the rota {rota_id} has no override {name}, or it has ended"
         raise RequestError(404, detail, {"field": "override_id", "value": name})
 
@@ -160,7 +160,7 @@ def remove_override(call: Call) -> Response:
 resource.get(
     "/on-call-calendar",
     "Export the shifts of a rota or of a contact as an iCalendar file.",
-    query=calendars.Whose,
+    query=calendars.ShiftExportQuery,
     answer=str,
     media=CALENDAR,
     answers={404: "There is no such rota or contact."},
@@ -171,12 +171,12 @@ resource.post(
     "Replace the imported overrides of a rota with the shifts of an iCalendar file.",
     role="operator",
     verb="update",
-    body=body_of(calendars.ShiftImport, limit=LARGEST),
-    answer=Found,
+    body=body_of(calendars.ShiftImport, limit=MAX_RULE_BYTES),
+    answer=EventImportResult,
     answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."}
     | _NOT_FOUND
     | _CONFLICT,
-)(calendars.take)
+)(calendars.import_shifts)
 
 
 def _time(call: Call, given: float | None, field: str) -> float:

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from canopsis.api.handlers.rule_trials import MOST_TRIED, Few, TrialBody, TrialRoute
+from canopsis.api.handlers.rule_trials import MAX_DRY_RUN_ITEMS, DryRunItems, DryRunRequest, DryRunRoute
 from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -24,16 +24,16 @@ resource = Resource("event_filters", service="event_filters")
 _INTERNAL_FIELDS = COMPUTED | {"_id", "received"}
 
 
-class DryRunBody(TrialBody, kw_only=True):
+class DryRunBody(DryRunRequest, kw_only=True):
     """Event filter rules, and the events to use in a dry run of them."""
 
-    tables: Annotated[Few, msgspec.Meta(description="New tables, or replacements for stored ones.")] = msgspec.field(
+    tables: Annotated[DryRunItems, msgspec.Meta(description="New tables, or replacements for stored ones.")] = (
+        msgspec.field(default_factory=list)
+    )
+    events: Annotated[DryRunItems, msgspec.Meta(description="Events as a source would send them.")] = msgspec.field(
         default_factory=list
     )
-    events: Annotated[Few, msgspec.Meta(description="Events as a source would send them.")] = msgspec.field(
-        default_factory=list
-    )
-    event_ids: Annotated[list[str], msgspec.Meta(max_length=MOST_TRIED, description="Ids of stored events.")] = (
+    event_ids: Annotated[list[str], msgspec.Meta(max_length=MAX_DRY_RUN_ITEMS, description="Ids of stored events.")] = (
         msgspec.field(default_factory=list)
     )
 
@@ -67,11 +67,11 @@ def _dry_run(call: Call, filters: Filters) -> list[Document]:
     subjects = [_event(raw, f"events[{place}]", now) for place, raw in enumerate(body.events)]
     subjects += [_event(_load_event(call, name), f"event_ids: {name}", now) for name in body.event_ids]
     ids = [each.entity_id for each in subjects]
-    stored = call.ask(entities.known, entities.and_hosts(ids)) if filters.fields.intersection(FACTS) else {}
+    stored = call.ask(entities.known, entities.with_host_ids(ids)) if filters.fields.intersection(FACTS) else {}
     return [explain(filters, each, now, entities.facts_of(each.entity_id, stored)) for each in subjects]
 
 
-TrialRoute(KIND, DryRunBody, FilterResult, _dry_run).declare(
+DryRunRoute(KIND, DryRunBody, FilterResult, _dry_run).declare(
     resource, "Show what rules would do to events; nothing is changed."
 )
 

@@ -15,7 +15,7 @@ from canopsis.api.handlers.rules import crud_of
 from canopsis.api.http.body import ANY, MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import PREFIX, Resource
-from canopsis.api.resources.events import ANSWERS, Result, answer_of
+from canopsis.api.resources.events import INTAKE_RESPONSES, EventResult, intake_response
 from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.entity import id_of
 from canopsis.core.events.fields import MAX_LONG_OUTPUT
@@ -85,8 +85,8 @@ _PING_OPTIONS: dict[str, Any] = {
     "bounded": True,
     "query": PingQuery,
     "segments": RULES.thing.segments,
-    "answer": Result,
-    "answers": {202: "The call is safely queued.", 404: RULES.thing.none, 503: ANSWERS[503]},
+    "answer": EventResult,
+    "answers": {202: "The call is safely queued.", 404: RULES.thing.none, 503: INTAKE_RESPONSES[503]},
 }
 
 
@@ -100,8 +100,8 @@ def beat(call: Call) -> Response:
         detail = f"there is no heartbeat {name}; create it in the console under Rules, or run: {command}"
         raise RequestError(404, detail, {"field": RULES.thing.segment, "value": name})
     event = _check_of(heartbeat, call.query, call.content.data)
-    examined = event_intake.examine([event], call.backend, sender=event_intake.sender_of(call))
-    return answer_of(event_intake.send(examined, call.backend))
+    examined = event_intake.validate_events([event], call.backend, sender=event_intake.sender_of(call))
+    return intake_response(event_intake.send(examined, call.backend))
 
 
 @resource.post("/heartbeats/<rule_id>/ping", _SUMMARY, body=_BODY, **_PING_OPTIONS)

@@ -9,7 +9,7 @@ from typing import Any
 from msgspec import structs
 
 from canopsis.api.handlers.notifying.references import demand_unused
-from canopsis.api.handlers.rules import Masked, crud_of, parsed
+from canopsis.api.handlers.rules import MaskedRuleStore, crud_of, parse_submitted_rule
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.core.rules.mail_server import KIND, SECRETS, MailServer
@@ -26,7 +26,7 @@ def _parsed(sent: Mapping[str, Any]) -> MailServer:
     for name in SECRETS:
         if not isinstance(sent.get(name, ""), str):
             raise InputError(name, MASK, "a text; in YAML, put digits in quotes")
-    return parsed(KIND, sent)
+    return parse_submitted_rule(KIND, sent)
 
 
 def _restored(server: MailServer, before: Document) -> MailServer:
@@ -40,5 +40,7 @@ def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) 
         demand_unused(call, KIND.name, found["id"])
 
 
-SERVERS = replace(crud_of(KIND, Masked(KIND.name, NOTIFIER.shown, _restored)), parse=_parsed, allow=_demand_unused)
+SERVERS = replace(
+    crud_of(KIND, MaskedRuleStore(KIND.name, NOTIFIER.shown, _restored)), parse=_parsed, allow=_demand_unused
+)
 SERVERS.declare(resource)

@@ -12,7 +12,7 @@ from flask import Response, request
 from canopsis.api.handlers.maintenance import calendars, windows
 from canopsis.api.handlers.maintenance.preview import Preview, preview
 from canopsis.api.handlers.maintenance.windows import SERVICE, WINDOWS
-from canopsis.api.handlers.rules import LARGEST
+from canopsis.api.handlers.rules import MAX_RULE_BYTES
 from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import with_optional_id
@@ -21,11 +21,11 @@ from canopsis.api.http.etags import tagged
 from canopsis.api.http.responses import CALENDAR, page_of
 from canopsis.core.maintenance import periods
 from canopsis.core.parameters import LATEST, integer, moment
-from canopsis.core.rules.timing.maintenance_window import MOST_COMMENTS, USUAL_TYPE, WindowType
+from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE, MAX_COMMENTS, WindowType
 from canopsis.errors import InputError
 from canopsis.store.maintenance.windows import overlapping
 from canopsis.store.mongo.query import Page
-from canopsis.store.rules import written
+from canopsis.store.rules import without_metadata
 
 resource = Resource("maintenance_windows", service=SERVICE)
 
@@ -82,7 +82,7 @@ resource.post(
     verb="read",
     audited=False,
     bounded=True,
-    body=replace(body_of(with_optional_id(WINDOWS.kind)), limit=LARGEST),
+    body=replace(body_of(with_optional_id(WINDOWS.kind)), limit=MAX_RULE_BYTES),
     answer=Preview,
 )(preview)
 
@@ -98,7 +98,9 @@ def comment(call: Call) -> Response:
     """Add a comment to a maintenance window. At the limit, the oldest comment is dropped."""
     found = WINDOWS.thing.find(call)
     comments = [*found.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
-    return tagged(request, windows.save(call, written(found) | {"comments": comments[-MOST_COMMENTS:]}, found["rev"]))
+    return tagged(
+        request, windows.save(call, without_metadata(found) | {"comments": comments[-MAX_COMMENTS:]}, found["rev"])
+    )
 
 
 @resource.post(
@@ -134,7 +136,7 @@ def list_periods(call: Call) -> Response:
 resource.get(
     "/maintenance-calendar",
     "Export the maintenance windows that have not ended as an iCalendar file.",
-    query=calendars.Which,
+    query=calendars.WindowExportQuery,
     bounded=True,
     answer=str,
     media=CALENDAR,
@@ -146,12 +148,12 @@ resource.post(
     "Create or replace maintenance windows from the events of an iCalendar file.",
     role=WINDOWS.role,
     bounded=True,
-    body=body_of(calendars.CalendarImport, limit=LARGEST),
+    body=body_of(calendars.CalendarImport, limit=MAX_RULE_BYTES),
     answer=calendars.ImportedWindow,
     answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."},
-)(calendars.take)
+)(calendars.import_windows)
 
 
 def _period(span: periods.Span, window: periods.Window) -> WindowPeriod:
     reason, description = (window.get(name, "") for name in ("reason", "description"))
-    return WindowPeriod(window["id"], window.get("type", USUAL_TYPE), reason, description, span.start, span.stop)
+    return WindowPeriod(window["id"], window.get("type", DEFAULT_TYPE), reason, description, span.start, span.stop)

@@ -6,8 +6,8 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from canopsis.api.handlers.rule_trials import MOST_TRIED, TrialBody, TrialRoute
-from canopsis.api.handlers.rules import LARGEST, crud_of
+from canopsis.api.handlers.rule_trials import MAX_DRY_RUN_ITEMS, DryRunRequest, DryRunRoute
+from canopsis.api.handlers.rules import MAX_RULE_BYTES, crud_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.core.rules.mapper import KIND, Mappers, explain
@@ -15,11 +15,12 @@ from canopsis.core.rules.mapper import KIND, Mappers, explain
 resource = Resource("mappers", service="mappers")
 
 
-class MapperDryRun(TrialBody, kw_only=True):
+class MapperDryRun(DryRunRequest, kw_only=True):
     """Mapping rules, and the webhook payloads to use in a dry run of them."""
 
     payloads: Annotated[
-        list[Any], msgspec.Meta(max_length=MOST_TRIED, description="Payloads as the tool sends them, one per request.")
+        list[Any],
+        msgspec.Meta(max_length=MAX_DRY_RUN_ITEMS, description="Payloads as the tool sends them, one per request."),
     ] = msgspec.field(default_factory=list)
     source: Annotated[str, msgspec.Meta(description="Only mappers for this name; empty: all.")] = ""
 
@@ -51,6 +52,6 @@ def _dry_run(call: Call, mappers: Mappers) -> list[dict[str, Any]]:
     return [result for each in body.payloads for result in explain(mappers, each, body.source, call.now)]
 
 
-TrialRoute(KIND, MapperDryRun, MapperDryRunResult, _dry_run).declare(
-    resource, "Show how mappers would convert payloads; their tests are not run and nothing is changed.", LARGEST
+DryRunRoute(KIND, MapperDryRun, MapperDryRunResult, _dry_run).declare(
+    resource, "Show how mappers would convert payloads; their tests are not run and nothing is changed.", MAX_RULE_BYTES
 )

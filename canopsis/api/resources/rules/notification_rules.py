@@ -12,20 +12,20 @@ from flask import Response
 
 from canopsis.api.handlers.notifying.notifier_settings import crud_with_settings, demand_complete, demand_settings
 from canopsis.api.handlers.notifying.references import demand_known, directory
-from canopsis.api.handlers.notifying.sample_message import Queued, queue_test
-from canopsis.api.handlers.rule_trials import MOST_TRIED, TrialBody, TrialRoute
+from canopsis.api.handlers.notifying.sample_message import QueuedTestMessage, queue_test
+from canopsis.api.handlers.rule_trials import MAX_DRY_RUN_ITEMS, DryRunRequest, DryRunRoute
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import standing_alert
-from canopsis.core.rules.notification import KIND, NotificationRule, Telling
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.notifications.rule import KIND, CompiledRule, NotificationRule
 from canopsis.core.rules.rule import Time, parse
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.core.rules.timing import maintenance_window
-from canopsis.core.schedules.durations import LONGEST
-from canopsis.core.why.forecast import as_at
-from canopsis.core.why.trial import Hearing, Told, began, tried
+from canopsis.core.schedules.durations import MAX_DURATION_SECONDS
+from canopsis.core.why.forecast import without_expired_mutes
+from canopsis.core.why.trial import DryRunInput, RuleDryRun, dry_run_rules, problem_started_at
 from canopsis.errors import InputError, RequestError
 from canopsis.notifiers.notifier import notifiers
 from canopsis.store import alarms
@@ -68,13 +68,13 @@ def list_notifier_kinds(_call: Call) -> Response:
     return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
 
 
-class NotificationDryRun(TrialBody, kw_only=True):
+class NotificationDryRun(DryRunRequest, kw_only=True):
     """Notification rules, and the alarms to use in a dry run of them."""
 
     alarm_ids: Annotated[
         list[str],
         msgspec.Meta(
-            max_length=MOST_TRIED, description="Ids of open or resolved alarms; empty: only validate the rules."
+            max_length=MAX_DRY_RUN_ITEMS, description="Ids of open or resolved alarms; empty: only validate the rules."
         ),
     ] = msgspec.field(default_factory=list)
     at: Annotated[
@@ -82,27 +82,27 @@ class NotificationDryRun(TrialBody, kw_only=True):
     ] = None
 
 
-def _dry_run(call: Call, found: RuleSet[NotificationRule, Telling]) -> list[Told]:
+def _dry_run(call: Call, found: RuleSet[NotificationRule, CompiledRule]) -> list[RuleDryRun]:
     body: NotificationDryRun = call.body
     for rule in body.rules:
         demand_settings(parse(NotificationRule, rule))
     return [
         result
         for case in _dry_run_cases(call, body)
-        for result in tried([*found.matching_ever(standing_alert(case.alarm))], case)
+        for result in dry_run_rules([*found.matching_ever(snapshot_alert(case.alarm))], case)
     ]
 
 
-TrialRoute(KIND, NotificationDryRun, Told, _dry_run).declare(
+DryRunRoute(KIND, NotificationDryRun, RuleDryRun, _dry_run).declare(
     resource,
     "Show how alarms pass the stages of the rules that match them, and who would be notified; nothing is sent.",
 )
 
 
-def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[Hearing]:
+def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[DryRunInput]:
     now = call.now
     at = now if body.at is None else body.at.timestamp()
-    if body.at is not None and abs(at - now) > LONGEST:
+    if body.at is not None and abs(at - now) > MAX_DURATION_SECONDS:
         raise InputError("at", body.at.isoformat(), "a time within a year of now")
     if not body.alarm_ids:
         return
@@ -112,16 +112,16 @@ def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[Hearing]:
     for alarm in named:
         cause = None if alarm.cause is None else causes.get(alarm.cause.alarm_id)
         # For a time in the past, shift the start back so that the alarm has the same age as it has now.
-        since = began(alarm) + min(0.0, at - now)
+        since = problem_started_at(alarm) + min(0.0, at - now)
         if body.at is None:
-            yield Hearing(alarm, cause, people, since, at)
+            yield DryRunInput(alarm, cause, people, since, at)
         else:
-            yield Hearing(_alarm_at(call, alarm, at), cause and _alarm_at(call, cause, at), people, since, at)
+            yield DryRunInput(_alarm_at(call, alarm, at), cause and _alarm_at(call, cause, at), people, since, at)
 
 
 def _alarm_at(call: Call, alarm: Alarm, at: float) -> Alarm:
-    mark = maintenance_window.covering(call.rules(maintenance_window.KIND), alarm, at)
-    return msgspec.structs.replace(as_at(alarm, at), maintenance=mark)
+    mark = maintenance_window.find_covering_window(call.rules(maintenance_window.KIND), alarm, at)
+    return msgspec.structs.replace(without_expired_mutes(alarm, at), maintenance=mark)
 
 
 def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
@@ -138,7 +138,7 @@ def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
     role="admin",
     verb="update",
     segments=RULES.thing.segments,
-    answer=Queued,
+    answer=QueuedTestMessage,
     answers={
         202: "A message is queued for each receiver; its notification shows the result.",
         404: RULES.thing.none,

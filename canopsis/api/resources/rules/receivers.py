@@ -8,11 +8,11 @@ from flask import Response
 
 from canopsis.api.handlers.notifying.notifier_settings import crud_with_settings, demand_complete
 from canopsis.api.handlers.notifying.references import demand_unused
-from canopsis.api.handlers.notifying.sample_message import Queued, queue_test
+from canopsis.api.handlers.notifying.sample_message import QueuedTestMessage, queue_test
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
-from canopsis.core.rules.notification import BY_HAND
+from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.rules.notifying.receiver import KIND, Receiver
 from canopsis.store.mongo.operations import Document
 
@@ -36,7 +36,7 @@ RECEIVERS.declare(resource)
     role="admin",
     verb="update",
     segments=RECEIVERS.thing.segments,
-    answer=Queued,
+    answer=QueuedTestMessage,
     answers={202: "The message is queued; its notification shows the result.", 404: RECEIVERS.thing.none},
 )
 def test(call: Call) -> Response:

@@ -9,7 +9,7 @@ from typing import Any, get_args
 from zoneinfo import ZoneInfo
 
 from canopsis.cli.daily.maintenance import times
-from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE, WindowType
+from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE, WindowType
 from canopsis.core.schedules.zones import earliest, local
 from canopsis.errors import InputError
 
@@ -43,7 +43,7 @@ def add_options(parse: argparse.ArgumentParser) -> None:
     parse.add_argument(
         "--except", dest="exceptions", action="append", metavar="DAY", help="skip 2026-12-25 or 2026-12-24/2027-01-02"
     )
-    parse.add_argument("--type", choices=get_args(WindowType), default=USUAL_TYPE, help="a pause needs no end")
+    parse.add_argument("--type", choices=get_args(WindowType), default=DEFAULT_TYPE, help="a pause needs no end")
     parse.add_argument("--reason", help="shown on every alarm that the window covers")
     parse.add_argument("--by", default=os.environ.get("SUDO_USER"), help="the person to ask (default: the sudo user)")
     parse.add_argument("--id", help="a name for the window (default: generated)")

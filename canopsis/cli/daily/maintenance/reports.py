@@ -12,7 +12,7 @@ from canopsis.cli.common import table
 from canopsis.cli.daily.alarms import cut
 from canopsis.cli.daily.maintenance.times import shown
 from canopsis.core.alarms.status import STATES
-from canopsis.core.rules.timing.maintenance_window import USUAL_TYPE
+from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE
 
 Found = Mapping[str, Any]
 
@@ -23,7 +23,14 @@ _WIDTH = 110
 
 def listing(windows: Sequence[Found], zone: ZoneInfo) -> str:
     rows = [
-        (each["id"], _status(each), each.get("type", USUAL_TYPE), _when(each, zone), cut(_covers(each), 40), _why(each))
+        (
+            each["id"],
+            _status(each),
+            each.get("type", DEFAULT_TYPE),
+            _when(each, zone),
+            cut(_covers(each), 40),
+            _why(each),
+        )
         for each in windows
     ]
     return table(("ID", "STATUS", "TYPE", "WHEN", "COVERS", "REASON"), rows)
@@ -60,7 +67,7 @@ def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
     """Yield the output lines that describe a saved maintenance window."""
     repeats = f"{window['rrule']} in {window.get('timezone', 'UTC')}" if window.get("rrule") else ""
     lines = {
-        "Window": f"{window['id']} ({window.get('type', USUAL_TYPE)}, {_status(window)})",
+        "Window": f"{window['id']} ({window.get('type', DEFAULT_TYPE)}, {_status(window)})",
         "Reason": _why(window),
         "By": window.get("requested_by"),
         "Covers": _covers(window),

@@ -13,20 +13,20 @@ from canopsis.cli.common import (
     DONE,
     NOT_DONE,
     command,
-    complain,
-    murmur,
     parser,
+    print_error,
+    print_line,
+    print_progress,
     read_text,
-    say,
     show_json,
     table,
     write_export,
 )
 from canopsis.cli.daily.maintenance import planning, reports
 from canopsis.cli.daily.maintenance.times import zone_named
-from canopsis.core.rules.rule import ADDED
+from canopsis.core.rules.rule import SERVER_FIELDS
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Answer, Api
+from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.ops.configuration.files import client
 from canopsis.ops.prefix import Prefix
 
@@ -89,16 +89,16 @@ def _add(api: Api, args: argparse.Namespace) -> int:
     window = planning.window_of(args, zone, time.time())
     found = _one(_post(api, f"{_WINDOWS}/preview", window))
     for line in () if args.json else reports.preview(found, zone):
-        say(line)
+        print_line(line)
     for line in reports.warnings(found):
-        murmur(line)
+        print_progress(line)
     if not found["periods"] and not args.dry_run:
         raise InputError("--until", window["stop"], "an end in the future: this window is over already")
     saved = None if args.dry_run else _one(_post(api, _WINDOWS, window))
     if args.json:
         show_json({"window": saved or window, "preview": found})
     else:
-        say("nothing is saved" if saved is None else f"saved as {saved['id']}{', active now' * saved['active']}")
+        print_line("nothing is saved" if saved is None else f"saved as {saved['id']}{', active now' * saved['active']}")
     return DONE
 
 
@@ -108,23 +108,23 @@ def _list(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(page["data"])
     elif not page["data"]:
-        say(f"no {args.when} maintenance windows")
+        print_line(f"no {args.when} maintenance windows")
     else:
-        say(reports.listing(page["data"], zone_named(args.zone)))
+        print_line(reports.listing(page["data"], zone_named(args.zone)))
         if page["total"] > len(page["data"]):
-            say(f"{len(page['data'])} of {page['total']} windows; use --limit or give words to find")
+            print_line(f"{len(page['data'])} of {page['total']} windows; use --limit or give words to find")
     return DONE
 
 
 def _show(api: Api, args: argparse.Namespace) -> int:
     window = _one(api.call("GET", _path(args.ids[0])))
-    written = {name: value for name, value in window.items() if name not in ADDED}
+    written = {name: value for name, value in window.items() if name not in SERVER_FIELDS}
     found = _one(_post(api, f"{_WINDOWS}/preview", written)) if window["next"] else None
     if args.json:
         show_json({"window": window, "preview": found})
         return DONE
     zone = zone_named(args.zone)
-    say("\n".join([*reports.details(window, zone), *(reports.preview(found, zone) if found else ())]))
+    print_line("\n".join([*reports.details(window, zone), *(reports.preview(found, zone) if found else ())]))
     return DONE
 
 
@@ -142,14 +142,14 @@ def _comment(api: Api, args: argparse.Namespace) -> int:
     )
 
 
-def _each(ids: Sequence[str], done: str, call: Callable[[str], Answer]) -> int:
+def _each(ids: Sequence[str], done: str, call: Callable[[str], ApiResponse]) -> int:
     code = DONE
     for name in ids:
         response = call(_path(name))
         if response.good:
-            say(f"{name}: {done}")
+            print_line(f"{name}: {done}")
         else:
-            complain(response.problem())
+            print_error(response.problem())
             code = NOT_DONE
     return code
 
@@ -163,7 +163,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
         rows = [
             [" ".join(each.get(name, "").split()) for name in ("id", "outcome", "summary", "reason")] for each in found
         ]
-        say(table(("ID", "OUTCOME", "EVENT", "NOTE"), rows) + "\nnothing is saved" * args.dry_run)
+        print_line(table(("ID", "OUTCOME", "EVENT", "NOTE"), rows) + "\nnothing is saved" * args.dry_run)
     return NOT_DONE if any(each["outcome"] == "refused" for each in found) else DONE
 
 
@@ -176,17 +176,17 @@ def _path(name: str) -> str:
     return f"{_WINDOWS}/{quote(name, safe='')}"
 
 
-def _post(api: Api, path: str, body: Mapping[str, Any]) -> Answer:
+def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
     return api.call("POST", path, json.dumps(body).encode())
 
 
-def _checked(response: Answer) -> Answer:
+def _checked(response: ApiResponse) -> ApiResponse:
     if not response.good:
         raise SiteError(response.problem())
     return response
 
 
-def _one(response: Answer) -> dict[str, Any]:
+def _one(response: ApiResponse) -> dict[str, Any]:
     found: dict[str, Any] = _checked(response).json()["data"][0]
     return found
 

@@ -16,7 +16,7 @@ from canopsis.errors import InputError
 from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuery, Teams, of_facts
 
 
-class Where(SubjectQuery, frozen=True):
+class CoverageQuery(SubjectQuery, frozen=True):
     """The alarm filters allowed in ``--where``. Flags such as ``snoozed`` are excluded, as a window changes them."""
 
     PAGED = False
@@ -25,7 +25,9 @@ class Where(SubjectQuery, frozen=True):
     owner: Owners = ()
     parent: Parents = ()
     infos: Infos = msgspec.field(name=ANY_INFO, default=())
-    excluded: Annotated[Sequence[Where], terms("What to leave out.")] = msgspec.field(name=search.NOT, default=())
+    excluded: Annotated[Sequence[CoverageQuery], terms("What to leave out.")] = msgspec.field(
+        name=search.NOT_PARAMETER, default=()
+    )
 
 
 def covered(names: Sequence[str], where: str | None) -> dict[str, Any]:
@@ -44,18 +46,18 @@ def covered(names: Sequence[str], where: str | None) -> dict[str, Any]:
 
 
 def _searched(text: str) -> dict[str, Any]:
-    names = arguments.named_in_text(Where)
+    names = arguments.search_filters(CoverageQuery)
     given = MultiDict(search.read(text, names))
-    allowed = f"NAME:VALUE with the names {', '.join(name for name in names if name != search.NOT)}"
-    for term in (text, *given.getlist(search.NOT)):
+    allowed = f"NAME:VALUE with the names {', '.join(name for name in names if name != search.NOT_PARAMETER)}"
+    for term in (text, *given.getlist(search.NOT_PARAMETER)):
         # Ignoring an unknown word would make the window cover more than intended.
         found = dict(search.read(term, names))
-        if search.REST in found or not found:
-            raise InputError("--where", found.get(search.REST, term), allowed)
-    return _pattern(arguments.read(Where, given, 0.0))
+        if search.TEXT_PARAMETER in found or not found:
+            raise InputError("--where", found.get(search.TEXT_PARAMETER, term), allowed)
+    return _pattern(arguments.read(CoverageQuery, given, 0.0))
 
 
-def _pattern(query: Where) -> dict[str, Any]:
+def _pattern(query: CoverageQuery) -> dict[str, Any]:
     found = query.pattern("", ())
     parts = [*found.pop("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
     parts += [{"$nor": [_pattern(each) for each in query.excluded]}] if query.excluded else []

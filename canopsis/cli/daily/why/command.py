@@ -8,11 +8,11 @@ from collections.abc import Sequence
 
 import msgspec
 
-from canopsis.cli.common import DONE, command, parser, say, show_json
-from canopsis.cli.daily.why.texts import Wording
+from canopsis.cli.common import DONE, command, parser, print_line, show_json
+from canopsis.cli.daily.why.texts import ExplanationFormatter
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.entities.entity import id_of
-from canopsis.core.why.explanation import Why
+from canopsis.core.why.explanation import AlarmExplanation
 from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.configuration.files import client
@@ -42,7 +42,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found)
     else:
-        say(Wording(time.time()).why(msgspec.convert(found, Why)))
+        print_line(ExplanationFormatter(time.time()).why(msgspec.convert(found, AlarmExplanation)))
     return DONE
 
 

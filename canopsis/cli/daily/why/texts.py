@@ -9,13 +9,13 @@ from datetime import datetime
 from canopsis.cli.daily.alarms import LINKS
 from canopsis.core.alarms.status import STATES
 from canopsis.core.events.envelope import Decision
+from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.notifications.wording import counted
-from canopsis.core.rules.notification import BY_HAND
 from canopsis.core.schedules.durations import text_of
-from canopsis.core.why.explanation import Delivery, EventTrail, RuleMet, Why
+from canopsis.core.why.explanation import AlarmExplanation, AppliedRule, Delivery, EventTrail
 from canopsis.core.why.findings import Finding
 from canopsis.core.why.summary import ENGINE
-from canopsis.core.why.trial import StageResult, Told
+from canopsis.core.why.trial import RuleDryRun, StageResult
 
 NO_RULE = "No notification rule matches this alarm."
 
@@ -25,12 +25,12 @@ _WITHHELD = {"cause": "the messages about its cause", "events": "its events", "r
 
 
 @dataclass(frozen=True, slots=True)
-class Wording:
+class ExplanationFormatter:
     """Formats notification explanations as text. Times are local, and omit the date if it is the day of ``now``."""
 
     now: float
 
-    def why(self, found: Why) -> str:
+    def why(self, found: AlarmExplanation) -> str:
         """Return the output of ``canopsis why`` for one alarm."""
         state = STATES[found.state].upper() if found.open else "RESOLVED"
         lines = [f"{state} {found.name} ({found.display_name}), opened {self._time(found.created, zone=True)}", ""]
@@ -47,7 +47,7 @@ class Wording:
         lines += _section("Not shown", _left_out(found))
         return _printable(lines)
 
-    def trial(self, given: str, found: Sequence[Told]) -> str:
+    def trial(self, given: str, found: Sequence[RuleDryRun]) -> str:
         """Return the output of a dry run of notification rules. ``given`` is the alarm as the user named it."""
         lines = [] if found else [f"{given}: {NO_RULE}"]
         for each in found:
@@ -96,7 +96,7 @@ class Wording:
         is_later = found.next_attempt is not None and found.next_attempt > self.now
         return f"NOT YET DELIVERED, next attempt {self._time(found.next_attempt or 0)}" if is_later else "WAITING"
 
-    def _timing(self, found: RuleMet) -> str:
+    def _timing(self, found: AppliedRule) -> str:
         return f"{found.kind.replace('-', ' ')} {found.rule} {_EFFECTS[found.effect]}{self._until(found.until)}"
 
     def _event(self, found: EventTrail) -> Iterator[str]:
@@ -105,7 +105,7 @@ class Wording:
         yield from (f"  {_decision(each)}" for each in found.trail or ())
 
 
-def _headlines(found: Why) -> Iterator[str]:
+def _headlines(found: AlarmExplanation) -> Iterator[str]:
     messages = [each for each in found.messages if not each.earlier]
     states = {each.state for each in messages}
     about_cause = [each for each in found.messages if each.earlier and each.state == "sent"]
@@ -144,7 +144,7 @@ def _through(cause: str) -> str:
     return cause and f"about its cause {cause}: "
 
 
-def _group(found: Why) -> Iterator[str]:
+def _group(found: AlarmExplanation) -> Iterator[str]:
     if (cause := found.cause) is not None:
         yield f"behind {cause.name}: {LINKS[cause.by].format(cause.detail)} (canopsis why {cause.alarm_id})"
     if (group := found.followers) is not None:
@@ -158,13 +158,13 @@ def _decision(found: Decision) -> str:
     return ": ".join(filter(None, (who, found.what, found.reason)))
 
 
-def _unmatched(found: Why) -> Iterator[str]:
+def _unmatched(found: AlarmExplanation) -> Iterator[str]:
     yield from (f"{each.rule}: fails on {', '.join(each.fields)}" for each in found.unmatched)
     if found.unmatched_total > len(found.unmatched):
         yield f"and {found.unmatched_total - len(found.unmatched)} more"
 
 
-def _left_out(found: Why) -> Iterator[str]:
+def _left_out(found: AlarmExplanation) -> Iterator[str]:
     yield from (f"{_WITHHELD[each]}: beyond your rights or scope" for each in found.withheld)
     if found.incomplete:
         yield "messages older than 30 days, and the middle of a long series"

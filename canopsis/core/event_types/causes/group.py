@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from canopsis.core.alarms.alarm import Alarm, Placed
+from canopsis.core.alarms.alarm import Alarm, ManualGrouping
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, display_name, speaker
 from canopsis.core.event_types.declaration import EventType, Field, never
 from canopsis.core.events import fields
@@ -29,7 +29,7 @@ def _place(event: Group | Ungroup, alarm: Alarm, _rules: LifecycleRules, now: fl
     if cause == alarm.id or (alarm.placed is not None and alarm.placed.cause == cause):
         return None
     draft = Draft(event, alarm, now)
-    draft.set(placed=Placed(speaker(event), event.output, draft.t, cause))
+    draft.set(placed=ManualGrouping(speaker(event), event.output, draft.t, cause))
     message = ": ".join(filter(None, (cause and display_name(cause), event.output)))
     draft.step(event_type(event), speaker(event), alarm.state, message)
     return draft.change()

@@ -18,7 +18,7 @@ class Regroup(Action, tag="regroup"):
     """Internal event of the alarm engine that updates an alarm's group. ``extra`` holds a ``GroupMembership``."""
 
 
-class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
+class GroupMembership(msgspec.Struct, frozen=True, omit_defaults=True):
     """The root cause of an alarm, or the summary of its followers. ``cause.since`` is set when this is applied."""
 
     cause: Cause | None = None
@@ -26,7 +26,7 @@ class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    wanted = msgspec.convert(event.extra, Standing)
+    wanted = msgspec.convert(event.extra, GroupMembership)
     draft, old, new = Draft(event, alarm, now), alarm.cause, wanted.cause
     if new is not None:
         new = structs.replace(new, since=draft.t if old is None else old.since)

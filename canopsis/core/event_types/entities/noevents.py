@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from canopsis.core.alarms.alarm import Alarm, Silence
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, opening
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, open_new_alarm
 from canopsis.core.alarms.marks import marks_ended_by
 from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.declaration import EventType
@@ -12,7 +12,7 @@ from canopsis.core.events.event import Event
 WATCHED = "watched"
 """The extra field with the id of the silent entity. For a silent source, this differs from the alarm's entity."""
 
-HEARD = "events arrive again"
+RESUMED_OUTPUT = "events arrive again"
 
 
 class NoEvents(Event, tag="noevents"):
@@ -26,8 +26,8 @@ class NoEvents(Event, tag="noevents"):
 def _opens(event: NoEvents, now: float) -> Change | None:
     if not event.state:
         return None
-    silence = Silence(event.since, event.rule, 0, HEARD)
-    return opening(event, event.state, now, silence=silence, last_event=event.since, events_count=0)
+    silence = Silence(event.since, event.rule, 0, RESUMED_OUTPUT)
+    return open_new_alarm(event, event.state, now, silence=silence, last_event=event.since, events_count=0)
 
 
 def _act(event: NoEvents, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:

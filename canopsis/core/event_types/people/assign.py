@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from canopsis.core.alarms.alarm import Alarm, Assignee
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker, unmarking
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_mark, speaker
 from canopsis.core.event_types.declaration import EventType, Field, never
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
@@ -50,6 +50,6 @@ DECLARED = (
         objection=never,
     ),
     EventType(
-        Unassign, "Remove the assignment of an alarm.", act=partial(unmarking, "assignee"), objection=_not_assigned
+        Unassign, "Remove the assignment of an alarm.", act=partial(remove_mark, "assignee"), objection=_not_assigned
     ),
 )

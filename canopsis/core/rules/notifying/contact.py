@@ -6,14 +6,14 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from canopsis.core.notifications.addresses import ADDRESSES, MOST_ADDRESSES, check_addresses
-from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.core.notifications.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
+from canopsis.core.rules.rule import ConfigKind, ConfigObject
 
 
-class Contact(Declared, kw_only=True):
+class Contact(ConfigObject, kw_only=True):
     """A person or a team that can be notified. The team, owner and assignee of an alarm are contact ids."""
 
-    to: Annotated[list[str], Meta(description=ADDRESSES, min_length=1, max_length=MOST_ADDRESSES)]
+    to: Annotated[list[str], Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
 
     def check(self) -> None:
@@ -21,4 +21,4 @@ class Contact(Declared, kw_only=True):
         check_addresses(self.to, "to")
 
 
-KIND: DeclaredKind[Contact] = DeclaredKind("contact", Contact, columns=("name", "to"))
+KIND: ConfigKind[Contact] = ConfigKind("contact", Contact, columns=("name", "to"))

@@ -8,8 +8,8 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.notifications.addresses import MOST_ADDRESSES, address_of
-from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.core.notifications.addresses import MAX_ADDRESSES, address_of
+from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
 DEFAULT = "default"
@@ -21,7 +21,7 @@ CONSOLE_URL_HINT = "the address that people open, such as https://canopsis.examp
 _FALLBACK_HINT = "the id of a receiver, a mail address, contact:ID or rota:ID"
 
 
-class NotificationSettings(Declared, kw_only=True):
+class NotificationSettings(ConfigObject, kw_only=True):
     """Site-wide notification settings: the console URL for links, and the fallback recipients."""
 
     id: Annotated[str, Meta(description="Always default: a site has one item of this kind.")]
@@ -36,7 +36,7 @@ class NotificationSettings(Declared, kw_only=True):
         list[str],
         Meta(
             description=f"Who is notified when a rule reaches nobody. One per line: {_FALLBACK_HINT}.",
-            max_length=MOST_ADDRESSES,
+            max_length=MAX_ADDRESSES,
         ),
     ] = msgspec.field(default_factory=list)
 
@@ -57,7 +57,7 @@ class NotificationSettings(Declared, kw_only=True):
 
 NO_SETTINGS = NotificationSettings(id=DEFAULT)
 
-KIND: DeclaredKind[NotificationSettings] = DeclaredKind(
+KIND: ConfigKind[NotificationSettings] = ConfigKind(
     "notification-settings",
     NotificationSettings,
     noun="set of notification settings",

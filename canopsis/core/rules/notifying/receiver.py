@@ -7,12 +7,12 @@ from typing import Annotated, Any
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.core.rules.rule import ConfigKind, ConfigObject
 
 DEFAULT_PER_MINUTE = 10
 
 
-class Receiver(Declared, kw_only=True):
+class Receiver(ConfigObject, kw_only=True):
     """A notification target with a rate limit. Its notifier defines which ``settings`` are allowed."""
 
     notifier: Annotated[str, Meta(description="How the message is sent.")]
@@ -29,6 +29,4 @@ def mailbox(address: str) -> Receiver:
     return Receiver(id=address, notifier="mail", settings={"to": [address]})
 
 
-KIND: DeclaredKind[Receiver] = DeclaredKind(
-    "receiver", Receiver, columns=("notifier", "per_minute"), secrets=("settings",)
-)
+KIND: ConfigKind[Receiver] = ConfigKind("receiver", Receiver, columns=("notifier", "per_minute"), secrets=("settings",))

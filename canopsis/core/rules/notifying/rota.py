@@ -11,7 +11,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.rules.rule import ID, Declared, DeclaredKind, Time, zoned
+from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject, Time, with_zone_offsets
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.schedules.hours import weekly
 from canopsis.core.schedules.schedule import YEARS, Schedule
@@ -19,12 +19,12 @@ from canopsis.core.schedules.zones import zone_of
 from canopsis.core.text import MAX_NAME
 from canopsis.errors import InputError
 
-MOST_OVERRIDES = 5000
+MAX_OVERRIDES = 5000
 """Enough for the longest calendar import: two years of three shifts a day, for the first and second on call."""
 
 MAX_PLACE = 9
 
-Place = Annotated[int, Meta(description="1 for the first on call, 2 for the second.", ge=1, le=MAX_PLACE)]
+OnCallPosition = Annotated[int, Meta(description="1 for the first on call, 2 for the second.", ge=1, le=MAX_PLACE)]
 
 TurnCounting = Literal["covered", "all"]
 
@@ -42,7 +42,7 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     contact: Annotated[str, Meta(description="The id of the contact who stands in.")]
     start: Annotated[Time, Meta(description="The override begins at this time.")]
     stop: Annotated[Time, Meta(description="The override ends at this time.")]
-    place: Place = 1
+    place: OnCallPosition = 1
     by: Annotated[str, Meta(description="The user who added it; saving the rota keeps it.", max_length=MAX_NAME)] = ""
     imported: Annotated[bool, Meta(description="It comes from a calendar; the next import replaces it.")] = False
 
@@ -57,7 +57,7 @@ class Override(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             raise InputError(f"{path}stop", self.stop.isoformat(), "a time after start")
 
 
-class Rota(Declared, kw_only=True):
+class Rota(ConfigObject, kw_only=True):
     """An on-call rotation of contacts. The member whose turn comes next is the second on call."""
 
     members: Annotated[
@@ -78,15 +78,17 @@ class Rota(Declared, kw_only=True):
     ] = None
     overrides: Annotated[
         list[Override],
-        Meta(description="Temporary replacements. If two overlap, the later entry wins.", max_length=MOST_OVERRIDES),
+        Meta(description="Temporary replacements. If two overlap, the later entry wins.", max_length=MAX_OVERRIDES),
     ] = msgspec.field(default_factory=list)
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
         """Return a rota document with the zone's UTC offset added to its local times, also in its overrides."""
-        found = zoned(document, zone, recurs=True)
+        found = with_zone_offsets(document, zone, recurs=True)
         if isinstance(given := document.get("overrides"), list):
-            found["overrides"] = [zoned(each, zone, recurs=False) if isinstance(each, dict) else each for each in given]
+            found["overrides"] = [
+                with_zone_offsets(each, zone, recurs=False) if isinstance(each, dict) else each for each in given
+            ]
         return found
 
     def contacts(self, since: float = -inf) -> dict[str, str]:
@@ -137,4 +139,4 @@ def _check_year(moment: Time, field: str) -> None:
         raise InputError(field, moment.isoformat(), f"a time from {YEARS[0]} to {YEARS[-1]}")
 
 
-KIND: DeclaredKind[Rota] = DeclaredKind("rota", Rota, columns=("members", "every"), filled=("overrides", "turns"))
+KIND: ConfigKind[Rota] = ConfigKind("rota", Rota, columns=("members", "every"), filled=("overrides", "turns"))

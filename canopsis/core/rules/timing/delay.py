@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Annotated, NamedTuple
 
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind, RuleSet
+from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.errors import InputError
@@ -33,7 +33,7 @@ def _compile(rule: DelayRule, _tables: Tables) -> Delays:
     return found
 
 
-KIND: Kind[DelayRule, Delays] = Kind(
+KIND: RuleKind[DelayRule, Delays] = RuleKind(
     "delay-rule", DelayRule, _compile, noun="delay rule", columns=("problem_delay", "resolve_delay"), uses_tables=False
 )
 

@@ -7,8 +7,8 @@ from typing import Annotated
 from msgspec import Meta
 
 from canopsis.core.entities.entity import id_of
-from canopsis.core.entities.silence import Timetable, Watch
-from canopsis.core.rules.rule import Declared, DeclaredKind
+from canopsis.core.entities.silence import SilenceTimeout, Timetable
+from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.rules.timing.silence import AlarmState, check_team
 from canopsis.core.schedules.cron import check_cron
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
@@ -31,7 +31,7 @@ _TIMEZONE = Meta(
 )
 
 
-class Heartbeat(Declared, kw_only=True):
+class Heartbeat(ConfigObject, kw_only=True):
     """Expects regular calls of `POST /api/v1/heartbeats/ID`. Its id is also the service name in its alarm."""
 
     every: Annotated[Duration | None, duration("The time between two calls.")] = None
@@ -48,12 +48,12 @@ class Heartbeat(Declared, kw_only=True):
         """The id of the service entity that represents this heartbeat."""
         return id_of(self.component, self.id)
 
-    def watch(self) -> Watch:
+    def watch(self) -> SilenceTimeout:
         """Return the settings for detecting a missed call: timeout, alarm state and schedule. Raises InputError."""
         interval = 0.0 if self.every is None else seconds_of(self.every, "every", 1)
         # A cron schedule needs a grace period, because no call arrives in the second in which the job starts.
         grace = seconds_of(self.grace, "grace", 1 if self.cron else 0)
-        return Watch(interval + grace, self.state, self.id, Timetable(grace, self.cron, self.timezone))
+        return SilenceTimeout(interval + grace, self.state, self.id, Timetable(grace, self.cron, self.timezone))
 
     def check(self) -> None:
         super().check()
@@ -70,6 +70,6 @@ class Heartbeat(Declared, kw_only=True):
             raise InputError("component", self.component, NAMES)
 
 
-KIND: DeclaredKind[Heartbeat] = DeclaredKind(
+KIND: ConfigKind[Heartbeat] = ConfigKind(
     "heartbeat", Heartbeat, columns=("every", "cron", "component", "last_call", "overdue")
 )

@@ -12,7 +12,7 @@ from msgspec import Meta
 from canopsis.core.alarms.alarm import Maintenance, Mark
 from canopsis.core.matching.pattern import fields_in
 from canopsis.core.rules.rule import Rule, Time
-from canopsis.core.rules.rule_set import Kind, Ready, RuleSet
+from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.text import MAX_NAME, NAMES, is_name
 from canopsis.errors import InputError
@@ -20,11 +20,11 @@ from canopsis.errors import InputError
 WindowType = Literal["inactive", "maintenance", "pause"]
 """The types of maintenance window, in ascending priority. If windows overlap, the highest type applies."""
 
-USUAL_TYPE: WindowType = "maintenance"
+DEFAULT_TYPE: WindowType = "maintenance"
 
-MOST_LISTED = 100_000
-MOST_COMMENTS = 200
-MOST_REASON = 1000
+MAX_COVERED = 100_000
+MAX_COMMENTS = 200
+MAX_REASON = 1000
 
 _RANKS = {name: rank for rank, name in enumerate(get_args(WindowType))}
 _TYPE_DESCRIPTION = "maintenance is planned work, pause may have no end, inactive is outside service hours."
@@ -34,23 +34,21 @@ class MaintenanceWindow(Rule, kw_only=True):
     """Mutes alarms for a period. It covers the listed hosts and entities, and anything that matches its pattern."""
 
     hosts: Annotated[
-        list[str], Meta(description="Covers these hosts and their services, one name per line.", max_length=MOST_LISTED)
+        list[str], Meta(description="Covers these hosts and their services, one name per line.", max_length=MAX_COVERED)
     ] = msgspec.field(default_factory=list)
     entities: Annotated[
-        list[str], Meta(description="Covers exactly these entities, one id per line.", max_length=MOST_LISTED)
+        list[str], Meta(description="Covers exactly these entities, one id per line.", max_length=MAX_COVERED)
     ] = msgspec.field(default_factory=list)
     pattern: Annotated[
         dict[str, Any], Meta(title="Conditions", description="Also covers whatever meets all these conditions.")
     ] = msgspec.field(default_factory=dict)
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None
-    type: Annotated[WindowType, Meta(description=_TYPE_DESCRIPTION)] = USUAL_TYPE
-    reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=MOST_REASON)] = (
-        ""
-    )
+    type: Annotated[WindowType, Meta(description=_TYPE_DESCRIPTION)] = DEFAULT_TYPE
+    reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=MAX_REASON)] = ""
     requested_by: Annotated[str, Meta(description="The person to ask about it; empty: you.", max_length=MAX_NAME)] = ""
-    comments: Annotated[list[Mark], Meta(description="Notes about the work.", max_length=MOST_COMMENTS)] = (
-        msgspec.field(default_factory=list)
+    comments: Annotated[list[Mark], Meta(description="Notes about the work.", max_length=MAX_COMMENTS)] = msgspec.field(
+        default_factory=list
     )
     matchers: Annotated[
         list[str], Meta(description="The Alertmanager matchers that it was made from; only shown to such clients.")
@@ -84,7 +82,7 @@ class MaintenanceWindow(Rule, kw_only=True):
                 )
 
 
-KIND: Kind[MaintenanceWindow, None] = Kind(
+KIND: RuleKind[MaintenanceWindow, None] = RuleKind(
     "maintenance-window",
     MaintenanceWindow,
     lambda _window, _tables: None,
@@ -95,11 +93,11 @@ KIND: Kind[MaintenanceWindow, None] = Kind(
     uses_tables=False,
 )
 
-Window = Ready[MaintenanceWindow, None]
+Window = LoadedRule[MaintenanceWindow, None]
 Windows = RuleSet[MaintenanceWindow, None]
 
 
-def covering(windows: Windows, subject: object, now: float) -> Maintenance | None:
+def find_covering_window(windows: Windows, subject: object, now: float) -> Maintenance | None:
     """Return the maintenance marker for an alarm or an entity, or None if no window covers it at ``now``.
 
     If several windows do, the highest type wins, then the latest end, then the first in rule order.

@@ -6,9 +6,9 @@ from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
-from canopsis.core.entities.silence import Watch
+from canopsis.core.entities.silence import SilenceTimeout
 from canopsis.core.rules.rule import Rule
-from canopsis.core.rules.rule_set import Kind
+from canopsis.core.rules.rule_set import RuleKind
 from canopsis.core.rules.table import Tables
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
 from canopsis.core.text import NAMES, is_name
@@ -46,10 +46,10 @@ def check_team(team: str) -> None:
         raise InputError("team", team, NAMES)
 
 
-def _compile(rule: SilenceRule, _tables: Tables) -> Watch | None:
-    return None if rule.after == NEVER else Watch(seconds_of(rule.after, "after", 1), rule.state, rule.id)
+def _compile(rule: SilenceRule, _tables: Tables) -> SilenceTimeout | None:
+    return None if rule.after == NEVER else SilenceTimeout(seconds_of(rule.after, "after", 1), rule.state, rule.id)
 
 
-KIND: Kind[SilenceRule, Watch | None] = Kind(
+KIND: RuleKind[SilenceRule, SilenceTimeout | None] = RuleKind(
     "silence-rule", SilenceRule, _compile, noun="silence rule", columns=("watch", "after")
 )

@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from canopsis.errors import ConfigError, InputError
-from canopsis.ops.backup.remote.place import Place
+from canopsis.ops.backup.remote.place import RemoteStorage
 from canopsis.ops.backup.remote.sftp import Sftp
 from canopsis.ops.backup.settings import S3Credentials, SftpCredentials
 from canopsis.ops.configuration import ini
@@ -35,7 +35,7 @@ def is_remote(address: str) -> bool:
     return "://" in address
 
 
-def place_of(address: str, credentials: Path | None) -> Place:
+def open_remote_storage(address: str, credentials: Path | None) -> RemoteStorage:
     """Return the SFTP or S3 storage for a URL. Raises InputError, ConfigError and SiteError."""
     found = _match(address)
     sections, url = _read_credentials(credentials), address.rstrip("/")
@@ -51,12 +51,12 @@ def place_of(address: str, credentials: Path | None) -> Place:
     )
 
 
-def file_of(address: str, credentials: Path | None) -> tuple[Place, str]:
+def split_archive_url(address: str, credentials: Path | None) -> tuple[RemoteStorage, str]:
     """Split an archive's URL into its storage and its file name. Raises InputError, ConfigError and SiteError."""
     if not _match(address)["path"]:
         raise InputError("archive", address, "an address that ends with the archive's name")
     folder, _, name = address.rstrip("/").rpartition("/")
-    return place_of(folder, credentials), name
+    return open_remote_storage(folder, credentials), name
 
 
 def _match(address: str) -> re.Match[str]:
@@ -76,4 +76,4 @@ def _read_credentials(path: Path | None) -> dict[str, ini.SectionValues]:
         raise InputError("credentials file", str(path), allowed) from error
     if is_world_accessible:
         raise InputError("credentials file", str(path), "a file that others cannot read; do: chmod 600 FILE")
-    return ini.demand(ini.read(path, _FILE, str(path))).sections
+    return ini.require_valid(ini.read(path, _FILE, str(path))).sections

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import IO, Protocol
 
 
-class Place(Protocol):
+class RemoteStorage(Protocol):
     """Remote storage for backup files. ``url`` contains no secrets. All methods raise SiteError on failure."""
 
     url: str

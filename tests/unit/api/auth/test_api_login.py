@@ -18,7 +18,7 @@ from argon2 import PasswordHasher
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import passwords
-from canopsis.api.auth.cache import FRESH, STALE, Lookups
+from canopsis.api.auth.cache import CACHE_TTL, STALE_TTL, LookupCache
 from canopsis.api.auth.proxies import client_address, scheme_of
 from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.auth.throttle import Throttle
@@ -319,7 +319,7 @@ class TestBasic:
             return password == PASSWORD
 
         monkeypatch.setattr("canopsis.api.auth.providers.local.verify", verify)
-        monkeypatch.setattr(Lookups, "get", lambda _self, name: api.database.users.get(name))
+        monkeypatch.setattr(LookupCache, "get", lambda _self, name: api.database.users.get(name))
         for _ in range(3):
             assert api.get("/api/v1/me", None, headers=basic("ann")).status_code == 200
         assert verified == [PASSWORD]
@@ -456,7 +456,7 @@ def test_a_way_that_is_not_on_is_told(api):
 class TestLookups:
     """Answers are remembered for a few seconds, longer while the database is away."""
 
-    def make(self) -> tuple[Lookups[User], list[float], list[str], list[bool]]:
+    def make(self) -> tuple[LookupCache[User], list[float], list[str], list[bool]]:
         clock, asked, away = [0.0], [], [False]
         names: list[str] = asked
 
@@ -466,15 +466,15 @@ class TestLookups:
             names.append(key)
             return User(name=key) if key != "nobody" else None
 
-        return Lookups(lookup, lambda: clock[0]), clock, names, away
+        return LookupCache(lookup, lambda: clock[0]), clock, names, away
 
     def test_fresh_answers_are_not_asked_again(self):
         lookups, clock, asked, _ = self.make()
         lookups.get("ann")
-        clock[0] = FRESH - 0.1
+        clock[0] = CACHE_TTL - 0.1
         lookups.get("ann")
         assert asked == ["ann"]
-        clock[0] = FRESH + 0.1
+        clock[0] = CACHE_TTL + 0.1
         lookups.get("ann")
         assert asked == ["ann", "ann"]
 
@@ -488,25 +488,25 @@ class TestLookups:
         lookups, clock, _, away = self.make()
         lookups.get("ann")
         away[0] = True
-        clock[0] = STALE - 1
+        clock[0] = STALE_TTL - 1
         found = lookups.get("ann")
         assert found is not None
         assert found.name == "ann"
-        clock[0] = STALE + 1
+        clock[0] = STALE_TTL + 1
         with pytest.raises(StoreError):
             lookups.get("ann")
 
     def test_a_known_one_does_not_wait_for_a_silent_database_and_follows_its_late_answer(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.01)
+        monkeypatch.setattr("canopsis.api.backend.errand.MAX_WAIT", 0.01)
         clock, asked, speaks = [0.0], [], threading.Event()
 
         def lookup(key):
             asked.append(key)
             return "in" if len(asked) == 1 else speaks.wait(30) and "out"
 
-        lookups = Lookups(lookup, lambda: clock[0])
+        lookups = LookupCache(lookup, lambda: clock[0])
         lookups.get("ann")
-        clock[0] = FRESH + 1
+        clock[0] = CACHE_TTL + 1
         assert [lookups.get("ann") for _ in range(5)] == ["in"] * 5
         speaks.set()
         for thread in threading.enumerate():
@@ -524,26 +524,26 @@ class TestLookups:
             lookups.get(key, 0.0)
             return "valid"
 
-        lookups = Lookups(lookup, lambda: clock[0])
+        lookups = LookupCache(lookup, lambda: clock[0])
         lookups.get("ann")
         clock[0] = 1.5
         assert lookups.get("ann") == "revoked"
 
     def test_who_takes_no_old_answer_waits_for_a_slow_database(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.0)
+        monkeypatch.setattr("canopsis.api.backend.errand.MAX_WAIT", 0.0)
         answers = iter(("old", "new"))
-        lookups = Lookups(lambda _key: threading.Event().wait(0.05) or next(answers))
+        lookups = LookupCache(lambda _key: threading.Event().wait(0.05) or next(answers))
         assert [lookups.get("ann", 0.0), lookups.get("ann", 0.0)] == ["old", "new"]
 
     def test_an_unknown_one_is_not_taken_for_nobody(self):
         lookups, clock, _, away = self.make()
         lookups.get("nobody")
-        clock[0], away[0] = FRESH + 1, True
+        clock[0], away[0] = CACHE_TTL + 1, True
         with pytest.raises(StoreError):
             lookups.get("nobody")
 
     def test_what_is_remembered_has_an_end(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.auth.cache._MOST", 3)
+        monkeypatch.setattr("canopsis.api.auth.cache._MAX_ENTRIES", 3)
         lookups, _, _, _ = self.make()
         for number in range(10):
             lookups.get(str(number))
@@ -551,7 +551,7 @@ class TestLookups:
 
 
 def test_a_request_does_not_wait_until_the_use_of_its_key_is_noted(monkeypatch):
-    monkeypatch.setattr("canopsis.api.backend.errand.PATIENCE", 0.01)
+    monkeypatch.setattr("canopsis.api.backend.errand.MAX_WAIT", 0.01)
     api, speaks, noted = Api(), threading.Event(), threading.Event()
     api.database.answers[note_key] = lambda *_use: (speaks.wait(30), noted.set())
     assert api.get("/api/v1/me").status_code == 200
@@ -576,13 +576,15 @@ class TestPasswords:
 
     def test_what_is_stored_is_argon2id_as_dear_as_the_stand_in(self):
         stored = passwords.hash_password(PASSWORD)
-        assert stored.rpartition("$")[0].rpartition("$")[0] == passwords._NOBODY.rpartition("$")[0].rpartition("$")[0]
+        assert (
+            stored.rpartition("$")[0].rpartition("$")[0] == passwords._DUMMY_HASH.rpartition("$")[0].rpartition("$")[0]
+        )
         assert passwords.verify(stored, PASSWORD)
         assert not passwords.verify(stored, PASSWORD + " ")
 
     def test_the_stand_in_hash_is_a_hash(self):
-        assert not passwords.verify(passwords._NOBODY, "anything")
-        assert "verify" not in passwords._NOBODY
+        assert not passwords.verify(passwords._DUMMY_HASH, "anything")
+        assert "verify" not in passwords._DUMMY_HASH
 
     def test_only_so_many_at_once(self, monkeypatch):
         slots = threading.BoundedSemaphore(1)

@@ -3,7 +3,7 @@
 import pytest
 from api_fakes import FakeDatabase
 
-from canopsis.api.auth.cache import FRESH
+from canopsis.api.auth.cache import CACHE_TTL
 from canopsis.api.auth.restore_watch import RestoreWatch
 from canopsis.store.mongo import migrations
 
@@ -49,7 +49,7 @@ def test_a_restore_counts_until_keys_that_were_missing_have_left_the_cache():
         return watch.is_unfinished()
 
     assert is_unfinished_at(0)
-    assert is_unfinished_at(FRESH - 0.1)
+    assert is_unfinished_at(CACHE_TTL - 0.1)
     database.restoring = False
-    assert is_unfinished_at(FRESH + 0.1)
-    assert not is_unfinished_at(2 * FRESH)
+    assert is_unfinished_at(CACHE_TTL + 0.1)
+    assert not is_unfinished_at(2 * CACHE_TTL)

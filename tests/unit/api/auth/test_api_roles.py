@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from api_fakes import Api, alarm, event, sha256
 
-from canopsis.api.http.call import Endpoint, lowest_of
+from canopsis.api.http.call import Endpoint, lowest_roles
 from canopsis.core.entities.selection import Members
 from canopsis.core.rules.role import Role
 from canopsis.errors import InputError
@@ -124,7 +124,7 @@ def test_calls_of_one_right_have_one_lowest_role():
     one = Endpoint("GET", "/a", role="reader", **facts)
     other = Endpoint("GET", "/b", role="admin", **facts)
     with pytest.raises(ValueError, match="alarms:read"):
-        lowest_of([one, other])
+        lowest_roles([one, other])
 
 
 @pytest.mark.parametrize("path", ["/api/v1/events", "/event", "/api/v4/event"])

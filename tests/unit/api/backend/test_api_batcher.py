@@ -9,7 +9,7 @@ from itertools import chain
 
 import pytest
 
-from canopsis.api.backend.batcher import Task, Turns
+from canopsis.api.backend.batcher import CallBatcher, Task
 from canopsis.errors import InputError, TransportError
 from canopsis.ops import wait
 
@@ -24,7 +24,7 @@ class Server:
         self.others = others
         self.begun = threading.Event()
         self.enough = threading.Event()
-        self.sharing: Turns[int] = Turns(self.serve, self.weigh, MOST)
+        self.sharing: CallBatcher[int] = CallBatcher(self.serve, self.weigh, MOST)
 
     def weigh(self, size: int) -> int:
         return size

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from canopsis.api.backend.interfaces import Database
-from canopsis.api.backend.rule_counts import RuleCounting
+from canopsis.api.backend.rule_counts import RuleCountBuffer
 from canopsis.errors import StoreError
 from canopsis.store import rules
 from canopsis.store.rules import Counts, RuleCount
@@ -35,7 +35,7 @@ def once(matched: int = 1) -> Counts:
 
 
 def test_many_requests_are_one_write():
-    writes, counting = Writes(), RuleCounting(0.05)
+    writes, counting = Writes(), RuleCountBuffer(0.05)
     for _ in range(5):
         counting.add(once(), cast(Database, writes))
     assert writes.done.wait(10)
@@ -43,7 +43,7 @@ def test_many_requests_are_one_write():
 
 
 def test_what_could_not_be_written_is_written_later():
-    writes, counting = Writes(away=2), RuleCounting(0.01)
+    writes, counting = Writes(away=2), RuleCountBuffer(0.01)
     counting.add(once(), cast(Database, writes))
     assert writes.done.wait(10)
     assert writes.counted == [once()]

@@ -13,7 +13,7 @@ from werkzeug.test import TestResponse
 from canopsis.api.app import RESOURCES
 from canopsis.api.http.body import text
 from canopsis.api.http.crud import Crud, merged
-from canopsis.api.http.endpoints import Resource, Thing
+from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.core import parameters
 from canopsis.errors import InputError
 from canopsis.store.mongo.client import Store
@@ -72,7 +72,7 @@ def written(stored: Document) -> Document:
     return {name: value for name, value in stored.items() if name in Note.__struct_fields__}
 
 
-NOTES = Crud("/notes", Thing("note", "note_id", get), Note, StoredNote, NoteQuery, listing, put, delete, written)
+NOTES = Crud("/notes", ItemLookup("note", "note_id", get), Note, StoredNote, NoteQuery, listing, put, delete, written)
 PATH = "/api/v1/notes"
 
 

@@ -255,7 +255,7 @@ def test_a_bug_is_a_problem_without_a_traceback(api):
     def broken(_alarm_id: str):
         raise ZeroDivisionError("inner workings")
 
-    api.database.answers[alarms.whole] = broken
+    api.database.answers[alarms.get_with_steps] = broken
     answer = api.get("/api/v1/alarms/a1")
     assert answer.status_code == 500
     assert answer.mimetype == "application/problem+json"

@@ -8,7 +8,7 @@ import pytest
 from api_fakes import Api, event
 
 from canopsis.store.coordination import idempotency_keys
-from canopsis.store.coordination.idempotency_keys import Answer
+from canopsis.store.coordination.idempotency_keys import StoredResponse
 
 EVENTS = "/api/v1/events"
 
@@ -16,11 +16,11 @@ EVENTS = "/api/v1/events"
 @pytest.fixture(name="api")
 def that_keeps_answers():
     """An application that keeps answers."""
-    api, kept = Api(), dict[str, Answer]()
+    api, kept = Api(), dict[str, StoredResponse]()
 
-    def begin(key: str, digest: str, _now: datetime) -> Answer | None:
+    def begin(key: str, digest: str, _now: datetime) -> StoredResponse | None:
         known = kept.get(key)
-        kept.setdefault(key, Answer(digest))
+        kept.setdefault(key, StoredResponse(digest))
         return known
 
     api.database.answers[idempotency_keys.begin] = begin
@@ -48,7 +48,7 @@ def test_another_request_under_the_key_is_refused(api):
 
 
 def test_a_request_that_is_not_answered_yet_is_not_done_again(api):
-    api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: Answer(digest)
+    api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: StoredResponse(digest)
     answer = api.post(EVENTS, event(), headers={"Idempotency-Key": "k"})
     assert (answer.status_code, answer.headers["Retry-After"]) == (409, "2")
     assert api.broker.events == []

@@ -36,7 +36,7 @@ def backend() -> Backend:
 
 @given(EVENTS)
 def test_one_event_travels_under_its_own_key(raw):
-    taken = event_intake.examine([raw], backend()).taken
+    taken = event_intake.validate_events([raw], backend()).taken
     [message] = event_intake.messages(taken)
     assert message.routing_key == routing_key(normalise(raw, NOW))
     assert msgspec.json.decode(message.body) == raw | {"event_id": "id0", "timestamp": NOW}
@@ -44,7 +44,7 @@ def test_one_event_travels_under_its_own_key(raw):
 
 @given(st.lists(EVENTS, min_size=2, max_size=8))
 def test_a_list_keeps_its_order_and_its_key_fits(raws):
-    taken = event_intake.examine(raws, backend()).taken
+    taken = event_intake.validate_events(raws, backend()).taken
     messages = list(event_intake.messages(taken))
     found = [each for message in messages for each in msgspec.json.decode(message.body)]
     assert [each["component"] for each in found] == [raw["component"] for raw in raws]
@@ -55,14 +55,14 @@ def test_a_list_keeps_its_order_and_its_key_fits(raws):
 
 @given(EVENTS, st.integers(2, 5))
 def test_equal_events_travel_under_the_key_of_each(raw, count):
-    taken = event_intake.examine([raw] * count, backend()).taken
+    taken = event_intake.validate_events([raw] * count, backend()).taken
     assert {message.routing_key for message in event_intake.messages(taken)} == {routing_key(taken[0].event)}
 
 
 @given(EVENTS)
 def test_what_is_published_is_accepted_again(raw):
-    [first] = event_intake.examine([raw], backend()).taken
-    [second] = event_intake.examine([first.raw], backend()).taken
+    [first] = event_intake.validate_events([raw], backend()).taken
+    [second] = event_intake.validate_events([first.raw], backend()).taken
     assert second.raw == first.raw
     assert second.event == msgspec.structs.replace(first.event, event_id=first.event_id)
 

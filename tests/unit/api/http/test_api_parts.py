@@ -14,9 +14,9 @@ from hypothesis import strategies as st
 
 from canopsis.api import gunicorn_conf
 from canopsis.api.auth.providers.authkey import new_key
-from canopsis.api.backend.circuit_breaker import OLD, PAUSE, Breaker
+from canopsis.api.backend.circuit_breaker import FAILURE_TTL, RETRY_INTERVAL, CircuitBreaker
 from canopsis.api.http import error_responses
-from canopsis.api.http.error_responses import Seldom
+from canopsis.api.http.error_responses import LogThrottle
 from canopsis.api.http.masking import HIDDEN, hide_keys
 from canopsis.api.server.access_log import AccessLogger
 from canopsis.errors import StoreError
@@ -25,9 +25,9 @@ from canopsis.errors import StoreError
 class TestBreaker:
     """One caller a pause asks a server that is away."""
 
-    def make(self) -> tuple[Breaker, list[float]]:
+    def make(self) -> tuple[CircuitBreaker, list[float]]:
         clock = [0.0]
-        return Breaker(StoreError, lambda: clock[0]), clock
+        return CircuitBreaker(StoreError, lambda: clock[0]), clock
 
     def test_it_lets_through_what_works(self):
         breaker, _ = self.make()
@@ -38,14 +38,14 @@ class TestBreaker:
     def test_it_answers_at_once_with_the_reason(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
-        clock[0] = PAUSE / 2
+        clock[0] = RETRY_INTERVAL / 2
         with pytest.raises(StoreError, match="no primary"):
             breaker.check()
 
     def test_after_the_pause_one_asks_again(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
-        clock[0] = PAUSE * 1.1
+        clock[0] = RETRY_INTERVAL * 1.1
         breaker.check()
         with pytest.raises(StoreError):
             breaker.check()
@@ -53,7 +53,7 @@ class TestBreaker:
     def test_what_was_long_ago_holds_nobody_up(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
-        clock[0] = OLD + 0.1
+        clock[0] = FAILURE_TTL + 0.1
         for _ in range(3):
             breaker.check()
 
@@ -66,7 +66,7 @@ class TestBreaker:
     def test_of_many_threads_one_asks(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
-        clock[0] = PAUSE * 1.1
+        clock[0] = RETRY_INTERVAL * 1.1
         through: list[int] = []
 
         def ask(number: int):
@@ -89,7 +89,7 @@ class TestSeldom:
 
     def test_each_thing_once_in_a_while(self):
         clock = [0.0]
-        seldom = Seldom(5.0, lambda: clock[0])
+        seldom = LogThrottle(5.0, lambda: clock[0])
         assert [seldom.allows("broker") for _ in range(3)] == [True, False, False]
         assert seldom.allows("database")
         clock[0] = 4.9
@@ -98,7 +98,7 @@ class TestSeldom:
         assert seldom.allows("broker")
 
     def test_an_outage_is_logged_with_its_reason(self, api, caplog, monkeypatch):
-        monkeypatch.setattr(error_responses, "_SELDOM", Seldom(1e9))
+        monkeypatch.setattr(error_responses, "_LOG_THROTTLE", LogThrottle(1e9))
         api.database.away = "no primary"
         for _ in range(20):
             assert api.get("/api/v1/alarms").status_code == 503

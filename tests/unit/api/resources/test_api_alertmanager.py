@@ -13,7 +13,7 @@ from api_fakes import NOW, alarm, sha256
 from canopsis.api.handlers.label_matchers import Matcher, labels_of, pattern_of, read
 from canopsis.api.handlers.maintenance import windows
 from canopsis.api.handlers.maintenance.snoozes import id_of
-from canopsis.core.alarms.alarm import Alarm, Snoozed
+from canopsis.core.alarms.alarm import Alarm, SnoozeMark
 from canopsis.core.matching import pattern
 from canopsis.core.rules.role import Role
 from canopsis.store import alarms
@@ -74,14 +74,14 @@ class TestClients:
         events = [(each["event_type"], each["resource"], each["output"]) for each in sent(api)]
         assert events == [("unsnooze", "b", "later"), ("snooze", "a", "later"), ("snooze", "b", "later")]
         assert {each["duration"] for each in sent(api) if each["event_type"] == "snooze"} == {3600 * 24}
-        snooze = Snoozed("bob", "later", NOW, NOW + 3600 * 24)
+        snooze = SnoozeMark("bob", "later", NOW, NOW + 3600 * 24)
         assert answer.json == {"silenceID": id_of(snooze)}
 
     @pytest.mark.parametrize(("comment", "said"), [("later", "later (ann)"), ("", "(ann)")])
     def test_a_silence_says_who_made_it_where_that_is_not_who_asks(self, api, comment, said):
         answer = api.post("/api/v2/silences", SILENCE | {"createdBy": "ann", "comment": comment}, "bob")
         assert {each["output"] for each in sent(api)} == {said}
-        assert answer.json == {"silenceID": id_of(Snoozed("bob", said, NOW, NOW + 3600 * 24))}
+        assert answer.json == {"silenceID": id_of(SnoozeMark("bob", said, NOW, NOW + 3600 * 24))}
 
     def test_alarms_that_were_snoozed_together_are_one_silence(self, api):
         [silence] = api.get("/api/v2/silences").json

@@ -30,7 +30,7 @@ def group(api):
         stored[name] = alarm(_id=name, component=name, display_name=name.upper(), **facts)
     stored["K7QX-27AB"] = stored["other"]
     api.database.answers |= {
-        alarms.standing: lambda ids: [convert(stored[each], Alarm) for each in ids if each in stored],
+        alarms.summaries_by_ids: lambda ids: [convert(stored[each], Alarm) for each in ids if each in stored],
         alarms.followers: lambda ids, _scope, most: [convert(stored[each], Alarm) for each in "abc" if "sw" in ids][
             :most
         ],
@@ -139,7 +139,7 @@ def test_a_task_takes_each_member_once_and_fails_only_for_what_was_named_alone(a
 
 
 def test_too_many_followers_are_refused_rather_than_some_left_out(api, monkeypatch):
-    monkeypatch.setattr(members, "MOST", 3)
+    monkeypatch.setattr(members, "MAX_ALARMS_PER_ACTION", 3)
     answer = api.post("/api/v1/alarms/sw/ack", ALL)
     assert (answer.status_code, answer.json["field"], sent(api)) == (400, "with_followers", [])
 

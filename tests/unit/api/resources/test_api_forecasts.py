@@ -12,7 +12,7 @@ DISK = {"kind": "disk", "name": "var/log", "left": 60}
 
 def test_a_forecast_is_shown_and_the_site_stays_well():
     api = working()
-    found = [forecast.of("h1", Limit(**DISK)), forecast.of("h1", Limit("memory"))]
+    found = [forecast.build_forecast("h1", Limit(**DISK)), forecast.build_forecast("h1", Limit("memory"))]
     api.database.answers[forecasts.current] = lambda: found
     [status] = api.get("/api/v1/status", "reader").json["data"]
     assert status["forecasts"][0] == DISK | {"host": "h1", "state": "critical"}

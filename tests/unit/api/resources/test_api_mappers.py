@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from api_fakes import NOW, Api
 
-from canopsis.api.backend.rule_counts import RuleCounting
+from canopsis.api.backend.rule_counts import RuleCountBuffer
 from canopsis.api.handlers.event_intake import MAX_EVENTS
 from canopsis.api.resources.rules import mappers
 from canopsis.store import rules
@@ -54,7 +54,7 @@ def stored(api):
 def as_counted(monkeypatch):
     """What the web server counts, request by request, instead of writing it later."""
     told: list[Counts] = []
-    monkeypatch.setattr(RuleCounting, "add", lambda _self, counts, _database: told.append(counts))
+    monkeypatch.setattr(RuleCountBuffer, "add", lambda _self, counts, _database: told.append(counts))
     return told
 
 

@@ -15,14 +15,14 @@ from test_api_status import CHAIN, LIVING, working
 
 from canopsis import __version__
 from canopsis.api.backend import readiness
-from canopsis.api.resources.prometheus import FIGURES
+from canopsis.api.resources.prometheus import METRICS
 from canopsis.api.server import traffic
 from canopsis.core.health import Process, SilentSource, UnnotifiedAlarms
 from canopsis.store import alarms, entities
-from canopsis.store.alarms import Standing
+from canopsis.store.alarms import OpenAlarmCount
 
 DOCS = Path(__file__).parents[4] / "docs"
-LABELS = {figure.metric: figure.labels for figure in FIGURES}
+LABELS = {figure.metric: figure.labels for figure in METRICS}
 SILENT = "canopsis_source_silent_timestamp_seconds"
 
 Samples = dict[tuple[str, ...], float]
@@ -46,7 +46,9 @@ class TestFigures:
         api = working()
         counters = {"alarm": {"in": 9, "forwarded": 6, "dropped": 2, "dead": 1, "seconds": 0.5}}
         api.database.living[1] |= {"counters": counters, "sources": [{"source": "nagios/n1", "late": 3}]}
-        api.database.standing = [Standing(2, acknowledged=True, snoozed=False, count=4, oldest=17.0, maintenance=True)]
+        api.database.standing = [
+            OpenAlarmCount(2, acknowledged=True, snoozed=False, count=4, oldest=17.0, maintenance=True)
+        ]
         api.database.unsent, api.database.letters, api.broker.waiting["Engine_alarm.00"] = 7, (5, "bad"), 12
         traffic.SHARED.count(404, 0.5)
         found = scraped(api)
@@ -104,7 +106,7 @@ class TestFigures:
         scraped(api)
         api.database.unsent = 3
         assert scraped(api)["canopsis_notifications_waiting"] == {(): 0}
-        monkeypatch.setattr(readiness, "COUNTED", 0.0)
+        monkeypatch.setattr(readiness, "COUNTS_TTL", 0.0)
         assert scraped(api)["canopsis_notifications_waiting"] == {(): 3}
 
     def test_who_may_not_read_gets_nothing(self):
@@ -118,7 +120,7 @@ class TestShipped:
 
     def test_the_page_tells_each_metric(self):
         text = (DOCS / "monitoring-canopsis.md").read_text()
-        for figure in FIGURES:
+        for figure in METRICS:
             labels = ", ".join(f"`{each}`" for each in figure.labels)
             assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.description} |" in text
 

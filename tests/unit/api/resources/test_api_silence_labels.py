@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from canopsis.api.handlers.label_matchers import labels_of, read
-from canopsis.api.handlers.maintenance.silence_windows import WantedSilence, matchers_of, window_of
+from canopsis.api.handlers.maintenance.silence_windows import SubmittedSilence, matchers_of, window_of
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import LifecycleRules
 from canopsis.core.event_types import EVENT_TYPES
@@ -15,7 +15,7 @@ from canopsis.core.events.normalise import normalise
 from canopsis.core.matching import pattern
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow
-from canopsis.sources.webhook import Arrival, sources
+from canopsis.sources.webhook import WebhookRequest, sources
 
 NOW = 1_800_000_000.0
 DISK = {"alertname": "DiskFull", "instance": "web1:9100", "mountpoint": "/var", "severity": "page", "job": "node"}
@@ -26,7 +26,7 @@ def receive(alarm: Alarm | None, labels: dict[str, str], status: str = "firing",
     """Return the alarm after an alert."""
     payload = {"alerts": [{"status": status, "labels": labels}]}
     raw: Any
-    [raw] = sources().things[source].map(payload, Arrival(NOW, (), "am1"))
+    [raw] = sources().things[source].map(payload, WebhookRequest(NOW, (), "am1"))
     event: Any = normalise(raw | {"connector": source, "connector_name": "am1"}, NOW)
     check: Any = EVENT_TYPES["check"]
     change = check.opens(event, NOW) if alarm is None else check.act(event, alarm, LifecycleRules(60, 3600), NOW)
@@ -35,7 +35,7 @@ def receive(alarm: Alarm | None, labels: dict[str, str], status: str = "firing",
 
 
 def covers(alarm: Alarm, *matchers: str) -> bool:
-    wanted = WantedSilence(matchers=[read(each) for each in matchers], ends_at="")
+    wanted = SubmittedSilence(matchers=[read(each) for each in matchers], ends_at="")
     stored = window_of(wanted, NOW, NOW + 60, {}) | {"id": "silence"}
     assert matchers_of(stored) == wanted.matchers
     return pattern.compile(parse(MaintenanceWindow, stored).selector())(alarm)

@@ -7,7 +7,7 @@ from typing import Any
 from api_fakes import Api
 
 from canopsis.api.backend import readiness
-from canopsis.api.backend.interfaces import Depth
+from canopsis.api.backend.interfaces import QueueDepth
 from canopsis.core.health import Process, Queue, SilentSource, UnnotifiedAlarms
 from canopsis.errors import StoreError, TransportError
 from canopsis.store import alarms, entities
@@ -138,13 +138,13 @@ class TestStatus:
         assert ready.refusals() == []
 
     def test_what_only_time_shows_of_a_queue(self):
-        watch = readiness.Watch()
-        assert watch.see("q", Depth(5, 0), 0.0) == Queue("q", 5, 0, 0.0, 0.0)
-        assert watch.see("q", Depth(6, 0), 7.0) == Queue("q", 6, 0, 7.0, 7.0)
-        assert watch.see("q", Depth(4, 1), 9.0) == Queue("q", 4, 1, 0.0, 0.0)
-        assert watch.see("q", Depth(4, 0), 10.0) == Queue("q", 4, 0, 0.0, 1.0)
+        watch = readiness.QueueTracker()
+        assert watch.see("q", QueueDepth(5, 0), 0.0) == Queue("q", 5, 0, 0.0, 0.0)
+        assert watch.see("q", QueueDepth(6, 0), 7.0) == Queue("q", 6, 0, 7.0, 7.0)
+        assert watch.see("q", QueueDepth(4, 1), 9.0) == Queue("q", 4, 1, 0.0, 0.0)
+        assert watch.see("q", QueueDepth(4, 0), 10.0) == Queue("q", 4, 0, 0.0, 1.0)
         assert watch.see("q", None, 11.0) == Queue("q", None)
-        assert watch.see("q", Depth(0, 1), 12.0) == Queue("q", 0, 1, 0.0, 0.0)
+        assert watch.see("q", QueueDepth(0, 1), 12.0) == Queue("q", 0, 1, 0.0, 0.0)
 
 
 def _away() -> Any:

@@ -15,10 +15,10 @@ from gunicorn.http import errors
 
 from canopsis.api.http import body
 from canopsis.api.http.masking import hide_keys
-from canopsis.api.server.access_log import Masking
-from canopsis.api.server.connection import greediest
+from canopsis.api.server.access_log import MaskingFormatter
+from canopsis.api.server.connection import connections_to_drop
 from canopsis.api.server.limits import Lease, Pool
-from canopsis.api.server.protocol_errors import answer_to
+from canopsis.api.server.protocol_errors import status_and_detail
 from canopsis.errors import RequestError
 from canopsis.store.mongo.query import Page
 
@@ -159,9 +159,13 @@ class TestWorker:
             return SimpleNamespace(address=address, since=since, timeout=None)
 
         many = [conn("a", 5.0), conn("b", 1.0), conn("a", 3.0), conn("a", 4.0)]
-        assert [(each.address, each.since) for each in greediest(many, 3)] == [("a", 3.0), ("a", 4.0), ("b", 1.0)]
-        assert greediest(many, 0) == []
-        assert len(greediest(many, 9)) == 4
+        assert [(each.address, each.since) for each in connections_to_drop(many, 3)] == [
+            ("a", 3.0),
+            ("a", 4.0),
+            ("b", 1.0),
+        ]
+        assert connections_to_drop(many, 0) == []
+        assert len(connections_to_drop(many, 9)) == 4
 
     @pytest.mark.parametrize(
         ("error", "status"),
@@ -176,7 +180,7 @@ class TestWorker:
         ],
     )
     def test_d8_what_is_no_http_gets_a_problem_without_what_was_sent(self, error, status):
-        found, detail = answer_to(error)
+        found, detail = status_and_detail(error)
         assert found == status
         assert "SECRET" not in detail
 
@@ -203,6 +207,6 @@ class TestWorker:
 
     def test_d5_a_line_of_the_log_has_no_key_and_an_end(self):
         text = "authkey=SECRET " + "x" * 100_000 + " X-Canopsis-Authkey: SECRET"
-        line = Masking("%(message)s").format(logging.makeLogRecord({"msg": text}))
+        line = MaskingFormatter("%(message)s").format(logging.makeLogRecord({"msg": text}))
         assert "SECRET" not in line
         assert len(line) < 20_000

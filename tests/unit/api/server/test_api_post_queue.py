@@ -6,8 +6,8 @@ import pytest
 
 from canopsis.api.backend import backpressure
 from canopsis.api.http.body import SMALL_POST
-from canopsis.api.server.limits import PATIENCE
-from canopsis.api.server.post_queue import GATHER, PostQueue
+from canopsis.api.server.limits import MAX_WAIT
+from canopsis.api.server.post_queue import BATCH_DELAY, PostQueue
 from canopsis.api.server.posts import Post
 from canopsis.errors import StoreError
 
@@ -37,15 +37,15 @@ def test_a_lone_post_goes_at_once_and_those_that_come_meanwhile_together():
     assert len(queue.batch(1.0)) == 3
 
 
-@pytest.mark.parametrize(("before", "now", "wait"), [("a", "a", 0), ("ab", "ab", 0), ("ab", "a", GATHER)])
+@pytest.mark.parametrize(("before", "now", "wait"), [("a", "a", 0), ("ab", "ab", 0), ("ab", "a", BATCH_DELAY)])
 def test_a_batch_waits_a_moment_for_the_clients_of_the_last_one(before, now, wait):
     queue = PostQueue(lambda _: "known", 2)
     queued(queue, before)
     queue.batch(0.0)
     queue.batch_done(0.0)
-    assert queue.gathering(0.0) is None
+    assert queue.seconds_until_batch(0.0) is None
     queued(queue, now)
-    assert queue.gathering(0.0) == wait
+    assert queue.seconds_until_batch(0.0) == wait
     if wait:
         assert queue.batch(wait / 2) == []
     assert len(queue.batch(wait)) == len(now)
@@ -65,7 +65,7 @@ def test_the_first_post_of_a_burst_opens_the_fast_path_for_the_others():
 def test_only_what_waited_longer_than_a_client_does_is_refused(admission):
     queue = PostQueue(lambda _: admission, 0)
     old, new = queued(queue, "ab"), queued(queue, "a", 5.0)
-    assert [list(queue.overdue(PATIENCE + more)) for more in (0, 1, 6)] == [[], old, new]
+    assert [list(queue.overdue(MAX_WAIT + more)) for more in (0, 1, 6)] == [[], old, new]
     assert not queue
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from api_fakes import Api, FakeBroker, FakeDatabase, alarm
 
-from canopsis.api.app import build
+from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.handlers import health
 from canopsis.api.settings import WebSettings
@@ -17,7 +17,7 @@ from canopsis.api.stream import history
 from canopsis.api.stream.history import History, View
 from canopsis.api.stream.streams import Streams
 from canopsis.core.entities.scope import Scope
-from canopsis.store.alarm_changes import News
+from canopsis.store.alarm_changes import ChangedAlarms
 from canopsis.store.alarms import AlarmQuery
 
 WALL = "https://wall.example.org"
@@ -43,7 +43,7 @@ def the_process_of_the_streams():
     database = FakeDatabase()
     backend = Backend(database, FakeBroker(), lambda: 0.0, lambda: "id")
     settings = WebSettings(secret="a secret", allowed_origins=(WALL,))
-    return build(settings, backend, (health.resource,), Streams(database)).test_client()
+    return build_app(settings, backend, (health.resource,), Streams(database)).test_client()
 
 
 @pytest.mark.parametrize(
@@ -70,25 +70,25 @@ def told(batch: history.Batch, view: View = EVERYTHING) -> dict[str, Any]:
 
 def test_an_alarm_is_told_once_as_it_is_now():
     known = History("1")
-    known.add(News("2", {"a1": alarm(state=1), "a2": alarm(_id="a2")}))
-    known.add(News("3", {"a1": alarm(state=2)}))
+    known.add(ChangedAlarms("2", {"a1": alarm(state=1), "a2": alarm(_id="a2")}))
+    known.add(ChangedAlarms("3", {"a1": alarm(state=2)}))
     assert [(each["_id"], each["state"]) for each in told(known.after("1", 0))["changed"]] == [("a2", 2), ("a1", 2)]
     assert [each["_id"] for each in told(known.after("2", 0))["changed"]] == ["a1"]
     assert told(known.after("3", 0)) == {}
 
 
 def test_who_missed_more_than_is_kept_begins_anew(monkeypatch):
-    monkeypatch.setattr(history, "KEPT", 1000)
+    monkeypatch.setattr(history, "MAX_HISTORY_BYTES", 1000)
     known = History("1")
     for position in range(2, 9):
-        known.add(News(str(position), {f"a{position}": alarm()}))
+        known.add(ChangedAlarms(str(position), {f"a{position}": alarm()}))
     assert not known.after("1", 0).whole
     assert known.after("7", 0).whole
 
 
 def test_what_is_gone_is_told_to_who_may_have_seen_it():
     known = History("1")
-    known.add(News("2", {"a1": alarm(open=False), "deleted": None}))
+    known.add(ChangedAlarms("2", {"a1": alarm(open=False), "deleted": None}))
     batch = known.after("1", 0)
     assert told(batch)["gone"] == ["a1", "deleted"]
     assert told(batch, View(AlarmQuery(), Scope((frozenset({"web*"}),))))["gone"] == ["a1"]

@@ -8,7 +8,7 @@ import pytest
 from cli_fakes import Asked
 
 from canopsis.cli.access import audit, role
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
 ENTRY = {
     "_id": "e1",
@@ -28,11 +28,11 @@ ENTRY = {
 Capture = pytest.CaptureFixture[str]
 
 
-def in_pages(asked: Asked) -> Answer:
+def in_pages(asked: Asked) -> ApiResponse:
     """Answer with one entry a page: the first one leads to the second."""
     first = "after" not in asked.query
     page = {"total": 2, "success": True, "data": [ENTRY | {"_id": "e1" if first else "e2"}]}
-    return Answer(200, "OK", json.dumps(page | ({"next": "there"} if first else {})).encode())
+    return ApiResponse(200, "OK", json.dumps(page | ({"next": "there"} if first else {})).encode())
 
 
 def test_export_has_every_entry_on_a_line_of_its_own(api, capsys):

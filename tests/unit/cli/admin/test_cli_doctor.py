@@ -13,7 +13,7 @@ from ops_scratch import change, write
 from canopsis.cli.admin import doctor
 from canopsis.errors import StoreError, TransportError
 from canopsis.ops.host import advisories, daemon, services
-from canopsis.ops.host.services import State
+from canopsis.ops.host.services import ProgramState
 from canopsis.ops.host.supervisor import Program
 from canopsis.ops.limits import watch
 from canopsis.ops.support import checks, deliveries
@@ -26,7 +26,7 @@ NAMES = ("collectd", "engine-worker", "mongodb", "rabbitmq-server", "webserver")
 def host(api, monkeypatch):
     """A host on which all is well, until the test says otherwise."""
     found = SimpleNamespace(states=dict.fromkeys(NAMES, "RUNNING"), free=10**11)
-    states = lambda _prefix: [State(n, s, "", s == "RUNNING") for n, s in found.states.items()]  # noqa: E731 - a fake
+    states = lambda _prefix: [ProgramState(n, s, "", s == "RUNNING") for n, s in found.states.items()]  # noqa: E731 - a fake
     monkeypatch.setattr(services, "status", states)
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
     monkeypatch.setattr(checks, "_database", lambda *_account: None)
@@ -121,7 +121,7 @@ def test_without_the_api_the_servers_are_asked(api, monkeypatch, capsys):
 
 def test_a_supervisord_that_hangs(host, monkeypatch, capsys):
     host.states = dict.fromkeys(NAMES, "UNKNOWN")
-    monkeypatch.setattr(daemon, "hanging", lambda _prefix: 77)
+    monkeypatch.setattr(daemon, "unresponsive_pid", lambda _prefix: 77)
     assert [each["command"] for each in findings(capsys, 1)] == ["kill -9 77 && hypcontrol start"]
 
 

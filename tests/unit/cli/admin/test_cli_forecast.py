@@ -19,7 +19,7 @@ from canopsis.core.events.normalise import normalise
 from canopsis.core.limits.trend import DAY, HOUR
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.host import keeper, services
 from canopsis.ops.limits import certificates, gauges, history, watch
 
@@ -36,7 +36,7 @@ def disk(prefix, api, monkeypatch, tmp_path):
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
     (tmp_path / "meminfo").write_text("MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:  550 kB\n")
     monkeypatch.setattr(gauges, "MEMINFO", tmp_path / "meminfo")
-    api.respond = lambda _asked: Answer(200, "OK", json.dumps({"data": [SITE]}).encode())
+    api.respond = lambda _asked: ApiResponse(200, "OK", json.dumps({"data": [SITE]}).encode())
     return found
 
 
@@ -115,7 +115,9 @@ def test_other_hosts_are_as_they_reported_and_this_one_as_it_is(prefix):
         {"host": host, "kind": "memory", "name": "", "left": 5, "state": "critical"}
         for host in ("elsewhere", socket.gethostname())
     ]
-    assert [each.host for each in watch.look(prefix, {"forecasts": told}, NOW) if each.left] == ["elsewhere"]
+    assert [each.host for each in watch.current_forecasts(prefix, {"forecasts": told}, NOW) if each.left] == [
+        "elsewhere"
+    ]
 
 
 @pytest.mark.usefixtures("disk")

@@ -11,7 +11,7 @@ from prove_fakes import FakeSite, doubled
 
 from canopsis.cli.admin import prove
 from canopsis.core.health import Problem
-from canopsis.ops.health import Report
+from canopsis.ops.health import HealthReport
 from canopsis.ops.prove import outages
 from canopsis.ops.prove.explain import Delays
 from canopsis.ops.prove.outages import Command, Strike
@@ -31,12 +31,12 @@ def fake(prefix, monkeypatch, struck):
     site = FakeSite()
 
     def of_programs(kinds: Sequence[str], _supervisor: object) -> list[Strike]:
-        outages.refuse_unknown(kinds)
+        outages.validate_kinds(kinds)
         return [Command("cut", f"echo begin >>{struck}", f"echo end >>{struck}")]
 
-    monkeypatch.setattr(prove.outages, "of_programs", of_programs)
+    monkeypatch.setattr(prove.outages, "program_strikes", of_programs)
     monkeypatch.setattr(prove, "Api", lambda _settings: site)
-    monkeypatch.setattr(prove, "look", lambda _prefix: Report([]))
+    monkeypatch.setattr(prove, "collect_report", lambda _prefix: HealthReport([]))
     handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP)}
     yield site
     for number, handler in handlers.items():
@@ -67,7 +67,7 @@ def test_what_is_wrong_ends_with_1_and_is_named(fake, capsys):
 
 
 def test_a_strike_that_fails_ends_with_2(fake, monkeypatch, capsys):
-    monkeypatch.setattr(prove.outages, "of_programs", lambda *_: [Command("cut", "exit 7", "true")])
+    monkeypatch.setattr(prove.outages, "program_strikes", lambda *_: [Command("cut", "exit 7", "true")])
     assert prove.main([*SMALL, "--yes"]) == 2
     assert "the proof was aborted: cut: ended with 7" in capsys.readouterr().err
     assert all(entity.alarms[-1].state == 0 for entity in fake.entities.values() if entity.alarms)
@@ -102,7 +102,9 @@ def test_on_a_terminal_it_asks(fake, monkeypatch, answer, code):
 
 
 def test_a_site_that_is_not_well_is_left_alone(fake, monkeypatch, capsys):
-    monkeypatch.setattr(prove, "look", lambda _prefix: Report([], problems=[Problem("down", "mongodb", "is FATAL")]))
+    monkeypatch.setattr(
+        prove, "collect_report", lambda _prefix: HealthReport([], problems=[Problem("down", "mongodb", "is FATAL")])
+    )
     assert prove.main([*SMALL, "--yes"]) == 2
     assert "the site is not healthy, nothing was done:\n  mongodb: is FATAL" in capsys.readouterr().err
     assert fake.posts == []

@@ -15,7 +15,7 @@ from canopsis.errors import SiteError, StoreError
 from canopsis.ops.configuration import explain
 from canopsis.ops.configuration.model import FILES
 from canopsis.ops.host import services
-from canopsis.ops.host.services import State
+from canopsis.ops.host.services import ProgramState
 from canopsis.runtime import process
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import expiry, migrations
@@ -122,8 +122,8 @@ class TestConfig:
         assert json.loads(capsys.readouterr().out) == {"file": name, "content": explain.sample(FILES[name])}
 
 
-def state(program: str, name: str = "RUNNING") -> State:
-    return State(program, name, f"{program} is {name}", name == "RUNNING", 5)
+def state(program: str, name: str = "RUNNING") -> ProgramState:
+    return ProgramState(program, name, f"{program} is {name}", name == "RUNNING", 5)
 
 
 SITE: dict[str, Any] = {
@@ -210,20 +210,22 @@ class TestStatus:
         change(prefix, "client.conf", "url = http://127.0.0.1:8082", "url = http://h1:8082,http://h2:8082")
         monkeypatch.setattr(status.Api, "silent", lambda _self: {"http://h2:8082": "no API"})
         api.answer([SITE])
-        assert [p.where for p in status.look(prefix).problems] == ["web server http://h2:8082"]
+        assert [p.where for p in status.collect_report(prefix).problems] == ["web server http://h2:8082"]
 
     def test_a3_what_only_the_broker_knows(self, api, prefix, programs, monkeypatch):
         assert programs == PROGRAMS
         api.answer([SITE])
         queues = [{"name": "q", "messages": 46, "messages_ready": 0, "messages_unacknowledged": 0}]
         monkeypatch.setattr(status, "list_queues", lambda _prefix: queues)
-        assert [p.where for p in status.look(prefix).problems] == ["queue q"]
+        assert [p.where for p in status.collect_report(prefix).problems] == ["queue q"]
 
         def refuse(_prefix: object) -> list[dict[str, Any]]:
             raise SiteError("rabbitmqctl does not answer")
 
         monkeypatch.setattr(status, "list_queues", refuse)
-        assert [p.text() for p in status.look(prefix).problems] == ["rabbitmq-server: rabbitmqctl does not answer"]
+        assert [p.text() for p in status.collect_report(prefix).problems] == [
+            "rabbitmq-server: rabbitmqctl does not answer"
+        ]
 
     def test_the_api_is_away(self, api, programs, capsys):
         assert programs == PROGRAMS
@@ -242,7 +244,9 @@ class TestStatus:
         assert api.asked == []
 
     def test_a_queue_that_is_not_known(self):
-        text = render(status.Report(PROGRAMS, SITE | {"queues": [{"name": "q", "messages": None, "exists": None}]}))
+        text = render(
+            status.HealthReport(PROGRAMS, SITE | {"queues": [{"name": "q", "messages": None, "exists": None}]})
+        )
         assert ["q", "?"] in [line.split() for line in text.splitlines()]
 
 

@@ -59,7 +59,7 @@ def make(prefix, api, monkeypatch, tmp_path):
     write(prefix, "backup.conf", "[backup]\npassphrase_file = phrase\ncredentials_file = keys\n")
     monkeypatch.setattr(services, "status", lambda _prefix: [])
     monkeypatch.setattr(client, "opened", lambda _settings: nullcontext())
-    monkeypatch.setattr(checks, "of_servers", lambda _prefix: checks.ServerProblems())
+    monkeypatch.setattr(checks, "check_servers", lambda _prefix: checks.ServerProblems())
     monkeypatch.setattr(deliveries, "problems", lambda _prefix, _now: [])
     monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
     monkeypatch.setattr(

@@ -11,7 +11,7 @@ import pytest
 from cli_fakes import Asked, FakeApi
 
 from canopsis.cli.daily import act
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
 TASK = {"task_id": "t1", "total": 2, "pending": 0, "applied": 2, "failed": 0, "failures": []}
 
@@ -38,7 +38,7 @@ def test_alarms_by_their_ids(done, capsys):
 
 
 def test_d8_an_alarm_by_the_name_that_is_shown_and_a_time_with_its_unit(done):
-    found = Answer(200, "OK", json.dumps({"data": [{"_id": "a1"}]}).encode())
+    found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": "a1"}]}).encode())
     others = done.respond
     done.respond = lambda asked: found if "K7QX" in asked.path else others(asked)
     assert act.main(["snooze", "k7qx-27ab", "--duration", "4h"]) == 0
@@ -118,8 +118,8 @@ def test_it_waits_for_what_comes_of_it_and_says_why_not(api, capsys):
         TASK | {"applied": 1, "failed": 1, "failures": [{"alarm_id": "a2", "event_id": "t1.1", "reason": "gone"}]},
     ]
 
-    def respond(_asked: Asked) -> Answer:
-        return Answer(200, "OK", json.dumps({"data": [states.pop(0)], "total": 1}).encode())
+    def respond(_asked: Asked) -> ApiResponse:
+        return ApiResponse(200, "OK", json.dumps({"data": [states.pop(0)], "total": 1}).encode())
 
     api.respond = respond
     assert act.main(["ack", "a1", "a2"]) == 1

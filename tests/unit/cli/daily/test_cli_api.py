@@ -14,7 +14,7 @@ from cli_fakes import Asked
 from canopsis.cli.daily import alarms, api, dead_letters
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client import apiclient
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.configuration import files
 
 ALARM: dict[str, Any] = {
@@ -53,12 +53,12 @@ class TestApi:
         assert err == "error: 400 Refused: state: 7 is refused\n"
 
     def test_what_is_not_json_is_printed_as_it_is(self, api, capsys):
-        api.respond = lambda _asked: Answer(200, "OK", b"plain text", "text/plain")
+        api.respond = lambda _asked: ApiResponse(200, "OK", b"plain text", "text/plain")
         assert run_api("GET", "/healthz") == 0
         assert capsys.readouterr().out == "plain text\n"
 
     def test_nothing_at_all(self, api, capsys):
-        api.respond = lambda _asked: Answer(204, "No Content", b"", "text/plain")
+        api.respond = lambda _asked: ApiResponse(204, "No Content", b"", "text/plain")
         assert run_api("DELETE", "/x") == 0
         assert capsys.readouterr().out == ""
 
@@ -94,15 +94,15 @@ class TestAnswer:
         ],
     )
     def test_problem(self, content, text):
-        assert Answer(400, "Bad", content).problem() == text
+        assert ApiResponse(400, "Bad", content).problem() == text
 
     @pytest.mark.parametrize(("status", "good"), [(200, True), (202, True), (302, True), (400, False), (503, False)])
     def test_good(self, status, good):
-        assert Answer(status, "", b"").good is good
+        assert ApiResponse(status, "", b"").good is good
 
     def test_what_is_not_json(self):
         with pytest.raises(SiteError, match="is not JSON: is another program at this URL"):
-            Answer(200, "OK", b"<html>").json()
+            ApiResponse(200, "OK", b"<html>").json()
 
     def test_data(self, api, prefix):
         client = apiclient.Api(files.client(prefix))
@@ -154,14 +154,14 @@ class TestAlarms:
         step = {"type": "stateinc", "t": 1000.0, "author": "nagios.n1", "message": "two\nlines", "value": 2}
         parts: dict[object, tuple[str | None, int]] = {None: ("p1", 2), "p1": ("p2", 2), "p2": (None, 2)}
 
-        def respond(asked: Asked) -> Answer:
+        def respond(asked: Asked) -> ApiResponse:
             older = asked.query.get("older")
             if asked.path == "/api/v1/alarms":
                 data: dict[str, Any] = {"data": [ALARM], "total": 1}
             else:
                 following, count = parts[older]
                 data = {"data": [step] * count, "older": following, "total": 6}
-            return Answer(200, "OK", json.dumps(data).encode())
+            return ApiResponse(200, "OK", json.dumps(data).encode())
 
         api.respond = respond
         assert alarms.main(["--steps", "--limit", "3"]) == 0
@@ -259,14 +259,14 @@ class TestAlarms:
     def test_watch_goes_on_when_the_api_is_away(self, api, capsys, monkeypatch):
         turns = 0
 
-        def respond(_asked: Asked) -> Answer:
+        def respond(_asked: Asked) -> ApiResponse:
             nonlocal turns
             turns += 1
             if turns == 2:
                 raise SiteError("no API at http://x")
             if turns == 4:
                 raise KeyboardInterrupt
-            return Answer(200, "OK", json.dumps({"data": [ALARM], "total": 1}).encode())
+            return ApiResponse(200, "OK", json.dumps({"data": [ALARM], "total": 1}).encode())
 
         waited: list[float] = []
 
@@ -327,10 +327,10 @@ class TestDeadLetters:
         assert "there is no dead letter x" in capsys.readouterr().err
 
     def test_replay_tells_each(self, api, capsys):
-        def respond(asked: Asked) -> Answer:
+        def respond(asked: Asked) -> ApiResponse:
             if "l2" in asked.path:
-                return Answer(404, "Not Found", b'{"detail": "there is no dead letter l2"}')
-            return Answer(202, "Accepted", b'{"data": []}')
+                return ApiResponse(404, "Not Found", b'{"detail": "there is no dead letter l2"}')
+            return ApiResponse(202, "Accepted", b'{"data": []}')
 
         api.respond = respond
         assert dead_letters.main(["replay", "l1", "l2", "l3"]) == 1
@@ -342,15 +342,15 @@ class TestDeadLetters:
         monkeypatch.setattr(dead_letters, "_PAGE", 2)
         letters = [LETTER | {"_id": f"l{number}"} for number in range(5)]
 
-        def respond(asked: Asked) -> Answer:
+        def respond(asked: Asked) -> ApiResponse:
             if asked.method == "POST":
-                return Answer(202, "Accepted", b'{"data": []}')
+                return ApiResponse(202, "Accepted", b'{"data": []}')
             assert (asked.query["replayed"], asked.query["discarded"]) == ("false", "false")
             start, limit = asked.query.get("start", 0), asked.query["limit"]
             assert isinstance(start, int)
             assert isinstance(limit, int)
             more = {"next": start + limit} if start + limit < len(letters) else {}
-            return Answer(200, "OK", json.dumps({"data": letters[start : start + limit]} | more).encode())
+            return ApiResponse(200, "OK", json.dumps({"data": letters[start : start + limit]} | more).encode())
 
         api.respond = respond
         assert dead_letters.main(["replay", "--all", "--json"]) == 0

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from canopsis.cli.daily import act, alarms
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
 USUAL = {"state": 2, "status": 1, "created": 0.0, "output": "down"}
 WHY = {"by": "parent", "detail": "sw1"}
@@ -15,8 +15,8 @@ FOLLOWER = USUAL | {"_id": "f", "component": "web1", "cause": WHY | {"name": "sw
 FOLDED = {"total": 1, "alarms": 481, "data": [CAUSE]}
 
 
-def answer(found: dict[str, Any]) -> Answer:
-    return Answer(200, "OK", json.dumps(found).encode())
+def answer(found: dict[str, Any]) -> ApiResponse:
+    return ApiResponse(200, "OK", json.dumps(found).encode())
 
 
 def test_a_folded_list_tells_the_worst_state_the_reason_and_both_counts(api, capsys):

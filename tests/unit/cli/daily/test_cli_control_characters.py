@@ -31,7 +31,7 @@ def test_json_has_no_control_characters_and_keeps_its_meaning(api, capsys):
     assert json.loads(printed) == [ALARM]
 
 
-@pytest.mark.parametrize("show", [common.say, common.murmur, common.complain])
+@pytest.mark.parametrize("show", [common.print_line, common.print_progress, common.print_error])
 def test_messages_keep_only_tabs_and_line_ends(show, capsys):
     show(f"{HOSTILE}\rover\té\r\n")
     assert "".join(capsys.readouterr()).endswith(f"{SPELLED_OUT}\\u000dover\té\r\n\n")

@@ -12,7 +12,7 @@ from cli_fakes import Asked
 
 from canopsis.cli.daily import rules
 from canopsis.core.rules.kinds import kinds
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
 RULE: dict[str, Any] = {"id": "r", "type": "drop", "pattern": {"component": "web"}, "description": "too loud"}
 SHOWN = RULE | {
@@ -39,12 +39,12 @@ rows: {web: {team: ops}}
 Capture = pytest.CaptureFixture[str]
 
 
-def applied(*changes: dict[str, str]) -> Answer:
+def applied(*changes: dict[str, str]) -> ApiResponse:
     plan = {"changes": changes, "unchanged": 0, "spared": 0, "fingerprint": "f", "applied": True}
-    return Answer(200, "", json.dumps({"data": [plan]}).encode())
+    return ApiResponse(200, "", json.dumps({"data": [plan]}).encode())
 
 
-def taken(asked: Asked) -> Answer:
+def taken(asked: Asked) -> ApiResponse:
     """Take whatever is sent."""
     return applied(*({"kind": each["kind"], "id": each["id"], "action": "create"} for each in asked.json["items"]))
 

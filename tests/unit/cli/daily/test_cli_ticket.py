@@ -5,7 +5,7 @@ import json
 import pytest
 
 from canopsis.cli.daily import ticket
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 
 ACCEPTED = {"alarm_id": "a1", "event_id": "e1", "status": "accepted"}
 WAITING = {"_id": "n1", "event_id": "e1", "state": "waiting"}
@@ -15,7 +15,7 @@ ANOTHER = {"_id": "n0", "event_id": "e0", "state": "sent", "receipt": "of a rule
 def answer(api, *answers: list[dict[str, str]]):
     """Answer with each in turn, and with the last one from then on."""
     left = list(answers)
-    api.respond = lambda _: Answer(200, "OK", json.dumps({"data": left.pop(0) if left[1:] else left[0]}).encode())
+    api.respond = lambda _: ApiResponse(200, "OK", json.dumps({"data": left.pop(0) if left[1:] else left[0]}).encode())
 
 
 @pytest.mark.parametrize(

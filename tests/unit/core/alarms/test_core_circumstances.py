@@ -11,7 +11,7 @@ from core_samples import NOW, RULES, act, check, steps_of
 
 from canopsis.core.alarms import lifecycle
 from canopsis.core.alarms.alert import alert_body
-from canopsis.core.alarms.circumstances import Circumstances, TimingRules
+from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
 from canopsis.core.alarms.timers import due_events
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity
 from canopsis.core.event_types.ack import Ack
@@ -21,7 +21,7 @@ from canopsis.core.event_types.entities.noevents import NoEvents
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.rules.notification import happened
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.core.rules.timing import delay, flapping, maintenance_window, silence
 from canopsis.core.rules.timing.heartbeat import Heartbeat
 from canopsis.errors import InputError
@@ -39,16 +39,16 @@ class Life:
     """One entity; ``heard`` has the words of each change that notifies."""
 
     def __init__(self, windows=(), flaps=None, delays=()):
-        made = make(maintenance_window.KIND, windows, {})
-        limits = make(flapping.KIND, [] if flaps is None else [ALL | flaps], {})
-        self.rules = TimingRules(made, limits, make(delay.KIND, [ALL | each for each in delays], {}))
+        made = build_rule_set(maintenance_window.KIND, windows, {})
+        limits = build_rule_set(flapping.KIND, [] if flaps is None else [ALL | flaps], {})
+        self.rules = TimingRules(made, limits, build_rule_set(delay.KIND, [ALL | each for each in delays], {}))
         self.alarm, self.known, self.t, self.count, self.heard = None, UNKNOWN, 0.0, 0, []
 
     def apply(self, event):
         self.count += 1
         event = msgspec.structs.replace(event, event_id=f"e{self.count}", entity_id="component:srv1")
         before = self.alarm if self.alarm and self.alarm.open else None
-        around = Circumstances(self.rules, self.known, self.alarm and self.alarm.swings)
+        around = AlarmContext(self.rules, self.known, self.alarm and self.alarm.swings)
         change = lifecycle.apply(event, before, RULES, NOW + self.t, around=around)
         if change is not None:
             self.alarm = change.alarm
@@ -229,8 +229,10 @@ def test_alerts_that_expire_during_a_silence_do_not_end_it():
 
 
 def test_rules_that_cannot_work_are_refused():
-    assert [each.field for each in make(delay.KIND, [ALL], {}).refused] == ["problem_delay"]
-    refused = make(silence.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}).refused
+    assert [each.field for each in build_rule_set(delay.KIND, [ALL], {}).refused] == ["problem_delay"]
+    refused = build_rule_set(
+        silence.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}
+    ).refused
     assert [each.field for each in refused] == ["after", "pattern"]
     with pytest.raises(InputError, match="component"):
         Heartbeat(id="b", every="1d", component="").check()

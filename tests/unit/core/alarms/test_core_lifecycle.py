@@ -11,9 +11,9 @@ from core_samples import LATER, NOW, RULES, act, alarm_after, apply, check, step
 
 from canopsis.core.alarms.alarm import Alarm, Mark, Step
 from canopsis.core.alarms.change import MAX_MESSAGE, Change, LifecycleRules, alarm_id
-from canopsis.core.alarms.lifecycle import is_quiet, kind_of, outcome_of
+from canopsis.core.alarms.lifecycle import can_skip_lifecycle, kind_of, outcome_of
 from canopsis.core.alarms.status import CANCELLED, OFF, ONGOING, status_of
-from canopsis.core.alarms.timers import due_events, next_wake, woken
+from canopsis.core.alarms.timers import due_events, next_wake, wake_events
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel, Uncancel
@@ -388,13 +388,13 @@ def test_b2_a_check_counts_at_once_when_a_clock_that_was_ahead_is_put_right():
 def test_b2_the_same_check_puts_the_times_right_too():
     ahead = alarm_after(check(2, 10_000, "e1"), act(Cancel, 10_001, "c1", output="a test"))
     event = check(2, 5, "e2")
-    assert not is_quiet(event, ahead, RULES, NOW + 6)
+    assert not can_skip_lifecycle(event, ahead, RULES, NOW + 6)
     change = changed(event, ahead, now=NOW + 6)
     assert (change.kind, change.steps) == ("changed", ())
     assert change.fields == {"created", "updated", "last_event", "cancel", "events_count", "wake_at"}
     assert change.alarm.cancel == Mark("ann", "a test", NOW + 5)
     assert change.alarm.updated == NOW + 5
-    assert is_quiet(check(2, 7, "e3"), change.alarm, RULES, NOW + 8)
+    assert can_skip_lifecycle(check(2, 7, "e3"), change.alarm, RULES, NOW + 8)
 
 
 def test_b2_only_the_time_that_is_ahead_is_put_right():
@@ -451,27 +451,27 @@ def test_b9_soft_states_do_not_open_move_or_close():
     alarm = alarm_after(check(2, 0, "e1"))
     assert apply(check(0, 1, "e2", state_type=0), alarm) is None
     assert apply(check(3, 1, "e2", "new", state_type=0), alarm) is None
-    assert is_quiet(check(3, 1, "e2", state_type=0), None, RULES, LATER)
+    assert can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, RULES, LATER)
 
 
 def test_b9_soft_states_count_where_the_rules_say_so():
     alarm = changed(check(2, 0, "e1", state_type=0), None, SOFT).alarm
     assert changed(check(0, 1, "e2", state_type=0), alarm, SOFT).alarm.state == 0
-    assert not is_quiet(check(3, 1, "e2", state_type=0), None, SOFT, LATER)
+    assert not can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, SOFT, LATER)
 
 
 def test_what_is_quiet():
     alarm = alarm_after(check(2, 0, "e1", "x", long_output="y"))
     same = check(2, 1, "e2", "x", long_output="y")
-    assert is_quiet(same, alarm, RULES, LATER)
-    assert not is_quiet(same, msgspec.structs.replace(alarm, written_by=["e2"]), RULES, LATER)
+    assert can_skip_lifecycle(same, alarm, RULES, LATER)
+    assert not can_skip_lifecycle(same, msgspec.structs.replace(alarm, written_by=["e2"]), RULES, LATER)
     for event in (check(1, 1, "e2", "x", long_output="y"), check(2, 1, "e2", "z"), check(2, 1, "e2", "x")):
-        assert not is_quiet(event, alarm, RULES, LATER)
-    assert is_quiet(check(0, 1, "e2"), None, RULES, LATER)
-    assert not is_quiet(check(1, 1, "e2"), None, RULES, LATER)
-    assert is_quiet(act(Ack, 1, "a1"), None, RULES, LATER)
-    assert not is_quiet(act(Ack, 1, "a1"), alarm, RULES, LATER)
-    assert not is_quiet(act(Resolve, 1, "r1"), None, RULES, LATER)
+        assert not can_skip_lifecycle(event, alarm, RULES, LATER)
+    assert can_skip_lifecycle(check(0, 1, "e2"), None, RULES, LATER)
+    assert not can_skip_lifecycle(check(1, 1, "e2"), None, RULES, LATER)
+    assert can_skip_lifecycle(act(Ack, 1, "a1"), None, RULES, LATER)
+    assert not can_skip_lifecycle(act(Ack, 1, "a1"), alarm, RULES, LATER)
+    assert not can_skip_lifecycle(act(Resolve, 1, "r1"), None, RULES, LATER)
 
 
 @pytest.mark.parametrize(
@@ -615,14 +615,14 @@ class TestWakeAt:
             assert "wake_at" not in change.fields
             alarm = change.alarm
         assert alarm.wake_at == early
-        (event,) = woken(alarm, RULES, early)
+        (event,) = wake_events(alarm, RULES, early)
         change = changed(event, alarm)
         assert (change.steps, change.fields) == ((), {"wake_at"})
         assert change.alarm.wake_at == NOW + 50 + RULES.resolve_delay
 
     def test_a_time_that_is_too_early_goes_where_none_is_left(self):
         alarm = alarm_after(check(2, 0, "e1"), check(0, 10, "e2"), check(2, 20, "e3"))
-        (event,) = woken(alarm, RULES, NOW + 70)
+        (event,) = wake_events(alarm, RULES, NOW + 70)
         assert changed(event, alarm).alarm.wake_at is None
 
     def test_a_resolved_alarm_is_never_woken(self):

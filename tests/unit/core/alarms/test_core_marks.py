@@ -5,7 +5,7 @@ from core_samples import NOW, act, alarm_after, apply, check
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Followers
-from canopsis.core.alarms.alert import facts_of
+from canopsis.core.alarms.alert import published_fields
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.alarms.status import ONGOING
 from canopsis.core.event_types import ACTIONS
@@ -105,7 +105,7 @@ def test_a_silence_ends_a_snooze_only_if_it_makes_the_state_worse(state, is_snoo
 
 
 def test_alerts_do_not_show_the_recorded_severity():
-    facts = facts_of(marked("ack", WARNING, until_ok=True))
+    facts = published_fields(marked("ack", WARNING, until_ok=True))
     assert facts.keys().isdisjoint({"mark_states", "ack_until_ok"})
     assert facts["ack"].keys() == {"author", "message", "t"}
 

@@ -2,7 +2,7 @@
 
 from core_samples import NOW, act, alarm_after, check, steps_of
 
-from canopsis.core.alarms.alarm import TEST
+from canopsis.core.alarms.alarm import TEST_TAG
 from canopsis.core.event_types.ack import Ack
 
 
@@ -14,4 +14,4 @@ def test_f5_an_acknowledge_ends_with_its_problem():
 
 
 def test_b2_an_alarm_that_tries_the_site_is_resolved_at_once():
-    assert alarm_after(check(2, 0, "e1", tags=[TEST]), check(0, 2, "e2")).wake_at == NOW + 2
+    assert alarm_after(check(2, 0, "e1", tags=[TEST_TAG]), check(0, 2, "e2")).wake_at == NOW + 2

@@ -9,7 +9,15 @@ import msgspec
 from core_samples import NOW, act, alarm_after, check
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
-from canopsis.core.alarms.steps import KEPT, MOST, Name, Segment, folded, parts, unfolded
+from canopsis.core.alarms.steps import (
+    MAX_INLINE_STEPS,
+    MAX_SEGMENT_STEPS,
+    Segment,
+    SegmentIdFactory,
+    archive_old_steps,
+    restore_steps,
+    split_counter,
+)
 from canopsis.core.event_types.cancel import Cancel
 
 
@@ -21,13 +29,13 @@ def flapping(steps: int) -> Alarm:
 def whole(alarm: Alarm, segments: list[Segment]) -> list[Step]:
     """Return all steps of an alarm, by the way that a reader takes."""
     there = {segment.id: segment for segment in segments}
-    found, older = parts(alarm.steps)[1], alarm.older
+    found, older = split_counter(alarm.steps)[1], alarm.older
     while older:
         found, older = there[older].steps + found, there[older].older
     return found
 
 
-def names() -> Name:
+def names() -> SegmentIdFactory:
     """Return what gives segments their ids: s0, s1 and so on."""
     numbers = count()
     return lambda _steps: f"s{next(numbers)}"
@@ -35,13 +43,13 @@ def names() -> Name:
 
 def test_b5_a_change_without_steps_leaves_an_alarm_alone():
     alarm = flapping(30)
-    assert folded(alarm, 0, names()) == (alarm, [])
-    assert folded(alarm, 0, names())[0] is alarm
+    assert archive_old_steps(alarm, 0, names()) == (alarm, [])
+    assert archive_old_steps(alarm, 0, names())[0] is alarm
 
 
 def test_b5_the_steps_of_the_last_write_stay_and_all_others_go():
     alarm = flapping(51)
-    after, (segment,) = folded(alarm, 3, names())
+    after, (segment,) = archive_old_steps(alarm, 3, names())
     assert (segment.alarm_id, segment.older, segment.steps) == (alarm.id, "", alarm.steps[:-3])
     counter, *kept = after.steps
     assert kept == alarm.steps[-3:]
@@ -53,9 +61,9 @@ def test_b5_the_steps_of_the_last_write_stay_and_all_others_go():
 
 def test_b5_of_a_write_of_many_steps_the_newest_stay():
     alarm = flapping(2001)
-    after, segments = folded(alarm, 2001, names())
-    assert after.steps[1:] == alarm.steps[-KEPT:]
-    assert [len(segment.steps) for segment in segments] == [MOST] * 19 + [91]
+    after, segments = archive_old_steps(alarm, 2001, names())
+    assert after.steps[1:] == alarm.steps[-MAX_INLINE_STEPS:]
+    assert [len(segment.steps) for segment in segments] == [MAX_SEGMENT_STEPS] * 19 + [91]
     assert whole(after, segments) == alarm.steps
     assert after.steps[0].value == 1991
 
@@ -64,7 +72,7 @@ def test_b5_folded_again_the_counter_goes_on_and_the_segments_are_a_chain():
     events, name = [check(at % 2 + 1, at, f"e{at}") for at in range(500)], names()
     alarm, segments = alarm_after(events[0]), list[Segment]()
     for event in events[1:]:
-        alarm, more = folded(alarm_after(event, alarm=alarm), 1, name)
+        alarm, more = archive_old_steps(alarm_after(event, alarm=alarm), 1, name)
         segments += more
         assert [step.type for step in alarm.steps][:-1] == ["statecounter"]
     assert whole(alarm, segments) == alarm_after(*events).steps
@@ -76,15 +84,15 @@ def test_b5_folded_again_the_counter_goes_on_and_the_segments_are_a_chain():
 def test_b5_the_steps_of_one_event_stay_together():
     alarm = alarm_after(act(Cancel, 60, "c1"), alarm=flapping(50))
     assert [step.e for step in alarm.steps[-2:]] == ["c1", "c1"]
-    after, _ = folded(alarm, 2, names())
+    after, _ = archive_old_steps(alarm, 2, names())
     assert [step.e for step in after.steps[1:]] == ["c1", "c1"]
-    alarm = alarm_after(*[check(at % 2 + 1, 70 + at, f"f{at}") for at in range(KEPT - 1)], alarm=alarm)
-    after, (segment,) = folded(alarm, KEPT, names())
+    alarm = alarm_after(*[check(at % 2 + 1, 70 + at, f"f{at}") for at in range(MAX_INLINE_STEPS - 1)], alarm=alarm)
+    after, (segment,) = archive_old_steps(alarm, MAX_INLINE_STEPS, names())
     assert {step.e for step in segment.steps} & {step.e for step in after.steps} == set()
 
 
 def test_b5_a_counter_survives_the_database():
-    after, (segment,) = folded(flapping(30), 2, names())
+    after, (segment,) = archive_old_steps(flapping(30), 2, names())
     assert msgspec.convert(msgspec.to_builtins(after), Alarm) == after
     assert msgspec.convert(msgspec.to_builtins(segment), Segment) == segment
     assert after.steps[0].t >= NOW
@@ -92,10 +100,10 @@ def test_b5_a_counter_survives_the_database():
 
 def test_b5_older_steps_are_put_back_and_the_counter_counts_the_others():
     alarm = flapping(151)
-    after, segments = folded(alarm, 2, names())
-    assert unfolded(after.steps, whole(after, segments)[:-2]) == alarm.steps
-    counter, *shown = unfolded(after.steps, segments[-1].steps)
+    after, segments = archive_old_steps(alarm, 2, names())
+    assert restore_steps(after.steps, whole(after, segments)[:-2]) == alarm.steps
+    counter, *shown = restore_steps(after.steps, segments[-1].steps)
     assert shown == alarm.steps[100:]
     assert counter.value == 100
     assert counter.counts == {"stateinc": 50, "statedec": 49, "statusinc": 1, "state1": 50, "state2": 49}
-    assert unfolded(alarm.steps, []) == alarm.steps
+    assert restore_steps(alarm.steps, []) == alarm.steps

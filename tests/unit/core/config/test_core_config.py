@@ -11,9 +11,9 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from canopsis.core.config.differences import Difference, differences, is_same
-from canopsis.core.config.items import Item, form_of, item_of, kind_names
+from canopsis.core.config.items import Item, canonical_form, item_of, kind_names
 from canopsis.core.config.plan import ItemChange, Plan
-from canopsis.core.config.references import demand_resolved, resolved
+from canopsis.core.config.references import reject_references, resolved
 from canopsis.core.config.yaml_text import yaml_of
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
@@ -24,7 +24,7 @@ DROP = {"id": "r", "type": "drop", "pattern": {"component": "web"}}
 
 
 def form(document: dict[str, Any], kind: str = "event-filter") -> dict[str, Any]:
-    return form_of(parse(kinds()[kind].struct, document))
+    return canonical_form(parse(kinds()[kind].struct, document))
 
 
 def test_what_rules_refer_to_is_written_first():
@@ -153,6 +153,6 @@ def test_references_count_only_where_secrets_may_be():
         "pattern": reference,
         "settings": {"headers": {"Key": "settings.headers.Key $file key"}, "timeout": 1},
     }
-    demand_resolved(Item("view", {"layout": reference, "settings": reference, "password": reference}))
+    reject_references(Item("view", {"layout": reference, "settings": reference, "password": reference}))
     with pytest.raises(InputError, match=r"settings\.headers\.Key"):
-        demand_resolved(rule)
+        reject_references(rule)

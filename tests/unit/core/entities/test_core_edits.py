@@ -2,10 +2,10 @@
 
 import pytest
 
-from canopsis.core.entities.cycles import closing
-from canopsis.core.entities.edits import Edit, as_parent, edit_of, host_named, located
-from canopsis.core.entities.facts import MOST_INFOS, KnownEntity
-from canopsis.core.entities.records import Difference, Origin, Record, differences, edited, flat, nested
+from canopsis.core.entities.cycles import find_cycle_link
+from canopsis.core.entities.edits import Edit, as_parent, edit_of, error_at_position, host_named
+from canopsis.core.entities.facts import MAX_INFOS, KnownEntity
+from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nested
 from canopsis.errors import InputError
 
 HOST = "component:web1"
@@ -13,7 +13,7 @@ PERSON, CMDB, WHOLE = Origin(), Origin("cmdb"), Origin("cmdb", whole=True)
 
 
 def after(record, origin=PERSON, action="set", **facts):
-    return edited(record, edit_of({"component": "web1"} | facts, action), origin)
+    return apply_entity_edit(record, edit_of({"component": "web1"} | facts, action), origin)
 
 
 def test_an_edit_has_flat_facts_with_names_as_events_have_them():
@@ -54,7 +54,7 @@ def test_an_id_may_stand_beside_the_same_names():
         ({"infos": None}, "infos"),
         ({"infos": {"$set": 1}}, "infos"),
         ({"infos": {"load": 1.5}}, "infos.load"),
-        ({"infos": {str(number): 1 for number in range(MOST_INFOS + 1)}}, "infos"),
+        ({"infos": {str(number): 1 for number in range(MAX_INFOS + 1)}}, "infos"),
     ],
 )
 def test_a_bad_edit_is_refused_by_its_field(given, field):
@@ -64,7 +64,7 @@ def test_a_bad_edit_is_refused_by_its_field(given, field):
 
 
 def test_an_error_gets_its_place_in_the_file():
-    error = located("line 3", InputError("team", "x", "y"), "column Équipe")
+    error = error_at_position("line 3", InputError("team", "x", "y"), "column Équipe")
     assert (str(error), error.value) == ("line 3, column Équipe: 'x' is refused; allowed: y", "'x'")
 
 
@@ -112,7 +112,7 @@ def test_unlinking_the_last_parent_unpins():
 
 
 def test_infos_are_counted_with_those_that_are_there():
-    full = after(None, team="web", infos={str(number): 1 for number in range(MOST_INFOS)})
+    full = after(None, team="web", infos={str(number): 1 for number in range(MAX_INFOS)})
     assert after(full, owner="ann", infos={"0": None, "new": 1}).facts["infos.new"] == 1
     with pytest.raises(InputError, match="201 infos"):
         after(full, infos={"new": 1})
@@ -131,6 +131,6 @@ def test_a_whole_import_takes_back_only_what_is_still_its_own():
 
 def test_only_a_new_link_is_blamed_for_a_cycle():
     parents = {"a": ["b"], "b": ["a"], "c": ["d"], "d": ["e"], "e": ["c"], "f": ["a"]}
-    assert closing(parents, {("d", "e"), ("f", "a")}) == ("d", "e")
-    assert closing(parents, {("f", "a")}) is None
-    assert closing({"a": ["a"]}, {("a", "a")}) == ("a", "a")
+    assert find_cycle_link(parents, {("d", "e"), ("f", "a")}) == ("d", "e")
+    assert find_cycle_link(parents, {("f", "a")}) is None
+    assert find_cycle_link({"a": ["a"]}, {("a", "a")}) == ("a", "a")

@@ -4,8 +4,8 @@ import pytest
 
 from canopsis.core.entities import facts
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity, inherited, subject_of
-from canopsis.core.entities.learning import news_of
-from canopsis.core.entities.silence import Habit, Watch, complaint, names_of_alarm
+from canopsis.core.entities.learning import extract_fact_update
+from canopsis.core.entities.silence import SendingPattern, SilenceTimeout, names_of_alarm, silence_output
 
 OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("sw",))
 
@@ -25,12 +25,12 @@ def test_patterns_see_an_entity_like_its_alarm():
 
 def test_what_is_known_or_pinned_is_no_news():
     said = {"team": " net", "owner": "bob", "parents": ["sw"], "infos": {"apps": ["b", "a"], "rack": 1, "none": None}}
-    news = news_of(said, OWN, {"owner", "infos.rack"})
+    news = extract_fact_update(said, OWN, {"owner", "infos.rack"})
     assert (news.infos, news.fields, news.refused) == ({}, {}, [])
 
 
 def test_news_are_added():
-    news = news_of({"team": "", "parents": "a, b,", "infos": {"site": "lyon", "up": True}}, OWN, ())
+    news = extract_fact_update({"team": "", "parents": "a, b,", "infos": {"site": "lyon", "up": True}}, OWN, ())
     assert news.added_to(OWN) == KnownEntity({"site": "lyon", "apps": ["a", "b"], "up": True}, parents=("a", "b"))
 
 
@@ -48,41 +48,43 @@ def test_news_are_added():
     ],
 )
 def test_what_can_be_no_fact_is_named(said, field):
-    news = news_of(said, OWN, ())
+    news = extract_fact_update(said, OWN, ())
     assert ([each.partition(":")[0] for each in news.refused], news.infos, news.fields) == ([field], {}, {})
 
 
 def test_an_entity_has_a_bounded_number_of_infos():
-    news = news_of({"infos": {f"n{each}": each for each in range(facts.MOST_INFOS)} | {"site": "lyon"}}, OWN, ())
-    assert (len(news.added_to(OWN).infos), len(news.refused), news.infos["site"]) == (facts.MOST_INFOS, 2, "lyon")
+    news = extract_fact_update(
+        {"infos": {f"n{each}": each for each in range(facts.MAX_INFOS)} | {"site": "lyon"}}, OWN, ()
+    )
+    assert (len(news.added_to(OWN).infos), len(news.refused), news.infos["site"]) == (facts.MAX_INFOS, 2, "lyon")
 
 
 def after(pauses, habit=None):
-    habit = habit or Habit(0.0, 0.0)
+    habit = habit or SendingPattern(0.0, 0.0)
     for pause in pauses:
         habit = habit.after(habit.last + pause, 0.0)
     return habit
 
 
 def test_a_source_is_not_watched_on_little_evidence():
-    assert [after(pauses).watch() for pauses in ([600] * 9, [20] * 29, [20] * 30)] == [None, None, Watch(180)]
+    assert [after(pauses).watch() for pauses in ([600] * 9, [20] * 29, [20] * 30)] == [None, None, SilenceTimeout(180)]
 
 
 def test_two_outages_are_forgiven_and_a_third_is_a_habit_for_a_week():
     habit = after([300] * 300 + [7200, 300, 7200, 300])
-    assert habit.watch() == Watch(900)
+    assert habit.watch() == SilenceTimeout(900)
     habit = after([7200, 300], habit)
-    assert habit.watch() == Watch(21_600)
-    assert after([300] * (8 * 288), habit).watch() == Watch(900)
+    assert habit.watch() == SilenceTimeout(21_600)
+    assert after([300] * (8 * 288), habit).watch() == SilenceTimeout(900)
 
 
 def test_old_pauses_go_one_at_a_time():
-    assert after([300] * 20 + [30 * 86_400, 300]).watch() == Watch(900)
+    assert after([300] * 20 + [30 * 86_400, 300]).watch() == SilenceTimeout(900)
 
 
 def test_an_outage_of_the_site_teaches_nothing():
     habit = after([60] * 10)
-    assert habit.after(9000.0, awake_since=8000.0) == Habit(0.0, 9000.0, habit.pauses)
+    assert habit.after(9000.0, awake_since=8000.0) == SendingPattern(0.0, 9000.0, habit.pauses)
 
 
 def test_the_alarm_of_a_silent_entity():
@@ -90,7 +92,7 @@ def test_the_alarm_of_a_silent_entity():
     assert names_of_alarm("connector:icinga/p1", ()) == names
     assert names_of_alarm("component:web", ())["connector"] == "canopsis"
     assert (
-        complaint("resource:db/dump", Watch(5400, rule="r"))
+        silence_output("resource:db/dump", SilenceTimeout(5400, rule="r"))
         == "db/dump has sent nothing for more than 1h30m (expected by r)"
     )
-    assert Watch(300).deadline(1000) == 1330
+    assert SilenceTimeout(300).deadline(1000) == 1330

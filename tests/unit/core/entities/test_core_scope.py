@@ -8,7 +8,7 @@ from hypothesis import strategies as some
 
 from canopsis.core.entities import scope, selection
 from canopsis.core.entities.entity import connector_id, id_of
-from canopsis.core.entities.scope import Scope, covers, within
+from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members
 from canopsis.core.rules.role import Role
 from canopsis.core.rules.rule import parse
@@ -35,11 +35,11 @@ def test_a_pattern_names_whole_names(pattern, held, not_held):
 
 
 def test_what_two_have_in_common():
-    both = within(WEB, DISKS)
+    both = intersect_scopes(WEB, DISKS)
     assert both is not None
     assert [both.holds(id_of(*each)) for each in (("web1", "disk"), ("web1", "load"), ("db1", "disk"))] == [1, 0, 0]
-    assert within(None, None) is None
-    assert within(WEB, None) == within(None, WEB) == within(WEB, WEB) == WEB
+    assert intersect_scopes(None, None) is None
+    assert intersect_scopes(WEB, None) == intersect_scopes(None, WEB) == intersect_scopes(WEB, WEB) == WEB
 
 
 NAMES = some.text("ab*", min_size=1, max_size=3)

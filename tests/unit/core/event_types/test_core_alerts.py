@@ -3,9 +3,9 @@
 from core_samples import LATER, NOW, RULES, alarm_after, apply, check, steps_of
 
 from canopsis.core.alarms.alarm import Alert
-from canopsis.core.alarms.lifecycle import UNTOLD, is_quiet
+from canopsis.core.alarms.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
 from canopsis.core.alarms.timers import due_events
-from canopsis.core.event_types.alerts import MOST
+from canopsis.core.event_types.alerts import MAX_ALERTS
 
 
 def alert(fingerprint, state, at, event_id, output="", **facts):
@@ -32,14 +32,14 @@ def test_an_unknown_state_is_worse_than_a_warning():
 def test_one_that_changes_nothing_to_see_is_kept_and_not_told():
     change = apply(alert("c", 1, 10, "e3"), BOTH, RULES)
     assert change.steps == ()
-    assert change.fields <= UNTOLD
+    assert change.fields <= UNPUBLISHED_FIELDS
     assert [each.fingerprint for each in change.alarm.alerts] == ["a", "b", "c"]
 
 
 def test_the_same_again_is_quiet():
-    assert is_quiet(alert("b", 1, 10, "e3"), BOTH, RULES, LATER)
-    assert not is_quiet(alert("b", 0, 10, "e3"), BOTH, RULES, LATER)
-    assert not is_quiet(alert("c", 1, 10, "e3"), BOTH, RULES, LATER)
+    assert can_skip_lifecycle(alert("b", 1, 10, "e3"), BOTH, RULES, LATER)
+    assert not can_skip_lifecycle(alert("b", 0, 10, "e3"), BOTH, RULES, LATER)
+    assert not can_skip_lifecycle(alert("c", 1, 10, "e3"), BOTH, RULES, LATER)
 
 
 def test_a_check_without_a_fingerprint_speaks_for_the_whole_entity():
@@ -70,5 +70,5 @@ def test_an_alarm_of_a_release_that_did_not_tell_them_apart_ends_with_its_alert(
 
 
 def test_of_very_many_the_newest_are_told_apart():
-    found = alarm_after(*(alert(f"a{number}", 1, number / 100, f"e{number}") for number in range(MOST + 5)))
-    assert [found.alerts[0].fingerprint, len(found.alerts)] == ["a5", MOST]
+    found = alarm_after(*(alert(f"a{number}", 1, number / 100, f"e{number}") for number in range(MAX_ALERTS + 5)))
+    assert [found.alerts[0].fingerprint, len(found.alerts)] == ["a5", MAX_ALERTS]

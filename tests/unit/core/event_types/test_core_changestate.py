@@ -4,7 +4,7 @@ import pytest
 from core_samples import NOW, RULES, act, alarm_after, apply, check, steps_of
 
 from canopsis.core.alarms.alarm import Mark
-from canopsis.core.alarms.lifecycle import is_quiet, outcome_of
+from canopsis.core.alarms.lifecycle import can_skip_lifecycle, outcome_of
 from canopsis.core.event_types.changestate import ChangeState
 
 ALARM = alarm_after(check(1, 0, "e1"))
@@ -33,8 +33,8 @@ def test_b07_an_ok_of_the_source_unlocks_it():
 
 
 def test_a_check_that_would_move_it_is_quiet():
-    assert is_quiet(check(3, 10, "e2"), LOCKED, RULES, NOW + 10)
-    assert not is_quiet(check(0, 10, "e2"), LOCKED, RULES, NOW + 10)
+    assert can_skip_lifecycle(check(3, 10, "e2"), LOCKED, RULES, NOW + 10)
+    assert not can_skip_lifecycle(check(0, 10, "e2"), LOCKED, RULES, NOW + 10)
 
 
 def test_set_to_ok_the_alarm_is_over_and_stays_so():

@@ -9,10 +9,10 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Mark
 from canopsis.core.events.normalise import normalise
-from canopsis.core.maintenance.downtimes import applied, window_id
+from canopsis.core.maintenance.downtimes import apply_downtime, window_id
 from canopsis.core.rules.rule import document_of
-from canopsis.core.rules.rule_set import make
-from canopsis.core.rules.timing.maintenance_window import KIND, covering
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.rules.timing.maintenance_window import KIND, find_covering_window
 from canopsis.errors import InvalidEvent
 
 NOW = 1_800_000_000
@@ -44,7 +44,7 @@ def times(window: Any) -> tuple[float, float, bool]:
 def test_the_event_of_2015_is_taken_without_a_warning_and_covers_the_host():
     event = downtime()
     assert (event.warnings, event.extra) == ([], {"duration": 0, "entry": NOW - 5})
-    window = applied(event, None, NOW)
+    window = apply_downtime(event, None, NOW)
     assert (window.hosts, window.entities, window.reason, window.requested_by) == (["web1"], [], "new disk", "ann")
     assert times(window) == (0, 3600, True)
 
@@ -53,13 +53,13 @@ def test_the_event_of_2015_is_taken_without_a_warning_and_covers_the_host():
     ("names", "entity"), [({"resource": "/"}, "resource:web1/%2F"), ({"component": "*"}, "component:*")]
 )
 def test_anything_else_is_covered_by_its_id(names, entity):
-    window = applied(downtime(**names), None, NOW)
+    window = apply_downtime(downtime(**names), None, NOW)
     assert (window.hosts, window.entities, times(window)) == ([], [entity], (0, 3600, True))
 
 
 @pytest.mark.parametrize("start", [str(NOW), "2027-01-15T09:00:00+01:00", NOW + 0.5, "", 0, None])
 def test_the_forms_of_a_start(start):
-    assert times(applied(downtime(start=start), None, NOW)) == (0, 3600, True)
+    assert times(apply_downtime(downtime(start=start), None, NOW)) == (0, 3600, True)
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_what_cannot_be_read_is_refused(field, value):
 @pytest.mark.parametrize("fixed", [False, 0, "0", "False"])
 def test_a_flexible_one_covers_start_to_end_and_says_so(fixed):
     event = downtime(fixed=fixed, duration=60)
-    window = applied(event, None, NOW)
+    window = apply_downtime(event, None, NOW)
     assert times(window) == (0, 3600, True)
     assert "from start to end" in event.warnings[0]
     assert "from start to end" in window.description
@@ -101,20 +101,24 @@ def test_source_entity_and_id_tell_windows_apart():
     ],
 )
 def test_a_later_event_replaces_or_ends_the_window_and_a_repeat_changes_nothing(after, facts, expected):
-    old = structs.replace(applied(downtime(), None, NOW), comments=[Mark("bob", "begun", NOW)])
+    old = structs.replace(apply_downtime(downtime(), None, NOW), comments=[Mark("bob", "begun", NOW)])
     event = downtime(NOW + after, author="", output="", **facts)
-    window = applied(event, old, NOW + after)
+    window = apply_downtime(event, old, NOW + after)
     assert times(window) == expected
     assert (window.reason, window.requested_by, window.comments) == ("new disk", "ann", old.comments)
-    assert applied(event, window, NOW + after + 5) == window
+    assert apply_downtime(event, window, NOW + after + 5) == window
 
 
 def test_h04_the_latest_end_counts_and_h05_nothing_for_another_entity_or_after_the_end():
-    made = [applied(downtime(downtime_id=each, end=NOW + 100 - each), None, NOW) for each in range(5)]
-    windows = make(KIND, [document_of(each) for each in made], {})
-    assert covering(windows, {"component": "web1"}, NOW).until == NOW + 100
-    assert covering(windows, {"component": "web2"}, NOW) is covering(windows, {"component": "web1"}, NOW + 100) is None
+    made = [apply_downtime(downtime(downtime_id=each, end=NOW + 100 - each), None, NOW) for each in range(5)]
+    windows = build_rule_set(KIND, [document_of(each) for each in made], {})
+    assert find_covering_window(windows, {"component": "web1"}, NOW).until == NOW + 100
+    assert (
+        find_covering_window(windows, {"component": "web2"}, NOW)
+        is find_covering_window(windows, {"component": "web1"}, NOW + 100)
+        is None
+    )
 
 
 def test_cancelling_what_is_unknown_makes_nothing():
-    assert applied(downtime(end=0), None, NOW) is None
+    assert apply_downtime(downtime(end=0), None, NOW) is None

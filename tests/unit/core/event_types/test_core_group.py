@@ -9,7 +9,7 @@ from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.causes.group import Group, Ungroup
-from canopsis.core.event_types.causes.regroup import Regroup, Standing
+from canopsis.core.event_types.causes.regroup import GroupMembership, Regroup
 from canopsis.core.event_types.snooze import Snooze
 
 ALARM = alarm_after(check(2, 0, "e1"))
@@ -17,7 +17,7 @@ ALONG = {WITH_CAUSE: True}
 
 
 def regroup(at: float, cause: str = "", via: str = "sw", followers: Followers | None = None) -> Regroup:
-    standing = Standing(Cause(cause, cause, "parent", via, via) if cause else None, followers)
+    standing = GroupMembership(Cause(cause, cause, "parent", via, via) if cause else None, followers)
     return act(Regroup, at, f"r{at}", SYSTEM, extra=msgspec.to_builtins(standing))
 
 

@@ -6,7 +6,7 @@ import pytest
 from core_samples import NOW, RULES, act, alarm_after, apply, check, good, steps_of
 from msgspec.structs import replace
 
-from canopsis.core.alarms.alarm import Snoozed
+from canopsis.core.alarms.alarm import SnoozeMark
 from canopsis.core.alarms.lifecycle import outcome_of
 from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.comment import Comment
@@ -19,7 +19,7 @@ ALARM = alarm_after(check(2, 0, "e1"))
 
 def test_case_22_a_snooze_says_until_when_and_moves_nothing_else():
     alarm = alarm_after(act(Snooze, 5, "s1", output="lunch", duration=3600.0), alarm=ALARM)
-    assert alarm.snooze == Snoozed("ann", "lunch", NOW + 5, NOW + 3605)
+    assert alarm.snooze == SnoozeMark("ann", "lunch", NOW + 5, NOW + 3605)
     assert steps_of(alarm)[-1] == ("snooze", NOW + 3605)
     assert (alarm.updated, alarm.state, alarm.status) == (ALARM.updated, ALARM.state, ALARM.status)
 
@@ -56,7 +56,7 @@ def test_a_snooze_by_a_clock_that_was_ahead_is_as_long_as_it_should_be():
     assert change is not None
     right = apply(check(3, 60, "e2"), change.alarm, now=NOW + 60)
     assert right is not None
-    assert right.alarm.snooze == Snoozed("ann", "", NOW + 60, NOW + 660)
+    assert right.alarm.snooze == SnoozeMark("ann", "", NOW + 60, NOW + 660)
 
 
 def test_what_operators_say_puts_no_time_right():

@@ -4,7 +4,7 @@ import pytest
 from core_samples import NOW, act, alarm_after, check, good, steps_of
 
 from canopsis.core.alarms.alarm import Ticket
-from canopsis.core.event_types.ticket import KEPT, AssocTicket, DeclareTicket
+from canopsis.core.event_types.ticket import MAX_TICKETS, AssocTicket, DeclareTicket
 from canopsis.errors import InvalidEvent
 
 ALARM = alarm_after(check(2, 0, "e1"))
@@ -29,9 +29,9 @@ def test_b08_a_declared_one_gets_its_number_later():
 
 
 def test_the_newest_tickets_are_kept():
-    events = [act(AssocTicket, at, f"t{at}", ticket=str(at)) for at in range(KEPT + 5)]
+    events = [act(AssocTicket, at, f"t{at}", ticket=str(at)) for at in range(MAX_TICKETS + 5)]
     alarm = alarm_after(*events, alarm=ALARM)
-    assert [ticket.number for ticket in alarm.tickets] == [str(at) for at in range(5, KEPT + 5)]
+    assert [ticket.number for ticket in alarm.tickets] == [str(at) for at in range(5, MAX_TICKETS + 5)]
 
 
 def test_a_ticket_has_a_number():

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from canopsis.core.entities.facts import KnownEntity
-from canopsis.core.events.envelope import MOST_DECISIONS, Decision, Envelope, Suppression, decode_batch
+from canopsis.core.events.envelope import MAX_DECISIONS, Decision, Envelope, Suppression, decode_batch
 from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import InvalidEvent
@@ -74,10 +74,10 @@ def test_what_an_engine_adds_replaces_entities_and_lengthens_trails():
 
 def test_a_trail_has_an_end():
     event, known = check("web"), Envelope()
-    for number in range(MOST_DECISIONS + 5):
+    for number in range(MAX_DECISIONS + 5):
         known.note(event, Decision("event_filter", "enriched", str(number)))
     known.add(known)
-    assert [each.rule for each in known.trail[event.event_id]] == [str(number) for number in range(MOST_DECISIONS)]
+    assert [each.rule for each in known.trail[event.event_id]] == [str(number) for number in range(MAX_DECISIONS)]
 
 
 def test_what_became_of_an_alarm_travels_with_its_event():

@@ -15,7 +15,7 @@ from canopsis.core.events.event import Action, Event, routing_key, to_document
 from canopsis.core.events.extra_fields import MAX_EXTRA
 from canopsis.core.events.json_body import encode
 from canopsis.core.events.normalise import decode, normalise
-from canopsis.core.events.warnings import LONGEST, MOST
+from canopsis.core.events.warnings import MAX_WARNING_LENGTH, MAX_WARNINGS
 from canopsis.errors import InvalidEvent
 
 
@@ -205,8 +205,8 @@ def test_b6_a_check_is_not_lost_for_its_decoration(changes, field):
     assert getattr(event, "state", 2) == 2
     assert event.warnings
     assert event.warnings[0].startswith(field)
-    assert all(len(warning) <= LONGEST for warning in event.warnings)
-    assert len(event.warnings) <= MOST + 1
+    assert all(len(warning) <= MAX_WARNING_LENGTH for warning in event.warnings)
+    assert len(event.warnings) <= MAX_WARNINGS + 1
     checked(event)
     assert to_document(event)["warnings"] == event.warnings
 

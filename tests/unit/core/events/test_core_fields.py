@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.core.events import extra_fields, fields
-from canopsis.core.events.warnings import LONGEST, MOST, Warnings
-from canopsis.core.text import is_name, name_of, whole
+from canopsis.core.events.warnings import MAX_WARNING_LENGTH, MAX_WARNINGS, Warnings
+from canopsis.core.text import is_name, name_of, replace_surrogates
 from canopsis.errors import InvalidEvent
 
 CHECKS: dict[str, Any] = {
@@ -197,8 +197,8 @@ def test_a_mended_text_fits_and_stays_so(text, limit):
     mended, warnings = kept(check, text)
     assert len(mended) <= limit
     assert "\0" not in mended
-    assert whole(mended) == mended
-    assert bool(warnings) == (text[:limit] != whole(text[:limit])) or len(text) > limit
+    assert replace_surrogates(mended) == mended
+    assert bool(warnings) == (text[:limit] != replace_surrogates(text[:limit])) or len(text) > limit
     assert kept(check, mended) == (mended, [])
 
 
@@ -210,7 +210,7 @@ def test_a_check_takes_or_refuses_anything(check, value):
     except InvalidEvent as error:
         assert error.field in {"component", "resource", "state"}
     else:
-        assert all(len(warning) <= LONGEST and warning.encode() for warning in warnings)
+        assert all(len(warning) <= MAX_WARNING_LENGTH and warning.encode() for warning in warnings)
         assert found is None or kept(check, found) == (found, [])
 
 
@@ -361,10 +361,10 @@ def test_b6_what_is_too_heavy_is_left_out_the_heaviest_first():
 
 def test_warnings_are_bounded():
     warnings = Warnings()
-    for number in range(MOST + 5):
+    for number in range(MAX_WARNINGS + 5):
         warnings.add("f" * 500, "v" * 500 + str(number), "is left out", "a" * 500)
-    assert len(warnings.texts()) == MOST + 1
-    assert all(len(text) <= LONGEST for text in warnings.texts())
+    assert len(warnings.texts()) == MAX_WARNINGS + 1
+    assert all(len(text) <= MAX_WARNING_LENGTH for text in warnings.texts())
     assert warnings.texts()[-1] == "and 5 more"
 
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from canopsis.core.events import perfdata
 from canopsis.core.events.perfdata import MAX_ITEMS, MAX_TEXT, PerfData, Range, number_text
-from canopsis.core.events.warnings import LONGEST, Warnings
+from canopsis.core.events.warnings import MAX_WARNING_LENGTH, Warnings
 from canopsis.errors import InvalidEvent
 
 
@@ -309,7 +309,7 @@ def test_c1_no_text_takes_long(text):
     """The grammar must not go back and forth: 60,000 characters would take for ever."""
     _, warnings = read(text)
     assert warnings or text.startswith("a=1")
-    assert all(len(warning) <= LONGEST for warning in warnings)
+    assert all(len(warning) <= MAX_WARNING_LENGTH for warning in warnings)
 
 
 @given(any_texts)

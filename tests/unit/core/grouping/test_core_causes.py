@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from canopsis.core.alarms.alarm import Followers
-from canopsis.core.grouping.causes import ALONE, Causes
-from canopsis.core.grouping.links import GRACE
+from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
+from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import fields_read, node_of
 from canopsis.core.rules.grouping import KIND, GroupingRule
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InvalidRule
 
 ALL = {"connector": {"$exists": True}}
@@ -25,9 +25,9 @@ class Room:
     """Alarms by the name of their entity, which is their id too."""
 
     def __init__(self, *rules: dict[str, Any]):
-        self.rules = make(KIND, rules, {})
+        self.rules = build_rule_set(KIND, rules, {})
         assert self.rules.refused == ()
-        self.causes, self.alarms, self.now = Causes(self.rules), {}, 1e6
+        self.causes, self.alarms, self.now = CauseGraph(self.rules), {}, 1e6
 
     def say(self, name: str, state: int = 2, **fields: Any):
         component, _, resource = name.partition("/")
@@ -61,16 +61,16 @@ class Room:
         return found
 
     def followers(self, name: str) -> Followers | None:
-        return self.causes.standing.get(name, ALONE).followers
+        return self.causes.standing.get(name, UNGROUPED).followers
 
     def why(self, name: str) -> tuple[str, str]:
         cause = self.causes.standing[name].cause
         return cause.by, cause.detail
 
-    def read_again(self) -> Causes:
-        again = Causes(self.rules)
+    def read_again(self) -> CauseGraph:
+        again = CauseGraph(self.rules)
         for name, alarm in self.alarms.items():
-            again.put(node_of(alarm, self.rules), self.causes.standing.get(name, ALONE))
+            again.put(node_of(alarm, self.rules), self.causes.standing.get(name, UNGROUPED))
         again.settle(self.now)
         return again
 
@@ -204,7 +204,7 @@ def test_the_end_of_a_cause_uncovers_the_causes_behind_it():
 def test_a_cause_that_is_ok_and_stays_open_lets_go_after_ten_minutes():
     room = storm()
     room.say("sw", 0)
-    room.wait(GRACE - 1)
+    room.wait(RECOVERY_GRACE - 1)
     assert len(room.groups()["sw"]) == 3
     room.wait(1)
     assert room.groups() == {"web": ["web/http"]}

@@ -19,18 +19,18 @@ from canopsis.core.limits.trend import DAY
     ],
 )
 def test_state_and_words(limit, state, what):
-    found = forecast.of("h1", limit)
+    found = forecast.build_forecast("h1", limit)
     assert (found.state, found.what) == (state, what)
     assert not found.problem().is_fault
 
 
 def test_a_report_ages():
-    assert [forecast.of("h1", Limit("memory", "", 100), age).left for age in (40, 400)] == [60, 0]
+    assert [forecast.build_forecast("h1", Limit("memory", "", 100), age).left for age in (40, 400)] == [60, 0]
 
 
 def test_the_soonest_comes_first_and_the_queues_once():
     told = [("h1", Limit("memory")), ("h2", Limit("memory")), ("h1", Limit("queue")), ("h2", Limit("queue", "", 5))]
-    found = forecast.soonest_first(forecast.of(*each) for each in told)
+    found = forecast.soonest_first(forecast.build_forecast(*each) for each in told)
     assert [(each.problem().where, each.left) for each in found] == [
         ("the broker", 5),
         ("host h1", None),

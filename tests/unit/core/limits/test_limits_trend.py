@@ -12,10 +12,10 @@ def told(story, hours):
     """Return the forecast of each hour, in days."""
     past, found = [], []
     for hour in range(hours):
-        past = trend.noted(past, 1, story(hour))
+        past = trend.add_measurement(past, 1, story(hour))
         left = trend.seconds_left(past)
         found.append(None if left is None else left / DAY)
-    assert len(past) <= trend.KEPT
+    assert len(past) <= trend.HISTORY_HOURS
     return found
 
 
@@ -56,7 +56,7 @@ def test_what_is_no_trend(story):
 
 
 def test_a_weekly_sawtooth_is_known_after_eleven_days():
-    assert [hour for hour in warned(lambda hour: 200 - hour % 168, 40) if hour >= trend.KEPT] == []
+    assert [hour for hour in warned(lambda hour: 200 - hour % 168, 40) if hour >= trend.HISTORY_HOURS] == []
 
 
 def test_a_nightly_job_counts_with_what_it_leaves():
@@ -92,12 +92,12 @@ def test_what_has_run_out_stays_so_but_not_on_the_first_day():
 
 
 def test_hours_without_a_measurement():
-    past = [float(216 + hour) for hour in range(trend.KEPT)]
-    assert trend.seconds_left(trend.noted(past, 8, 208.0)) / DAY == pytest.approx(9, abs=0.5)
-    assert trend.seconds_left(trend.noted(past, 10**9, 1.0)) is None
-    assert trend.seconds_left(trend.aged(past, 1)) is None
+    past = [float(216 + hour) for hour in range(trend.HISTORY_HOURS)]
+    assert trend.seconds_left(trend.add_measurement(past, 8, 208.0)) / DAY == pytest.approx(9, abs=0.5)
+    assert trend.seconds_left(trend.add_measurement(past, 10**9, 1.0)) is None
+    assert trend.seconds_left(trend.shift_history(past, 1)) is None
     assert trend.seconds_left([]) is None
 
 
 def test_an_hour_keeps_its_least_room():
-    assert trend.noted(trend.noted(trend.noted([], 0, 5), 0, 3), 0, 4) == [3]
+    assert trend.add_measurement(trend.add_measurement(trend.add_measurement([], 0, 5), 0, 3), 0, 4) == [3]

@@ -5,11 +5,11 @@ from datetime import UTC, datetime
 import pytest
 
 from canopsis.core.entities.scope import Scope
-from canopsis.core.maintenance.periods import Span, between, ended, schedule_of, span_of
-from canopsis.core.maintenance.reach import beyond, lies_in
+from canopsis.core.maintenance.periods import Span, between, end_current_period, schedule_of, span_of
+from canopsis.core.maintenance.reach import is_within_scope, parts_outside_scope
 from canopsis.core.rules.rule import document_of, parse
-from canopsis.core.rules.rule_set import make
-from canopsis.core.rules.timing.maintenance_window import KIND, covering
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.rules.timing.maintenance_window import KIND, find_covering_window
 
 
 def at(text):
@@ -35,15 +35,15 @@ def test_periods_of_many_windows_come_in_order():
 
 def test_a_window_can_end_in_the_second_that_it_began_but_not_before():
     once = window("w", "2026-03-01T22:00", "2026-03-01T23:00")
-    assert ended(once, at("2026-03-01T20:59Z")) == []
-    [after] = ended(once, at("2026-03-01T21:00:00.5Z"))
+    assert end_current_period(once, at("2026-03-01T20:59Z")) == []
+    [after] = end_current_period(once, at("2026-03-01T21:00:00.5Z"))
     assert parse(KIND.struct, after).stop == datetime(2026, 3, 1, 21, 0, 0, 1000, UTC)
 
 
 def test_a_period_whose_start_the_clocks_skip_can_be_ended():
     nightly = window("w" * 64, "2026-03-01T02:30", "2026-03-01T05:00", rrule="FREQ=DAILY", exceptions=["2026-12-25"])
     now = at("2026-03-29T02:00Z")
-    after, past = (document_of(parse(KIND.struct, each)) for each in ended(nightly, now))
+    after, past = (document_of(parse(KIND.struct, each)) for each in end_current_period(nightly, now))
     assert after["exceptions"] == ["2026-12-25", "2026-03-29T02:30:00"]
     assert schedule_of(after).next(now).start == at("2026-03-30T00:30Z")
     assert list(schedule_of(past).periods(0)) == [(at("2026-03-29T01:00Z"), now)]
@@ -52,14 +52,14 @@ def test_a_period_whose_start_the_clocks_skip_can_be_ended():
 def test_ending_stops_every_period_that_overlaps():
     long = window("w", "2026-03-01T22:00", "2026-03-04T22:00", rrule="FREQ=DAILY")
     now = at("2026-03-10T12:00Z")
-    assert schedule_of(ended(long, now)[0]).next(now).start == at("2026-03-10T21:00Z")
+    assert schedule_of(end_current_period(long, now)[0]).next(now).start == at("2026-03-10T21:00Z")
 
 
 def test_a_scope_with_some_services_of_a_host_does_not_hold_the_host():
     scope = Scope((frozenset({"web1/*"}),))
-    assert lies_in(scope, {"entities": ["resource:web1/disk"]})
+    assert is_within_scope(scope, {"entities": ["resource:web1/disk"]})
     covers = {"pattern": {"a": 1}, "hosts": ["web1"], "entities": ["component:web1"]}
-    assert [field for field, _ in beyond(scope, covers)] == ["pattern", "hosts", "entities"]
+    assert [field for field, _ in parts_outside_scope(scope, covers)] == ["pattern", "hosts", "entities"]
 
 
 FUTURE = at("2026-03-01T23:00Z")
@@ -67,10 +67,10 @@ FIVE = [window(f"w{i}", "2026-03-01T12:00", datetime.fromtimestamp(FUTURE - i, U
 
 
 def test_h04_of_five_windows_the_latest_end_counts():
-    mark = covering(make(KIND, FIVE, {}), {"component": "web1"}, FUTURE - 60)
+    mark = find_covering_window(build_rule_set(KIND, FIVE, {}), {"component": "web1"}, FUTURE - 60)
     assert (mark.window, mark.until) == ("w0", FUTURE)
 
 
 @pytest.mark.parametrize(("host", "now"), [("unknown", FUTURE - 60), ("web1", FUTURE)])
 def test_h05_nothing_covers_an_unknown_host_or_after_the_end(host, now):
-    assert covering(make(KIND, FIVE, {}), {"component": host}, now) is None
+    assert find_covering_window(build_rule_set(KIND, FIVE, {}), {"component": host}, now) is None

@@ -100,7 +100,7 @@ def test_a_thousand_regular_expressions_are_looked_for_together():
     assert Index(known).places(event(output="all is well")) == []
     places = Index(known).places(event(output="error 500 of fan"))
     assert 500 in places
-    assert len(places) <= index._LEAF
+    assert len(places) <= index._LEAF_SIZE
 
 
 def test_conditions_that_rules_share_are_tested_once():
@@ -116,7 +116,7 @@ def test_a_pattern_that_cannot_be_true_is_never_looked_at():
 
 def test_expressions_too_large_together_are_looked_for_apart():
     known = [{"output": {"$regex": f"x{number}|[^a-z]{{900}}[0-9]{{900}}"}} for number in range(100)]
-    assert regex.united([regex.compile(pattern["output"]["$regex"], "x") for pattern in known]) is None
+    assert regex.combine_regexes([regex.compile(pattern["output"]["$regex"], "x") for pattern in known]) is None
     assert found(known, event(output="x55")) == naive(known, event(output="x55"))
 
 

@@ -7,7 +7,7 @@ import json
 from messages import GROUP, message
 
 from canopsis.core.notifications import webhook_subjects
-from canopsis.core.notifications.message import Folded
+from canopsis.core.notifications.message import DigestItem
 from canopsis.engines.notification_sender.digests import build_digest
 from canopsis.notifiers.texts import severity_of
 from canopsis.notifiers.webhook import body_of
@@ -94,4 +94,4 @@ def test_a_handover_counts_the_open_alarms_unless_all_have_ended():
 
 
 def test_a_digest_of_an_older_release_keeps_its_stored_subject_for_webhooks():
-    assert webhook_subjects.digest_subject([Folded("n1", "a", "[critical] a: opened", ("opened",))]) is None
+    assert webhook_subjects.digest_subject([DigestItem("n1", "a", "[critical] a: opened", ("opened",))]) is None

@@ -18,11 +18,11 @@ from canopsis.core.alarms.alarm import (
     Followers,
     Maintenance,
     Mark,
-    Snoozed,
+    SnoozeMark,
     Step,
-    Unstable,
+    UnstableMark,
 )
-from canopsis.core.alarms.alert import standing_alert
+from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.alarms.status import FLAPPING
 from canopsis.core.events.normalise import normalise
@@ -32,7 +32,7 @@ from canopsis.core.notifications.context import FROM_MESSAGE, MessageContext
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.holds import explain_silence
 from canopsis.core.notifications.legacy_notices import convert_notice, is_legacy
-from canopsis.core.notifications.message import Folded, Message
+from canopsis.core.notifications.message import DigestItem, Message
 from canopsis.core.notifications.notice import MAX_LOG_ENTRIES, DeliveryResult, Notice, Phase, new_notice
 from canopsis.core.notifications.outgoing import OutgoingMessage
 from canopsis.core.notifications.rounds import run_round
@@ -44,7 +44,7 @@ from canopsis.core.rules.notifying.notification_settings import NotificationSett
 from canopsis.core.rules.notifying.receiver import Receiver, mailbox
 from canopsis.core.rules.notifying.rota import Rota
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InputError, InvalidRule
 
 MONDAY = datetime(2030, 1, 7, 9, tzinfo=UTC).timestamp()
@@ -120,7 +120,7 @@ class Desk:
         return {name: mark.reason for marks in self._marks.values() for name, mark in marks.items()}
 
     def use(self, *rules: dict[str, Any]):
-        self.rules = make(KIND, rules, {})
+        self.rules = build_rule_set(KIND, rules, {})
         assert self.rules.refused == ()
 
     def open(self, name: str = "a", **fields: Any) -> list[str]:
@@ -135,7 +135,7 @@ class Desk:
         alarm = self.alarms[name] = structs.replace(self.alarms[name], **fields)
         self.events += 1
         event_id = f"e{self.events}"
-        alert = standing_alert(alarm) | {"event_id": event_id, "steps": [{"type": word} for word in words.split()]}
+        alert = snapshot_alert(alarm) | {"event_id": event_id, "steps": [{"type": word} for word in words.split()]}
         event = normalise(SOURCE | {"event_id": event_id, "state": alarm.state}, self.now)
         change = route_change(event, alert, self.rules, notified_by=(), now=self.now).change
         self.change = structs.replace(change, to=to, alone=alone, from_message=from_message)
@@ -229,7 +229,7 @@ def test_after_a_handover_the_next_on_call_gets_the_first_message_and_not_a_remi
         ("maintenance", Maintenance("w", "maintenance", "", "ann", None), "maintenance"),
         ("ack", ANN, "acknowledged"),
         ("cancel", ANN, "cancelled"),
-        ("snooze", Snoozed("ann", "", 0.0, 1.0), "snoozed"),
+        ("snooze", SnoozeMark("ann", "", 0.0, 1.0), "snoozed"),
         ("pending_until", MONDAY + HOUR, "pending"),
     ],
 )
@@ -274,7 +274,7 @@ def test_only_those_who_know_of_an_alarm_hear_what_happens_to_it_and_only_once()
     assert desk.open() + desk.happen("comment") + desk.wait(5) == ["a opened > pager"]
     assert desk.happen("comment") == ["a comment > pager"]
     assert desk.round(desk.change) == []
-    assert desk.happen("snooze", snooze=Snoozed("ann", "", 0.0, 1.0)) == ["a snooze > pager"]
+    assert desk.happen("snooze", snooze=SnoozeMark("ann", "", 0.0, 1.0)) == ["a snooze > pager"]
     assert desk.happen("stateinc", state=3) + desk.end() == []
 
 
@@ -377,13 +377,13 @@ def test_a_long_log_keeps_its_beginning_and_its_end():
 
 def test_a_rule_with_a_notifier_is_held_back_by_neither_an_ack_nor_time():
     desk = Desk(rule(to=[], notifier="webhook"))
-    desk.rules, (direct,) = make(KIND, [], {}), desk.rules.rules
+    desk.rules, (direct,) = build_rule_set(KIND, [], {}), desk.rules.rules
     desk.open(ack=ANN)
-    assert explain_silence(direct, standing_alert(desk.alarms["a"]), desk.now) is None
+    assert explain_silence(direct, snapshot_alert(desk.alarms["a"]), desk.now) is None
 
 
 def test_a_digest_lists_its_messages_and_is_neither_an_end_nor_a_test():
-    lines = (Folded("n1", "a", "a is down", ("opened",)), Folded("n2", "b", "b is over", ("resolve",)))
+    lines = (DigestItem("n1", "a", "a is down", ("opened",)), DigestItem("n2", "b", "b is over", ("resolve",)))
     digest = Message("d", "", ("resolve", "test"), "2 messages", None, {}, folded=lines)
     assert (digest.details, digest.is_end, digest.is_test) == (["- a is down", "- b is over"], False, False)
     assert Message("n", "", ("test",), "a test", None, {}).is_test
@@ -459,7 +459,7 @@ def test_a_problem_that_returns_after_a_long_break_is_paged_again_from_the_first
 def test_the_end_of_a_snooze_pages_the_first_step_and_restarts_the_clock():
     desk = Desk(rule(after=0, **TO_BOSS))
     desk.open()
-    assert desk.happen("snooze", snooze=Snoozed("ann", "", desk.now, desk.now + HOUR)) + desk.wait(HOUR) == []
+    assert desk.happen("snooze", snooze=SnoozeMark("ann", "", desk.now, desk.now + HOUR)) + desk.wait(HOUR) == []
     assert desk.happen("unsnooze", snooze=None) == ["a reminder > pager"]
     assert (desk.wait(15 * MINUTE - 1), desk.wait(1)) == ([], ["a escalation > boss"])
 
@@ -580,7 +580,7 @@ def test_a_flapping_cause_is_paged_again_when_its_group_has_multiplied():
         return Followers(size, size, size, 2, "parent", "sw")
 
     desk = Desk(rule(after=0))
-    assert desk.open(unstable=Unstable(FLAPPING, "f", MONDAY + HOUR), followers=group(5)) == [
+    assert desk.open(unstable=UnstableMark(FLAPPING, "f", MONDAY + HOUR), followers=group(5)) == [
         "a opened flapping > pager"
     ]
     assert desk.wait(MINUTE) + desk.happen("", followers=group(9)) == []
@@ -615,7 +615,7 @@ def test_routing_notes_who_acted_on_one_alarm_and_from_which_message():
     others = [{"author": "ann", FROM_MESSAGE: "room"}, {WITH_CAUSE: True}, {"event_type": "check", "state": 0}]
     events = [normalise(ack | each, MONDAY) for each in others]
     events.append(structs.replace(events[0], author=SYSTEM, extra={}))
-    alert = standing_alert(desk.alarms["a"])
+    alert = snapshot_alert(desk.alarms["a"])
     changes = [route_change(event, alert, desk.rules, notified_by=(), now=MONDAY).change for event in events]
     assert [(each.alone, each.from_message) for each in changes] == [(True, "room"), *[(False, "")] * 3]
 
@@ -625,7 +625,7 @@ def test_a_new_output_matters_only_if_a_pattern_reads_it(pattern, relevant):
     desk = Desk(rule(pattern=pattern))
     desk.open()
     check = normalise(SOURCE | {"state": 2}, MONDAY)
-    assert is_relevant(check, standing_alert(desk.alarms["a"]), desk.rules) is relevant
+    assert is_relevant(check, snapshot_alert(desk.alarms["a"]), desk.rules) is relevant
 
 
 def test_a_message_carries_the_step_that_it_reports():
@@ -716,7 +716,7 @@ def test_somebody_on_call_at_two_steps_gets_no_updates_after_the_shift():
 
 def test_a_flapping_alarm_that_stays_down_is_paged_once_more():
     desk = Desk(rule(after=0))
-    desk.open(unstable=Unstable(FLAPPING, "f", MONDAY + HOUR), followers=Followers(1, 1, 1, 2, "parent", "a"))
+    desk.open(unstable=UnstableMark(FLAPPING, "f", MONDAY + HOUR), followers=Followers(1, 1, 1, 2, "parent", "a"))
     assert desk.happen("", followers=Followers(9, 9, 9, 2, "parent", "a")) + desk.wait(MINUTE) == ["a reminder > pager"]
     assert (desk.wait(4 * MINUTE), desk.wait(30 * MINUTE)) == (["a reminder > pager"], [])
     assert [message.context.occasion for message in desk.messages] == ["problem", "group_grew", "stayed_down"]
@@ -809,7 +809,7 @@ def test_two_rules_report_an_action_once_to_a_receiver():
 def test_a_rule_with_a_notifier_that_is_only_on_resolve_is_silent_during_maintenance():
     desk = Desk(rule(to=[], notifier="webhook", on=["resolve"], pattern={"component": "a"}))
     desk.open(maintenance=Maintenance("w", "maintenance", "", "ann", None))
-    alert = standing_alert(desk.alarms["a"]) | {"open": False, "steps": [{"type": "resolve"}]}
+    alert = snapshot_alert(desk.alarms["a"]) | {"open": False, "steps": [{"type": "resolve"}]}
     event = normalise(SOURCE | {"state": 0}, MONDAY)
     senders = [
         route_change(event, alert | window, desk.rules, notified_by=(), now=MONDAY).send_now
@@ -876,7 +876,7 @@ def test_a_short_recovery_of_a_late_follower_sends_no_new_page_while_nobody_has_
 
 def test_a_flapping_cause_is_paged_when_its_group_grows_by_followers_that_are_not_due_yet():
     desk = Desk(rule(after="10m"))
-    desk.open("sw", unstable=Unstable(FLAPPING, "f", MONDAY + HOUR))
+    desk.open("sw", unstable=UnstableMark(FLAPPING, "f", MONDAY + HOUR))
     assert desk.wait(5) + desk.wait(2 * MINUTE) == ["sw opened flapping > pager"]
     desk.alarms["sw"] = structs.replace(desk.alarms["sw"], followers=Followers(9, 9, 9, 2, "parent", "sw"))
     assert desk.open(**following()) == ["sw reminder > pager"]

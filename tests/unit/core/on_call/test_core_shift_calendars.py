@@ -6,8 +6,8 @@ import pytest
 from icalendar import Calendar
 
 from canopsis.core.on_call import calendar_export
-from canopsis.core.on_call.calendar_import import Found, Wanted, read
-from canopsis.core.on_call.names import Names
+from canopsis.core.on_call.calendar_import import EventImportResult, ImportOptions, read
+from canopsis.core.on_call.names import ContactMatcher
 from canopsis.core.on_call.shifts import between, on_call
 from canopsis.core.rules.notifying.contact import Contact
 from canopsis.core.rules.notifying.rota import Rota
@@ -34,7 +34,10 @@ def file_of(*events):
 
 
 def taken(content, days=366, **aliases):
-    return read(content, Wanted(Period(NOW, NOW + days * DAY), "Europe/Paris", Names(CONTACTS, aliases), 1, "me"))
+    return read(
+        content,
+        ImportOptions(Period(NOW, NOW + days * DAY), "Europe/Paris", ContactMatcher(CONTACTS, aliases), 1, "me"),
+    )
 
 
 def spans(overrides):
@@ -111,7 +114,7 @@ def test_a_series_follows_the_clocks_with_its_moved_and_skipped_shifts():
         ("zoe", "04-03 22", "04-04 22"),
         ("alice", "04-11 16", "04-12 07"),
     ]
-    assert told == [Found("Alice", "matched", "alice", 2), Found("Zoe", "matched", "zoe", 1)]
+    assert told == [EventImportResult("Alice", "matched", "alice", 2), EventImportResult("Zoe", "matched", "zoe", 1)]
 
 
 def test_the_higher_layer_wins_and_then_the_later_shift():
@@ -126,7 +129,10 @@ def test_the_higher_layer_wins_and_then_the_later_shift():
 
 def test_what_is_over_or_cancelled_needs_no_contact():
     past = "SUMMARY:Somebody who left\nDTSTART;VALUE=DATE:20200101"
-    assert taken(file_of(past, f"{TIMES}\nSTATUS:CANCELLED")) == ([], [Found("Somebody who left", "skipped")])
+    assert taken(file_of(past, f"{TIMES}\nSTATUS:CANCELLED")) == (
+        [],
+        [EventImportResult("Somebody who left", "skipped")],
+    )
 
 
 def test_two_years_of_three_shifts_a_day_are_imported():

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.config.items import form_of
+from canopsis.core.config.items import canonical_form
 from canopsis.core.on_call import overrides, turns
 from canopsis.core.on_call.duty import Person, duty_of
 from canopsis.core.on_call.shifts import between, on_call
-from canopsis.core.rules.notifying.rota import MOST_OVERRIDES, Override, Rota
+from canopsis.core.rules.notifying.rota import MAX_OVERRIDES, Override, Rota
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
 
@@ -204,7 +204,7 @@ def test_a_mistake_is_named(more, field, allowed):
 
 
 def test_a_rota_is_exported_as_it_was_typed():
-    assert form_of(rota(overrides=[stand_in("x")])) == OPS | {"overrides": [stand_in("x")]}
+    assert canonical_form(rota(overrides=[stand_in("x")])) == OPS | {"overrides": [stand_in("x")]}
 
 
 def test_the_contact_of_a_past_override_is_not_needed():
@@ -219,29 +219,32 @@ def made(contact, start, stop, by="me", **more):
 
 
 def test_an_override_that_is_added_again_wins_and_is_there_once():
-    assert overrides.added([made("a", 1, 2), made("b", 1, 2)], made("a", 1, 2)) == [made("b", 1, 2), made("a", 1, 2)]
+    assert overrides.append_override([made("a", 1, 2), made("b", 1, 2)], made("a", 1, 2)) == [
+        made("b", 1, 2),
+        made("a", 1, 2),
+    ]
 
 
 def test_removing_keeps_the_past():
     there = [made("past", 1, 2), made("running", 2, 4), made("declared", 2, 4, by=""), made("later", 5, 6)]
-    gone = [each for one in there for each in overrides.named(there, overrides.id_of(one), 3 * DAY)]
-    assert overrides.removed(there, gone, 3 * DAY) == [made("past", 1, 2), made("running", 2, 3)]
+    gone = [each for one in there for each in overrides.find_overrides(there, overrides.id_of(one), 3 * DAY)]
+    assert overrides.remove_overrides(there, gone, 3 * DAY) == [made("past", 1, 2), made("running", 2, 3)]
 
 
 def test_an_import_replaces_the_last_one_of_its_place_and_loses_to_people():
     same, second = made("same", 2, 4, imported=True), made("second", 5, 6, place=2, imported=True)
     there = [made("declared", 5, 6, by=""), same, second, made("old", 5, 6, imported=True), made("person", 5, 6)]
     new = [same, made("new", 5, 6, imported=True)]
-    found = overrides.imported(there, new, 3 * DAY)
+    found = overrides.replace_imported(there, new, 3 * DAY)
     assert [each.contact for each in found] == ["declared", "second", "same", "new", "person"]
-    assert overrides.imported(found, new, 3 * DAY) == found
-    assert overrides.imported(there, [], 3 * DAY) == there
+    assert overrides.replace_imported(found, new, 3 * DAY) == found
+    assert overrides.replace_imported(there, [], 3 * DAY) == there
 
 
 def test_old_overrides_do_not_pile_up():
     there = [made("old", 1, 2), made("declared", 1, 2, by=""), made("recent", 30, 31)]
-    assert overrides.tidied(there, 40 * DAY) == there[1:]
-    full = [made("later", 50, 51)] * MOST_OVERRIDES
-    assert overrides.tidied([there[2], *full], 40 * DAY) == full
+    assert overrides.prune_overrides(there, 40 * DAY) == there[1:]
+    full = [made("later", 50, 51)] * MAX_OVERRIDES
+    assert overrides.prune_overrides([there[2], *full], 40 * DAY) == full
     with pytest.raises(InputError, match="at most 5000"):
-        overrides.tidied([*full, made("more", 50, 51)], 40 * DAY)
+        overrides.prune_overrides([*full, made("more", 50, 51)], 40 * DAY)

@@ -7,16 +7,16 @@ from typing import Any
 import msgspec
 import pytest
 
-from canopsis.api.handlers.rules import parsed
+from canopsis.api.handlers.rules import parse_submitted_rule
 from canopsis.core.rules.kinds import kinds
-from canopsis.core.rules.rule import Declared, parse
+from canopsis.core.rules.rule import ConfigObject, parse
 from canopsis.errors import InputError
 
 FLAPPING = {"id": "r", "pattern": {"component": "web1"}, "changes": 5, "within": "1h"}
 
 
 def flapping(**fields: Any) -> Any:
-    return parsed(kinds()["flapping-rule"], FLAPPING | fields)
+    return parse_submitted_rule(kinds()["flapping-rule"], FLAPPING | fields)
 
 
 def test_numbers_and_switches_may_be_in_quotes():
@@ -30,7 +30,7 @@ def test_texts_and_patterns_stay_as_they_are():
 
 def test_a_choice_may_be_in_quotes_or_in_capitals():
     document = {"id": "r", "pattern": {"tags": "a"}, "after": "5m", "state": "1", "watch": "Service"}
-    rule = parsed(kinds()["silence-rule"], document)
+    rule = parse_submitted_rule(kinds()["silence-rule"], document)
     assert (rule.state, rule.watch) == (1, "service")
 
 
@@ -38,7 +38,7 @@ class Limit(msgspec.Struct):
     share: float
 
 
-class Limited(Declared, kw_only=True):
+class Limited(ConfigObject, kw_only=True):
     limits: list[Limit]
 
 

@@ -11,8 +11,8 @@ import pytest
 from canopsis.core.matching import regex
 from canopsis.core.rules.event_filter import KIND, FilterRule
 from canopsis.core.rules.kinds import kinds
-from canopsis.core.rules.rule import MAX_DEPTH, demand_storable, document_of, parse
-from canopsis.core.rules.rule_set import Kind, make
+from canopsis.core.rules.rule import MAX_DEPTH, check_storable, document_of, parse
+from canopsis.core.rules.rule_set import RuleKind, build_rule_set
 from canopsis.core.rules.table import Table, tables_of
 from canopsis.core.rules.template import Template
 from canopsis.errors import InputError, InvalidPattern, InvalidRule, RuleFailure
@@ -67,7 +67,7 @@ REFUSED = [
 
 @pytest.mark.parametrize(("document", "field", "allowed"), REFUSED, ids=str)
 def test_a_refused_rule_names_rule_field_and_what_is_allowed(document, field, allowed):
-    (error,) = make(KIND, [document], {}).refused
+    (error,) = build_rule_set(KIND, [document], {}).refused
     assert error.field == field
     assert allowed in f"{error.allowed} {error}"
     assert str(error).startswith("rule ")
@@ -97,7 +97,7 @@ def test_a_rule_is_stored_as_it_was_read():
 
 def test_rules_are_in_order_of_priority_then_id():
     rules = [rule(id="b"), rule(id="a"), rule(id="first", priority=1), rule(id="off", enabled=False), rule(type="x")]
-    made = make(KIND, rules, {})
+    made = build_rule_set(KIND, rules, {})
     assert [ready.rule.id for ready in made.rules] == ["first", "a", "b"]
     assert [ready.rule.id for ready in made.matching({"component": "web"}, NOW)] == ["first", "a", "b"]
     assert [ready.rule.id for ready in made.matching({"component": "web"}, NOW, after=1)] == ["b"]
@@ -105,12 +105,12 @@ def test_rules_are_in_order_of_priority_then_id():
 
 
 def test_a_rule_is_in_force_from_start_until_stop():
-    made = make(KIND, [rule(start=DAY, stop=DAY + timedelta(hours=1))], {})
+    made = build_rule_set(KIND, [rule(start=DAY, stop=DAY + timedelta(hours=1))], {})
 
     def in_force(seconds: float) -> bool:
         return any(made.matching({"component": "web"}, NOW + seconds))
 
-    text = make(KIND, [rule(start=DAY.isoformat())], {})
+    text = build_rule_set(KIND, [rule(start=DAY.isoformat())], {})
     assert text.rules[0].schedule.next(0).start == NOW
     assert [in_force(at) for at in (-1, 0, 3599, 3600)] == [False, True, True, False]
 
@@ -131,7 +131,7 @@ def test_what_a_rule_says_of_itself_is_held_against_it_before_it_is_saved_and_no
         if rule.description != "proven":
             raise InputError("description", rule.description, "proven")
 
-    kind = Kind("strict", FilterRule, KIND.ready, prove=prove)
+    kind = RuleKind("strict", FilterRule, KIND.ready, prove=prove)
     good, bad = (parse(FilterRule, rule(description=text)) for text in ("proven", "no"))
     for each in (kind, KIND, kinds()["table"]):
         each.demand_good(good)
@@ -139,7 +139,7 @@ def test_what_a_rule_says_of_itself_is_held_against_it_before_it_is_saved_and_no
     KIND.demand_good(bad)
     with pytest.raises(InvalidRule, match="rule r: description: 'no' is refused; allowed: proven"):
         kind.demand_good(bad)
-    assert len(make(kind, [rule()], {}).rules) == 1
+    assert len(build_rule_set(kind, [rule()], {}).rules) == 1
 
 
 @pytest.mark.parametrize(
@@ -153,9 +153,9 @@ def test_what_a_rule_says_of_itself_is_held_against_it_before_it_is_saved_and_no
 )
 def test_what_the_database_cannot_hold_is_refused_by_its_path(value, field, allowed):
     with pytest.raises(InputError, match=allowed) as caught:
-        demand_storable(value, "x")
+        check_storable(value, "x")
     assert caught.value.field == field
-    demand_storable({"$a.b": [True, None, "\0", 1.5, (1 << 63) - 1, -(1 << 63), json.loads("[" * 39 + "]" * 39)]}, "x")
+    check_storable({"$a.b": [True, None, "\0", 1.5, (1 << 63) - 1, -(1 << 63), json.loads("[" * 39 + "]" * 39)]}, "x")
 
 
 class TestTemplate:

@@ -18,8 +18,8 @@ from canopsis.core.events.envelope import decode_batch
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.draft import EventDraft
-from canopsis.core.rules.event_filter import KIND, Filters, Verdict, explain, judge
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.event_filter import KIND, FilterResult, Filters, apply_filters, explain
+from canopsis.core.rules.rule_set import build_rule_set
 
 NOW = 1_700_000_000.0
 TABLES = {"hosts": {"web": {"team": "ops", "floor": 3}, "db": {"team": "dba"}}}
@@ -35,14 +35,14 @@ def rule(name: str = "r", kind: str = "enrich", pattern: Any = None, **fields: A
 
 
 def filters(*rules: dict[str, Any]) -> Filters:
-    made = make(KIND, rules, TABLES)
+    made = build_rule_set(KIND, rules, TABLES)
     assert made.refused == ()
     return made
 
 
-def met(subject: Event, *rules: dict[str, Any]) -> Verdict:
+def met(subject: Event, *rules: dict[str, Any]) -> FilterResult:
     """Return what becomes of an event that matches one of ``rules``."""
-    verdict = judge(filters(*rules), subject, NOW)
+    verdict = apply_filters(filters(*rules), subject, NOW)
     assert verdict is not None
     return verdict
 
@@ -54,7 +54,7 @@ def enriched(subject: Event, *actions: dict[str, Any]) -> Event:
     return verdict.event
 
 
-def failure(subject: Event, *actions: dict[str, Any], **fields: Any) -> Verdict:
+def failure(subject: Event, *actions: dict[str, Any], **fields: Any) -> FilterResult:
     """Return the verdict of a rule whose actions fail; the event is what it was."""
     verdict = met(subject, rule(actions=list(actions), **fields))
     assert verdict.trail[0].failure
@@ -83,7 +83,7 @@ class TestCases2015:
         assert not met(event(), rule("keep", "break", {"connector": "nagios"}), last).dropped
 
     def test_c05_what_no_rule_matches_is_left_alone(self):
-        assert judge(filters(rule("keep", "drop", {"connector": "other"})), event(), NOW) is None
+        assert apply_filters(filters(rule("keep", "drop", {"connector": "other"})), event(), NOW) is None
 
     def test_c07_a_key_of_an_object_is_removed(self):
         measured = event(perf={"perf1": 1, "perf2": 2})
@@ -94,7 +94,7 @@ class TestCases2015:
         assert added.extra["added_field"] == "this_was_added_at_runtime"
 
     def test_c11_without_rules_everything_passes(self):
-        assert judge(filters(), event(), NOW) is None
+        assert apply_filters(filters(), event(), NOW) is None
 
     def test_c13_an_element_of_a_list_takes_the_place_of_another(self):
         pattern = {"hostgroups": "linux mint"}
@@ -126,13 +126,13 @@ class TestCases2015:
         ids=str,
     )
     def test_c14_the_match_language(self, pattern, matches):
-        found = judge(filters(rule(kind="drop", pattern=pattern)), event(a=2, b="web", d=["x", "y"]), NOW)
+        found = apply_filters(filters(rule(kind="drop", pattern=pattern)), event(a=2, b="web", d=["x", "y"]), NOW)
         assert (found is not None) is matches
 
     def test_c14_a_pattern_that_cannot_be_read_is_named_and_the_other_rules_go_on(self):
-        made = make(KIND, [rule("bad", "drop", {"a": {"$near": 1}}), rule("good", "drop")], TABLES)
+        made = build_rule_set(KIND, [rule("bad", "drop", {"a": {"$near": 1}}), rule("good", "drop")], TABLES)
         assert "rule bad: pattern" in str(made.refused[0])
-        verdict = judge(made, event(), NOW)
+        verdict = apply_filters(made, event(), NOW)
         assert verdict is not None
         assert verdict.trail[0].rule == "good"
 
@@ -213,7 +213,7 @@ class TestActions:
             rule(actions=[set_("a", {"b": [1]}), set_("a.c", 2), {"type": "append", "field": "a.b", "value": 3}])
         )
         for _ in range(2):
-            verdict = judge(made, event(), NOW)
+            verdict = apply_filters(made, event(), NOW)
             assert verdict is not None
             assert verdict.event.extra == {"a": {"b": [1, 3], "c": 2}}
 
@@ -273,7 +273,7 @@ class TestChangeEntity:
         moved = met(event("web.example.org"), rule(kind="change_entity", component="{{ component|split('.')|first }}"))
         assert (moved.event.component, moved.event.entity_id) == ("web", "component:web")
         assert moved.event.moved_by == "r"
-        assert judge(filters(rule(kind="drop")), moved.event, NOW) is None
+        assert apply_filters(filters(rule(kind="drop")), moved.event, NOW) is None
 
     def test_a_resource_comes_and_goes(self):
         made = met(event(disk="sda"), rule(kind="change_entity", resource="{{ disk }}")).event
@@ -289,7 +289,7 @@ class TestChangeEntity:
 
 def test_events_of_the_alarm_engine_itself_are_let_alone():
     resolve = normalise({"event_type": "resolve", "connector": "c", "connector_name": "n", "component": "web"}, NOW)
-    assert judge(filters(rule(kind="drop")), resolve, NOW) is None
+    assert apply_filters(filters(rule(kind="drop")), resolve, NOW) is None
 
 
 @pytest.mark.parametrize("kind", SENT_BY_SOURCES)
@@ -364,8 +364,8 @@ ACTIONS = st.one_of(
     st.fixed_dictionaries({}, optional={"a": JSON, "tags": JSON, "output": JSON}),
 )
 def test_whatever_a_rule_does_the_event_stays_one(actions, fields):
-    made = make(KIND, [rule(actions=actions)], {})
-    verdict = judge(made, event(**fields), NOW)
+    made = build_rule_set(KIND, [rule(actions=actions)], {})
+    verdict = apply_filters(made, event(**fields), NOW)
     for left in [verdict.event] if verdict is not None else []:
         assert decode_batch(msgspec.json.encode([left])) == [left]
         assert (left.event_id, left.entity_id, left.timestamp) == ("e1", "component:web", NOW)

@@ -12,9 +12,9 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.rules.mapper import KIND, MOST_NAMED, Mapper, Mappers, explain, mapped
+from canopsis.core.rules.mapper import KIND, MAX_LISTED_MAPPERS, Mapper, Mappers, explain, map_payload
 from canopsis.core.rules.rule import document_of, parse
-from canopsis.core.rules.rule_set import RuleSet, make
+from canopsis.core.rules.rule_set import RuleSet, build_rule_set
 from canopsis.errors import InvalidEvent, InvalidRule
 
 NOW = 1_800_000_000.0
@@ -35,14 +35,14 @@ def mapper(fields: dict[str, Any] | None = None, **facts: Any) -> dict[str, Any]
 
 
 def ready(*documents: dict[str, Any]) -> Mappers:
-    made = make(KIND, documents or [mapper()], {})
+    made = build_rule_set(KIND, documents or [mapper()], {})
     assert made.refused == ()
     return made
 
 
 def become(document: dict[str, Any], payload: object = PAYLOAD) -> list[Any]:
     """Return what a mapper makes of a payload: events, and texts of refusals."""
-    found = [each.found for each in mapped(ready(document), payload, "one", NOW)]
+    found = [each.found for each in map_payload(ready(document), payload, "one", NOW)]
     return [str(each) if isinstance(each, InvalidEvent) else each for each in found]
 
 
@@ -165,7 +165,7 @@ def test_the_first_mapper_that_matches_and_is_for_the_address_takes_it():
     )
 
     def taken(payload: object, source: str) -> list[str]:
-        return [each.mapper for each in mapped(mappers, payload, source, NOW)]
+        return [each.mapper for each in map_payload(mappers, payload, source, NOW)]
 
     assert (taken(PAYLOAD, "one"), taken({"host": "h"}, "one"), taken(PAYLOAD, "two")) == (["a"], ["z"], ["b"])
     assert taken([{"host": "h"}, {"x": 1}, PAYLOAD], "one") == ["z", "", "a"]
@@ -173,12 +173,14 @@ def test_the_first_mapper_that_matches_and_is_for_the_address_takes_it():
 
 
 def test_what_no_mapper_matches_is_refused_and_names_those_there_are():
-    (found,) = (str(each.found) for each in mapped(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW))
+    (found,) = (
+        str(each.found) for each in map_payload(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW)
+    )
     assert found == "[0]: 5 is refused; allowed: a payload that a mapper for 'one' matches: m"
-    (found,) = (str(each.found) for each in mapped(RuleSet(), {"a": 1}, "one", NOW))
+    (found,) = (str(each.found) for each in map_payload(RuleSet(), {"a": 1}, "one", NOW))
     assert found.endswith("nothing: there is no mapper for 'one'; PUT one to /api/v1/mappers/ID")
-    many = ready(*(mapper(id=f"m{number:02}") for number in range(MOST_NAMED + 2)))
-    (found,) = (str(each.found) for each in mapped(many, {}, "one", NOW))
+    many = ready(*(mapper(id=f"m{number:02}") for number in range(MAX_LISTED_MAPPERS + 2)))
+    (found,) = (str(each.found) for each in map_payload(many, {}, "one", NOW))
     assert found.endswith("m19 and 2 more")
 
 
@@ -203,7 +205,7 @@ REFUSED = [
 
 @pytest.mark.parametrize(("document", "field", "allowed"), REFUSED, ids=str)
 def test_a_mapper_that_cannot_be_used_is_refused(document, field, allowed):
-    (error,) = make(KIND, [document], {}).refused
+    (error,) = build_rule_set(KIND, [document], {}).refused
     assert error.field == field
     assert allowed in str(error)
 
@@ -302,7 +304,7 @@ def test_whatever_a_mapper_is_and_whatever_comes_it_is_mapped_or_refused(payload
     fields = {"component": made_of, "extra.x.y": made_of, "output": "{{ a }}"}
     document = mapper(fields, pattern={"none": None}, each="$.b", decode=["$.a", "$.b[0]"])
     for each in ({}, {"each": ""}):
-        for told in explain(make(KIND, [document | each], {}), payload, "one", NOW):
+        for told in explain(build_rule_set(KIND, [document | each], {}), payload, "one", NOW):
             assert told["outcome"] in {"accepted", "refused"}
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import ready
+from canopsis.core.rules.rule_set import compile_action
 from canopsis.errors import InvalidRule, RuleFailure
 
 ALERT: dict[str, Any] = {
@@ -27,7 +27,7 @@ ALERT: dict[str, Any] = {
 
 def telling(**fields: Any) -> Telling:
     rule = {"id": "r", "pattern": {"state": 2}, "on": ["opened"], "notifier": "webhook"} | fields
-    return ready(KIND, parse(NotificationRule, rule), {})
+    return compile_action(KIND, parse(NotificationRule, rule), {})
 
 
 def test_the_words_of_a_rule_without_templates():

@@ -7,7 +7,17 @@ from datetime import UTC, datetime
 import msgspec
 import pytest
 
-from canopsis.core.alarms.alarm import Alarm, Cause, Maintenance, Mark, Muted, Silence, Snoozed, Step, Unstable
+from canopsis.core.alarms.alarm import (
+    Alarm,
+    Cause,
+    Maintenance,
+    Mark,
+    MuteState,
+    Silence,
+    SnoozeMark,
+    Step,
+    UnstableMark,
+)
 from canopsis.core.alarms.circumstances import TimingRules
 from canopsis.core.events.envelope import Decision
 from canopsis.core.notifications.directory import Directory
@@ -17,15 +27,15 @@ from canopsis.core.rules.notification import KIND
 from canopsis.core.rules.notifying.contact import Contact
 from canopsis.core.rules.notifying.rota import Rota
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.rule_set import make
+from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.core.rules.timing import delay, flapping
 from canopsis.core.why import forecast as forecasts
 from canopsis.core.why import rules_met
 from canopsis.core.why.explanation import Delivery, EventTrail
 from canopsis.core.why.findings import verdict_at
 from canopsis.core.why.forecast import Scenario, forecast
-from canopsis.core.why.summary import Record, folded_by, through_cause
-from canopsis.core.why.trial import Hearing, began, tried
+from canopsis.core.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
+from canopsis.core.why.trial import DryRunInput, dry_run_rules, problem_started_at
 
 NOW = datetime(2030, 1, 7, 8, 50, tzinfo=UTC).timestamp()
 """Ten minutes before the rota is handed from Ann to Bob."""
@@ -48,13 +58,15 @@ def alarm(**fields) -> Alarm:
 
 
 def rules(*given, kind=KIND):
-    found = make(kind, [{"id": f"r{n}", "pattern": {"component": "web"}} | each for n, each in enumerate(given)], {})
+    found = build_rule_set(
+        kind, [{"id": f"r{n}", "pattern": {"component": "web"}} | each for n, each in enumerate(given)], {}
+    )
     assert found.refused == ()
     return found
 
 
 def trial(*given, leader=None, **fields):
-    return list(tried(rules(*given).rules, Hearing(alarm(**fields), leader, DIRECTORY, NOW - 60, NOW)))
+    return list(dry_run_rules(rules(*given).rules, DryRunInput(alarm(**fields), leader, DIRECTORY, NOW - 60, NOW)))
 
 
 def said(found):
@@ -86,7 +98,7 @@ def test_a_trial_follows_the_escalations_through_a_handover_and_a_gap():
     [
         ({"to": ["chat"]}, PLANNED, {"maintenance": "maintenance"}, ["300 opened chat"]),
         ({"to": ["chat"]}, ACKED, {"handled": "acknowledged"}, []),
-        ({"to": ["chat"]}, {"snooze": Snoozed("eve", "", 0, NOW + 90)}, {"handled": "snoozed"}, ["90 opened chat"]),
+        ({"to": ["chat"]}, {"snooze": SnoozeMark("eve", "", 0, NOW + 90)}, {"handled": "snoozed"}, ["90 opened chat"]),
         ({"to": ["chat"], "after": "3m"}, {}, {"lasts": "young"}, ["120 opened chat"]),
         ({"to": ["chat"]}, {"open": False}, {"lasts": "ok"}, []),
         ({"to": ["chat"]} | LATER, {}, {"schedule": "off_hours"}, ["3600 opened chat"]),
@@ -99,7 +111,7 @@ def test_a_trial_follows_the_escalations_through_a_handover_and_a_gap():
         (DIRECT, ACKED, {}, ["0 told webhook"]),
         (DIRECT, BEHIND, {}, ["0 told webhook"]),
         (DIRECT, PLANNED, {"maintenance": "maintenance"}, []),
-        (DIRECT, {"muted": Muted(2, 3)}, {"lasts": "unstable"}, []),
+        (DIRECT, {"muted": MuteState(2, 3)}, {"lasts": "unstable"}, []),
     ],
 )
 def test_each_stage_says_why_it_holds_an_alarm_back(rule, fields, holding, plan):
@@ -127,7 +139,7 @@ def test_two_rules_tell_a_receiver_once_and_a_template_may_fail():
 
 def test_a_problem_began_when_the_alarm_last_left_ok():
     steps = [step("stateinc", 1, 10), step("statedec", 0, 20), step("stateinc", 1, 30), step("stateinc", 2, 40)]
-    assert (began(alarm(steps=steps)), began(alarm(steps=steps[:1]))) == (30, NOW - 60)
+    assert (problem_started_at(alarm(steps=steps)), problem_started_at(alarm(steps=steps[:1]))) == (30, NOW - 60)
 
 
 def test_a_forecast_changes_no_notice_and_has_an_end(monkeypatch):
@@ -158,7 +170,7 @@ def record(*, decided=(), messages=(), notice=None, foreseen=(), matches=True, *
         EventTrail("e", NOW - 30, [], [Decision("notification", what, "r0", "…", code)]) for what, code in decided
     ]
     met = {"r0": rules(DIRECT).rules[0]} if matches else {}
-    return Record(alarm(**fields), NOW, met, {"r0": notice} if notice else {}, events, messages, foreseen)
+    return NotificationSummary(alarm(**fields), NOW, met, {"r0": notice} if notice else {}, events, messages, foreseen)
 
 
 @pytest.mark.parametrize(
@@ -191,7 +203,10 @@ def test_a_notice_says_what_holds_it_now_and_whom_it_missed():
     assert (said(found.held()), said(found.next())) == (["-9 gap", "0 snoozed"], ["5 told"])
     assert said(record(notice=notice("young", "ok")).held()) == ["-9 ok"]
     assert record(notice=notice("told", "ok", recipients=[Recipient(name="chat")])).held() == []
-    assert (list(folded_by([notice("folded", "ok")])), list(folded_by([notice("ok")]))) == (["r0"], [])
+    assert (list(rules_that_grouped([notice("folded", "ok")])), list(rules_that_grouped([notice("ok")]))) == (
+        ["r0"],
+        [],
+    )
 
 
 def test_the_summary_has_the_first_and_the_latest_message_to_each_receiver():
@@ -200,7 +215,7 @@ def test_the_summary_has_the_first_and_the_latest_message_to_each_receiver():
 
 
 def test_a_message_about_the_cause_from_before_the_alarm_is_marked_as_earlier():
-    found = through_cause([message(NOW - 61), message(NOW - 60)], alarm(**BEHIND))
+    found = label_cause_messages([message(NOW - 61), message(NOW - 60)], alarm(**BEHIND))
     assert [(each.through, each.earlier) for each in found] == [("sw", True), ("sw", False)]
 
 
@@ -209,7 +224,7 @@ def test_an_alarm_that_is_over_meets_rules_as_it_was():
     assert [each["state"] for each in rules_met.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
     (alert,) = rules_met.alerts_of(alarm(steps=steps))
     (ready,) = rules(DIRECT | {"pattern": {"component": "db", "state": 2, "team": "x"}}).rules
-    assert rules_met.missed(ready.rule, alert).fields == ["component", "team"]
+    assert rules_met.explain_mismatch(ready.rule, alert).fields == ["component", "team"]
 
 
 def test_the_first_event_and_the_newest_are_shown():
@@ -231,7 +246,7 @@ def test_windows_and_timing_rules_mark_an_alarm_have_ended_or_match():
         "flapping-rule r0 matches",
     ]
     steps = [step("pbhenter", message="old: a: b"), step("ack"), step("pbhenter", message="work")]
-    marks = PLANNED | {"unstable": Unstable(3, "f", NOW), "silence": Silence(0, "s", 0, "")}
+    marks = PLANNED | {"unstable": UnstableMark(3, "f", NOW), "silence": Silence(0, "s", 0, "")}
     assert timing(TimingRules(), steps=steps, **marks) == [
         "maintenance-window work marks",
         "flapping-rule f marks",

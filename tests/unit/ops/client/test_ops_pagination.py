@@ -8,7 +8,7 @@ from collections.abc import Mapping
 import pytest
 
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.client.pagination import pages
 
 
@@ -18,12 +18,12 @@ class Listing:
     def __init__(self, *sizes: int, status: int = 200):
         self.sizes, self.status, self.calls = list(sizes), status, 0
 
-    def call(self, _method: str, _path: str, *, query: Mapping[str, object]) -> Answer:
+    def call(self, _method: str, _path: str, *, query: Mapping[str, object]) -> ApiResponse:
         self.calls += 1
         start, limit = int(str(query.get("start", 0))), int(str(query["limit"]))
         end = min(7, start + (self.sizes.pop(0) if self.sizes else limit))
         more = {"next": end} if end < 7 else {}
-        return Answer(self.status, "", json.dumps({"data": list(range(start, end))} | more).encode())
+        return ApiResponse(self.status, "", json.dumps({"data": list(range(start, end))} | more).encode())
 
 
 @pytest.mark.parametrize(("sizes", "calls"), [((), 3), ((1, 1, 1), 5), ((3, 2, 1), 4)])
@@ -35,11 +35,11 @@ def test_a_page_of_large_documents_ends_early_and_the_next_one_follows(sizes, ca
 
 def test_a_list_that_is_read_by_key_goes_on_after_each_page():
     class Keyed:
-        def call(self, _method: str, _path: str, *, query: Mapping[str, object]) -> Answer:
+        def call(self, _method: str, _path: str, *, query: Mapping[str, object]) -> ApiResponse:
             assert "start" not in query
             at = int(str(query.get("after", 0)))
             page = {"data": list(range(at, min(at + 3, 7)))} | ({"next": str(at + 3)} if at < 6 else {})
-            return Answer(200, "", json.dumps(page).encode())
+            return ApiResponse(200, "", json.dumps(page).encode())
 
     assert list(pages(Keyed(), "/x", {}, 3)) == list(range(7))
 

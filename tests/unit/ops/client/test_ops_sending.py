@@ -13,18 +13,18 @@ from hypothesis import strategies as st
 
 from canopsis.errors import SiteError
 from canopsis.ops.client import sending
-from canopsis.ops.client.apiclient import Answer
-from canopsis.ops.client.sending import Result, Sender, chunks
+from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.ops.client.sending import Sender, SendResult, chunks
 
 
 class FakeApi:
     """Answers as the API does: a result for each event, or the list of those it refuses when it takes none."""
 
-    def __init__(self, answer: Callable[[list[dict[str, Any]]], Answer]):
+    def __init__(self, answer: Callable[[list[dict[str, Any]]], ApiResponse]):
         self.answer = answer
         self.requests: list[list[dict[str, Any]]] = []
 
-    def call(self, method: str, path: str, body: bytes | None = None, **_: object) -> Answer:
+    def call(self, method: str, path: str, body: bytes | None = None, **_: object) -> ApiResponse:
         assert (method, path) == ("POST", "/api/v1/events")
         assert body is not None
         events = json.loads(body)
@@ -32,12 +32,12 @@ class FakeApi:
         return self.answer(events)
 
 
-def taken(_events: Sequence[object]) -> Answer:
-    return Answer(202, "Accepted", b"{}")
+def taken(_events: Sequence[object]) -> ApiResponse:
+    return ApiResponse(202, "Accepted", b"{}")
 
 
-def refusing(is_bad: Callable[[Mapping[str, Any]], bool]) -> Callable[[list[dict[str, Any]]], Answer]:
-    def answer(events: list[dict[str, Any]]) -> Answer:
+def refusing(is_bad: Callable[[Mapping[str, Any]], bool]) -> Callable[[list[dict[str, Any]]], ApiResponse]:
+    def answer(events: list[dict[str, Any]]) -> ApiResponse:
         bad = [index for index, event in enumerate(events) if is_bad(event)]
         if not bad:
             return taken(events)
@@ -45,17 +45,17 @@ def refusing(is_bad: Callable[[Mapping[str, Any]], bool]) -> Callable[[list[dict
             {"index": index, "status": "refused", "detail": f"state: bad {index}", "field": "state"} for index in bad
         ]
         if len(bad) == len(events):
-            return Answer(400, "Bad Request", json.dumps({"detail": "refused", "errors": errors}).encode())
+            return ApiResponse(400, "Bad Request", json.dumps({"detail": "refused", "errors": errors}).encode())
         good = [
             {"index": index, "status": "accepted", "event_id": event["event_id"]} for index, event in enumerate(events)
         ]
         data = [next((error for error in errors if error["index"] == one["index"]), one) for one in good]
-        return Answer(207, "Multi-Status", json.dumps({"data": data}).encode())
+        return ApiResponse(207, "Multi-Status", json.dumps({"data": data}).encode())
 
     return answer
 
 
-def sender(answer: Callable[[list[dict[str, Any]]], Answer], patience: float = 0.0) -> tuple[Sender, FakeApi]:
+def sender(answer: Callable[[list[dict[str, Any]]], ApiResponse], patience: float = 0.0) -> tuple[Sender, FakeApi]:
     api = FakeApi(answer)
     return Sender(api, patience), api  # type: ignore[arg-type] # what a Sender uses of an Api
 
@@ -64,7 +64,7 @@ def test_all_accepted():
     send, api = sender(taken)
     results = send.send([{"component": "a"}, {"component": "b", "event_id": "mine"}])
     assert len(api.requests) == 1
-    assert results[1] == Result("mine")
+    assert results[1] == SendResult("mine")
     assert results[0].event_id == api.requests[0][0]["event_id"] != ""
     assert not any(result.error for result in results)
 
@@ -86,8 +86,8 @@ def test_refused_ones_are_told_and_the_others_get_through():
 
 def test_b6_what_was_left_out_of_an_event_is_told():
     data = [{"index": 0, "status": "accepted", "event_id": "made", "warnings": ["perf_data: 'x' is left out"]}]
-    send, _ = sender(lambda _events: Answer(202, "Accepted", json.dumps({"data": data}).encode()))
-    assert send.send([{}]) == [Result("made", warnings=("perf_data: 'x' is left out",))]
+    send, _ = sender(lambda _events: ApiResponse(202, "Accepted", json.dumps({"data": data}).encode()))
+    assert send.send([{}]) == [SendResult("made", warnings=("perf_data: 'x' is left out",))]
 
 
 def test_b13_a_byte_that_is_not_utf_8_is_sent_as_what_it_was_read_as():
@@ -116,15 +116,15 @@ def test_each_event_has_its_own_result(states):
     ],
 )
 def test_a_refusal_that_names_no_event_counts_for_all(content):
-    send, api = sender(lambda _events: Answer(400, "Bad Request", content))
+    send, api = sender(lambda _events: ApiResponse(400, "Bad Request", content))
     results = send.send([{}, {}])
     assert all(result.error.startswith("400 Bad Request") for result in results)
     assert len(api.requests) == 1
 
 
 def test_a_request_that_is_too_large_is_halved():
-    def answer(events: list[dict[str, Any]]) -> Answer:
-        return Answer(413, "Too Large", b"") if len(events) > 2 else refusing(lambda e: e["n"] == 3)(events)
+    def answer(events: list[dict[str, Any]]) -> ApiResponse:
+        return ApiResponse(413, "Too Large", b"") if len(events) > 2 else refusing(lambda e: e["n"] == 3)(events)
 
     send, api = sender(answer)
     results = send.send([{"n": n} for n in range(5)])
@@ -134,7 +134,7 @@ def test_a_request_that_is_too_large_is_halved():
 
 def test_one_event_that_is_too_large_is_refused():
     send, _ = sender(
-        lambda _events: Answer(413, "Request Entity Too Large", b'{"detail": "a body has at most 5 bytes"}')
+        lambda _events: ApiResponse(413, "Request Entity Too Large", b'{"detail": "a body has at most 5 bytes"}')
     )
     (result,) = send.send([{}])
     assert result.error == "413 Request Entity Too Large: a body has at most 5 bytes"
@@ -144,13 +144,13 @@ class TestAway:
     """A broker that is away: 503."""
 
     @staticmethod
-    def away(times: int, retry_after: float = 0.0) -> Callable[[list[dict[str, Any]]], Answer]:
+    def away(times: int, retry_after: float = 0.0) -> Callable[[list[dict[str, Any]]], ApiResponse]:
         left = [times]
 
-        def answer(events: list[dict[str, Any]]) -> Answer:
+        def answer(events: list[dict[str, Any]]) -> ApiResponse:
             left[0] -= 1
             return (
-                Answer(503, "Unavailable", b'{"detail": "no broker"}', retry_after=retry_after)
+                ApiResponse(503, "Unavailable", b'{"detail": "no broker"}', retry_after=retry_after)
                 if left[0] >= 0
                 else taken(events)
             )

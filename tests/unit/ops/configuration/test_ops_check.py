@@ -132,10 +132,10 @@ def package(prefix, monkeypatch):
     groups = (f"[canopsis.{kind}s]\n{kind} = ours.{kind}:IT\n" for kind in ("engine", "source", "notifier"))
     (info / "entry_points.txt").write_text("".join(groups))
     monkeypatch.syspath_prepend(prefix.path)
-    for found in (registry.found, sources, notifiers):
+    for found in (registry.discover_engines, sources, notifiers):
         found.cache_clear()
     yield
-    for found in (registry.found, sources, notifiers):
+    for found in (registry.discover_engines, sources, notifiers):
         found.cache_clear()
 
 

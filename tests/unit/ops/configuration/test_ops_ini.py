@@ -33,7 +33,7 @@ MODEL = File(
 GOOD = "[master]\nhosts = a:1\n"
 
 
-def read(tmp_path: Path, text: str | bytes) -> ini.Values:
+def read(tmp_path: Path, text: str | bytes) -> ini.ParsedFile:
     path = tmp_path / "sample.conf"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     return ini.read(path, MODEL, "etc/sample.conf")
@@ -139,7 +139,7 @@ def test_a_file_that_is_not_there(tmp_path):
     values = ini.read(tmp_path / "none.conf", MODEL, "etc/none.conf")
     assert list(map(str, values.problems)) == ["etc/none.conf: missing; site.yml writes it"]
     with pytest.raises(ConfigError, match=r"etc/none\.conf: missing"):
-        ini.demand(values)
+        ini.require_valid(values)
 
 
 def test_a_file_that_cannot_be_read(tmp_path):
@@ -149,10 +149,10 @@ def test_a_file_that_cannot_be_read(tmp_path):
 
 def test_demand_names_all_problems(tmp_path):
     with pytest.raises(ConfigError) as caught:
-        ini.demand(read(tmp_path, "[master]\nhosts = x\nsize = y\n"))
+        ini.require_valid(read(tmp_path, "[master]\nhosts = x\nsize = y\n"))
     assert len(str(caught.value).splitlines()) == 2
     good = read(tmp_path, GOOD)
-    assert ini.demand(good) is good
+    assert ini.require_valid(good) is good
 
 
 def test_names_keep_their_case(tmp_path):
@@ -169,11 +169,11 @@ def test_names_keep_their_case(tmp_path):
     ],
 )
 def test_nearest(name, allowed, text):
-    assert ini.nearest(name, allowed, what="keys") == text
+    assert ini.suggest_names(name, allowed, what="keys") == text
 
 
 def test_nearest_without_a_word_before():
-    assert ini.nearest("mongo", ["mongodb", "web"]) == "mongodb, web; did you mean mongodb?"
+    assert ini.suggest_names("mongo", ["mongodb", "web"]) == "mongodb, web; did you mean mongodb?"
 
 
 def test_root_reads_what_others_may_not(tmp_path):

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.errors import InputError
-from canopsis.ops.formats.event_files import Unreadable, read_csv, read_json
+from canopsis.ops.formats.event_files import UnreadableLine, read_csv, read_json
 
 
 def from_json(text: str) -> list[object]:
@@ -58,7 +58,7 @@ def test_json(text, events):
     ],
 )
 def test_what_is_no_event_is_told_with_its_line(text, line, reason):
-    (found,) = [each for each in from_json(text) if isinstance(each, Unreadable)]
+    (found,) = [each for each in from_json(text) if isinstance(each, UnreadableLine)]
     assert found.line == line
     assert found.reason.startswith(reason)
 
@@ -100,7 +100,7 @@ def test_every_layout_gives_the_same_events(events, indent, in_array):
 @given(st.text())
 def test_no_text_raises(text):
     for found in from_json(text):
-        assert isinstance(found, dict | Unreadable)
+        assert isinstance(found, dict | UnreadableLine)
 
 
 def test_csv():
@@ -118,13 +118,13 @@ def test_csv_with_windows_lines_and_blanks_in_the_header():
 @pytest.mark.parametrize("row", ["web1", "web1,1,2"])
 def test_csv_rows_of_another_length_are_told(row):
     found = from_csv(f"component,state\nweb0,0\n{row}\nweb2,2\n")
-    assert found[1] == Unreadable(3, "more or fewer cells than the header has")
+    assert found[1] == UnreadableLine(3, "more or fewer cells than the header has")
     assert found[2] == {"component": "web2", "state": "2"}
 
 
 def test_csv_that_is_none():
     (found,) = from_csv('component\n"open\n')
-    assert isinstance(found, Unreadable)
+    assert isinstance(found, UnreadableLine)
     assert found.reason.startswith("not CSV: ")
 
 

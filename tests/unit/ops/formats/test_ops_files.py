@@ -5,16 +5,16 @@ import yaml
 
 from canopsis.errors import InputError
 from canopsis.formats import spreadsheets
-from canopsis.formats.encodings import lines_of
+from canopsis.formats.encodings import read_lines
 from canopsis.ops.formats import yaml12
-from canopsis.ops.formats.event_files import Unreadable, read_csv
+from canopsis.ops.formats.event_files import UnreadableLine, read_csv
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 def test_a_text_is_read_however_it_was_saved(tmp_path, encoding):
     file = tmp_path / "events"
     file.write_bytes("wüb1\r\n€\n".encode(encoding))
-    assert list(lines_of(str(file))) == ["wüb1\r\n", "€\n"]
+    assert list(read_lines(str(file))) == ["wüb1\r\n", "€\n"]
 
 
 TABLE = """
@@ -77,7 +77,7 @@ def test_c2_a_sheet_is_read_however_it_was_saved(text):
 def test_c2_the_sum_of_a_column_is_no_host():
     [event, total] = read_csv(["component;state\n", "web1;2\n", "Total;2\n"])
     assert event["component"] == "web1"
-    assert total == Unreadable(3, "Total looks like the sum of a column, not like a component")
+    assert total == UnreadableLine(3, "Total looks like the sum of a column, not like a component")
 
 
 def test_c2_a_sheet_is_a_table_by_its_first_column():

@@ -9,7 +9,7 @@ from ops_scratch import write
 
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.host import daemon, orphans, services
-from canopsis.ops.host.supervisor import Program, Reread
+from canopsis.ops.host.supervisor import ConfigChanges, Program
 
 
 @dataclass
@@ -17,7 +17,7 @@ class FakeSupervisor:
     """Programs that go where they are sent: by way of ``STARTING`` or ``STOPPING``, one look each."""
 
     found: dict[str, Program] = field(default_factory=dict)
-    difference: Reread = field(default_factory=Reread)
+    difference: ConfigChanges = field(default_factory=ConfigChanges)
     stuck: set[str] = field(default_factory=set)
     calls: list[str] = field(default_factory=list)
 
@@ -56,7 +56,7 @@ class FakeSupervisor:
         self.calls.append(f"stop {name}")
         self.found[name] = replace(self.found[name], state="STOPPING")
 
-    def reread(self) -> Reread:
+    def reread(self) -> ConfigChanges:
         self.calls.append("reread")
         return self.difference
 
@@ -165,20 +165,20 @@ class TestFiles:
     """Program files that are not the ones in effect."""
 
     def test_a_new_one_is_added(self, prefix, spoken):
-        spoken.difference = Reread(added=frozenset({"collectd", "engine-worker"}))
+        spoken.difference = ConfigChanges(added=frozenset({"collectd", "engine-worker"}))
         services.start(prefix, "collectd", print)
         assert spoken.calls == ["reread", "add collectd", "start collectd"]
 
     @pytest.mark.parametrize("state", ["STOPPED", "EXITED", "FATAL"])
     def test_a_changed_one_that_is_down_is_replaced(self, prefix, spoken, state):
         spoken.has("collectd", state)
-        spoken.difference = Reread(changed=frozenset({"collectd"}))
+        spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
         services.start(prefix, "collectd", print)
         assert spoken.calls == ["reread", "remove collectd", "add collectd", "start collectd"]
 
     def test_a_changed_one_that_runs_is_told(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
-        spoken.difference = Reread(changed=frozenset({"collectd"}))
+        spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.text.endswith("its file has changed: restart it to apply the change")
         assert spoken.calls == ["reread"]
@@ -186,7 +186,7 @@ class TestFiles:
     def test_others_are_not_touched(self, prefix, spoken):
         spoken.has("collectd", "STOPPED")
         spoken.has("engine-worker", "STOPPED")
-        spoken.difference = Reread(changed=frozenset({"engine-worker"}))
+        spoken.difference = ConfigChanges(changed=frozenset({"engine-worker"}))
         services.start(prefix, "collectd", print)
         assert spoken.calls == ["reread", "start collectd"]
 
@@ -194,7 +194,7 @@ class TestFiles:
     def test_a_removed_one_goes_once_it_is_down(self, prefix, spoken, state, removed):
         spoken.has("collectd", "RUNNING")
         spoken.has("engine-old", state)
-        spoken.difference = Reread(removed=frozenset({"engine-old"}))
+        spoken.difference = ConfigChanges(removed=frozenset({"engine-old"}))
         services.start(prefix, "collectd", print)
         assert ("remove engine-old" in spoken.calls) is removed
 
@@ -278,7 +278,7 @@ class TestStop:
 class TestRestart:
     def test_it_stops_then_puts_files_into_effect_then_starts(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
-        spoken.difference = Reread(changed=frozenset({"collectd"}))
+        spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
         said: list[str] = []
         (outcome,) = services.restart(prefix, "collectd", said.append)
         assert outcome.changed

@@ -40,11 +40,11 @@ class TestServes:
     )
     def test_ours(self, prefix, conf, command):
         own = process(os.getpid(), *(part.format(conf=conf) for part in command))
-        assert daemon._serves(own, prefix)
+        assert daemon._is_supervisord_of(own, prefix)
 
     def test_ours_by_a_relative_path(self, prefix, conf, monkeypatch):
         monkeypatch.chdir(prefix.path)
-        assert daemon._serves(process(os.getpid(), "supervisord", "-c", conf.name), prefix)
+        assert daemon._is_supervisord_of(process(os.getpid(), "supervisord", "-c", conf.name), prefix)
 
     @pytest.mark.parametrize(
         "command",
@@ -62,7 +62,7 @@ class TestServes:
     )
     def test_others(self, prefix, conf, command):
         other = process(os.getpid(), *(part.format(conf=conf) for part in command))
-        assert not daemon._serves(other, prefix)
+        assert not daemon._is_supervisord_of(other, prefix)
 
     def test_the_running_one(self, prefix, conf, monkeypatch):
         ours = process(os.getpid(), "supervisord", "-c", str(conf))
@@ -110,13 +110,15 @@ class TestRefused:
 
     def test_what_it_said_is_told_without_its_advice(self, prefix):
         output = io.StringIO("Error: bad value\nFor help, use supervisord -h\n")
-        text = daemon._why_not(prefix, output)
+        text = daemon._describe_start_failure(prefix, output)
         assert text.splitlines() == [
             "supervisord failed to start: Error: bad value",
             f"  configuration: {prefix.supervisord_conf}",
             f"  log: {prefix.log / 'supervisord.log'}",
         ]
-        assert daemon._why_not(prefix, io.StringIO("")).startswith("supervisord failed to start: it said nothing")
+        assert daemon._describe_start_failure(prefix, io.StringIO("")).startswith(
+            "supervisord failed to start: it said nothing"
+        )
 
 
 class TestEnsure:
@@ -185,7 +187,7 @@ class TestEnsure:
         assert launched == [True]
 
     def test_a_lock_that_is_held_for_ever(self, prefix, launched, monkeypatch):
-        monkeypatch.setattr(daemon, "_LONGEST_STOP", 0.1)
+        monkeypatch.setattr(daemon, "_MAX_STOP_SECONDS", 0.1)
         prefix.run.mkdir(parents=True)
         with (prefix.run / "service.lock").open("a") as holder:
             fcntl.flock(holder, fcntl.LOCK_EX)
@@ -219,7 +221,7 @@ def test_shutdown_of_one_that_does_not_end(prefix, conf, monkeypatch):
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as stuck:
         ours = Process(stuck.pid, 1, stuck.pid, stuck.pid, ("supervisord", "-c", str(conf)))
         monkeypatch.setattr(processes, "all_processes", lambda: iter([ours]))
-        monkeypatch.setattr(daemon, "_LONGEST_STOP", 0.05)
+        monkeypatch.setattr(daemon, "_MAX_STOP_SECONDS", 0.05)
         monkeypatch.setattr(daemon, "answers", lambda _prefix: True)
         monkeypatch.setattr(daemon.Supervisor, "shutdown", lambda _self: None)
         with pytest.raises(SiteError, match=rf"supervisord \(pid {stuck.pid}\) does not exit; see .*supervisord\.log"):

@@ -41,7 +41,7 @@ def starts(prefix, monkeypatch):
 
 def kept(prefix: Prefix) -> list[str]:
     said: list[str] = []
-    keeper.keep(prefix, said.append, pause=0.0)
+    keeper.supervise(prefix, said.append, pause=0.0)
     return said
 
 
@@ -86,5 +86,5 @@ def test_one_that_did_not_live_long_has_to_wait(prefix, starts):
     said: list[str] = []
     starts += ["stopped"]
     before = keeper.time.monotonic()
-    keeper.keep(prefix, said.append, pause=0.2)
+    keeper.supervise(prefix, said.append, pause=0.2)
     assert keeper.time.monotonic() - before >= 0.2

@@ -211,7 +211,7 @@ class TestOrphans:
         beam = self.left(prefix, 11, 10, "rabbitmq-server", group=10)
         epmd = self.left(prefix, 12, 1, "rabbitmq-server", session=12)
         found = {process.pid: process for process in (wrapper, beam, epmd)}
-        assert orphans.heads(found) == [wrapper]
+        assert orphans.main_processes(found) == [wrapper]
 
     def test_nothing_left_is_nothing_said(self, prefix, monkeypatch):
         monkeypatch.setattr(processes, "all_processes", lambda: iter(()))

@@ -11,9 +11,9 @@ from ops_scratch import write
 
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops.host import hypcontrol, probes, services
-from canopsis.ops.host.hypcontrol import Result, ServiceGroup
+from canopsis.ops.host.hypcontrol import ServiceGroup, ServiceResult
 from canopsis.ops.host.programs import ProgramFile
-from canopsis.ops.host.services import Outcome, Watch
+from canopsis.ops.host.services import ProgramOutcome, StartupWatch
 from canopsis.ops.host.supervisor import Program
 
 RUNNING = Program("web", "web", "RUNNING", "pid 5, uptime 0:00:02", pid=5, start=100, now=102)
@@ -25,7 +25,7 @@ KNOWN = ["amqp2engines", "mongodb", "rabbitmq-server", "webserver"]
 def watch(prefix):
     prefix.log.mkdir(parents=True)
     file = ProgramFile("web", prefix.etc("supervisord.d/web.conf"), "gunicorn")
-    return Watch(prefix, file, was_running=False, stale=False)
+    return StartupWatch(prefix, file, was_running=False, stale=False)
 
 
 class TestVerdict:
@@ -71,11 +71,11 @@ class TestVerdict:
 
 class TestOutcome:
     def test_started(self, watch):
-        assert watch.outcome(RUNNING, 1.234) == Outcome("web", "web: running (pid 5, 1.2 s)", True, 1.234)
+        assert watch.outcome(RUNNING, 1.234) == ProgramOutcome("web", "web: running (pid 5, 1.2 s)", True, 1.234)
 
     def test_already_running(self, watch):
         watch.was_running = True
-        assert watch.outcome(RUNNING, 0.1) == Outcome("web", "web: already running (pid 5)", False)
+        assert watch.outcome(RUNNING, 0.1) == ProgramOutcome("web", "web: already running (pid 5)", False)
 
     def test_a_changed_file_is_told(self, watch):
         watch.was_running = watch.stale = True
@@ -168,14 +168,14 @@ class TestPlan:
             hypcontrol.plan([("backend", ("mongod",))], KNOWN)
 
     def test_results_keep_their_order_and_errors_stay_with_their_service(self):
-        def work(service: str) -> list[Outcome]:
+        def work(service: str) -> list[ProgramOutcome]:
             if service == "b":
                 raise SiteError("b is broken")
-            return [Outcome(service, f"{service}: done", True)]
+            return [ProgramOutcome(service, f"{service}: done", True)]
 
         results = list(hypcontrol.run(ServiceGroup("backend", ("a", "b", "c")), work))
         assert [result.service for result in results] == ["a", "b", "c"]
-        assert results[1] == Result("b", error="b is broken")
+        assert results[1] == ServiceResult("b", error="b is broken")
         assert results[2].outcomes[0].text == "c: done"
 
 

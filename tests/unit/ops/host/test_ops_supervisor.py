@@ -13,7 +13,7 @@ from supervisor.xmlrpc import Faults
 
 from canopsis.errors import SiteError
 from canopsis.ops.host import supervisor as module
-from canopsis.ops.host.supervisor import DOWN, UP, Program, Reread, Supervisor
+from canopsis.ops.host.supervisor import DOWN, UP, ConfigChanges, Program, Supervisor
 
 INFO: dict[str, Any] = {
     "name": "web",
@@ -93,7 +93,7 @@ def test_another_fault_is_not_swallowed():
 def test_answers():
     spoken, _ = speaking(getState={"statecode": 1, "statename": "RUNNING"})
     assert spoken.answers()
-    assert not spoken.is_ending()
+    assert not spoken.is_shutting_down()
 
 
 ENDING = Fault(Faults.SHUTDOWN_STATE, "SHUTDOWN_STATE")
@@ -102,13 +102,13 @@ ENDING = Fault(Faults.SHUTDOWN_STATE, "SHUTDOWN_STATE")
 def test_one_that_ends_does_not_answer():
     spoken, _ = speaking(getState=ENDING)
     assert not spoken.answers()
-    assert spoken.is_ending()
+    assert spoken.is_shutting_down()
 
 
 @pytest.mark.parametrize("error", [Fault(Faults.FAILED, "FAILED"), ConnectionRefusedError(111, "Connection refused")])
 def test_another_refusal_is_not_an_end(error):
     spoken, _ = speaking(getState=error)
-    assert not spoken.is_ending()
+    assert not spoken.is_shutting_down()
 
 
 @pytest.mark.parametrize(
@@ -192,7 +192,7 @@ def test_a_stop_of_what_is_down(fault):
 
 def test_reread():
     spoken, _ = speaking(reloadConfig=[[["a"], ["b", "c"], []]])
-    assert spoken.reread() == Reread(frozenset("a"), frozenset("bc"), frozenset())
+    assert spoken.reread() == ConfigChanges(frozenset("a"), frozenset("bc"), frozenset())
 
 
 def test_reread_of_a_wrong_file():

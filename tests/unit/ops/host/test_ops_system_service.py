@@ -58,24 +58,24 @@ def test_f6_a_unit_of_systemd_is_one_too(tmp_path):
     (tmp_path / "units").mkdir()
     (tmp_path / "units" / "ssh.service").touch()
     with pytest.raises(Became):
-        system_service.hand_on(["ssh", "status"])
+        system_service.delegate_to_system(["ssh", "status"])
 
 
 @pytest.mark.parametrize("name", ["mongodb", "engine-worker", "amqp2engines"])
 def test_ours_comes_first(system, name):
     system(name)
-    system_service.hand_on([name, "status"])
+    system_service.delegate_to_system([name, "status"])
 
 
 @pytest.mark.parametrize("argv", [[], ["--status-all"], ["nobody", "status"], ["../ssh", "status"]])
 def test_what_nobody_knows_stays_ours(system, argv):
     """It is refused with the names that there are."""
     system("ssh")
-    system_service.hand_on(argv)
+    system_service.delegate_to_system(argv)
 
 
 def test_a_host_without_a_service_command(system, prefix, monkeypatch):
     system("ssh")
     monkeypatch.setenv("PATH", str(prefix.path / "bin"))
-    monkeypatch.setattr(system_service, "_USUAL", ())
-    system_service.hand_on(["ssh", "status"])
+    monkeypatch.setattr(system_service, "_SYSTEM_FOLDERS", ())
+    system_service.delegate_to_system(["ssh", "status"])

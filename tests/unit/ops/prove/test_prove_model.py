@@ -13,7 +13,7 @@ from canopsis.ops.prove import compare, explain
 from canopsis.ops.prove.alarm import Alarm, Count, Mark, Snooze, Step, Ticket
 from canopsis.ops.prove.explain import Delays
 from canopsis.ops.prove.model import Entity
-from canopsis.ops.prove.operator_actions import ACTS
+from canopsis.ops.prove.operator_actions import ACTION_HANDLERS
 
 NAME = "component:a"
 
@@ -23,7 +23,7 @@ def after(*events: Event) -> Entity:
 
 
 def differences(events: Sequence[Event], seen: Sequence[Alarm], delays: Delays) -> compare.Differences:
-    return compare.of_alarms(NAME, explain.explain(events, seen, delays), seen)
+    return compare.compare_alarms(NAME, explain.explain(events, seen, delays), seen)
 
 
 def resolve(t: float, value: int = 0) -> Step:
@@ -47,7 +47,7 @@ def test_a_problem_opens_changes_and_ends():
 
 
 def test_ok_opens_nothing_and_actions_need_an_alarm():
-    found = after(check(1, 0), *(event(kind, 2, author="x") for kind in ACTS))
+    found = after(check(1, 0), *(event(kind, 2, author="x") for kind in ACTION_HANDLERS))
     assert found.alarms == ()
 
 
@@ -236,7 +236,7 @@ SNOOZED = [check(1, 2), event("snooze", 2, duration=3.0), event("comment", 4, ou
 def slept(ends: float, before: int, value: int = 2) -> list[Alarm]:
     """Return the alarms when the site ends the snooze of ``SNOOZED`` at ``ends``, before that event."""
     entity = after(*SNOOZED[:before])
-    entity = explain.awake(entity, Step("unsnooze", value, "canopsis", "", ends, "u"))
+    entity = explain.unsnoozed(entity, Step("unsnooze", value, "canopsis", "", ends, "u"))
     return list(reduce(Entity.take, SNOOZED[before:], entity).alarms)
 
 
@@ -256,16 +256,16 @@ def test_a_snooze_that_ends_too_early_or_twice_is_wrong():
 
 def test_a_snooze_and_the_alarm_may_end_one_after_the_other():
     events = [*SNOOZED[:2], check(3, 0)]
-    entity = explain.awake(after(*events), Step("unsnooze", 0, "canopsis", "", 6.0, "u"))
+    entity = explain.unsnoozed(after(*events), Step("unsnooze", 0, "canopsis", "", 6.0, "u"))
     seen = explain.resolved(entity, resolve(7.0)).alarms
     assert not differences(events, seen, Delays())
 
 
 def test_a_snooze_that_does_not_end_is_seen():
     seen = after(*SNOOZED).alarms
-    assert not compare.of_snoozes(NAME, seen, Delays(wake=60.0), now=65.0)
-    assert compare.of_snoozes(NAME, seen, Delays(wake=60.0), now=65.1).lost == 1
-    assert not compare.of_snoozes(NAME, slept(6.0, 3), Delays(wake=60.0), now=65.1)
+    assert not compare.check_snoozes(NAME, seen, Delays(wake=60.0), now=65.0)
+    assert compare.check_snoozes(NAME, seen, Delays(wake=60.0), now=65.1).lost == 1
+    assert not compare.check_snoozes(NAME, slept(6.0, 3), Delays(wake=60.0), now=65.1)
 
 
 # --- what is told
@@ -347,7 +347,7 @@ def logged(*events: Event) -> list[Event]:
 
 def test_each_event_is_logged_once():
     resolves = {**event("resolve", 9), "_id": "r", "author": "canopsis"}
-    assert not compare.of_log(NAME, [*EVENTS, EVENTS[0]], [*logged(*EVENTS), resolves])
+    assert not compare.compare_log(NAME, [*EVENTS, EVENTS[0]], [*logged(*EVENTS), resolves])
 
 
 @pytest.mark.parametrize(
@@ -360,7 +360,7 @@ def test_each_event_is_logged_once():
     ],
 )
 def test_a_fault_of_the_log_is_seen(seen, count, text):
-    found = compare.of_log(NAME, EVENTS, logged(*seen))
+    found = compare.compare_log(NAME, EVENTS, logged(*seen))
     assert {name: getattr(found, name) for name in compare.COUNTS if getattr(found, name)} == {count: 1}
     assert text in found.texts[0]
 
@@ -369,8 +369,10 @@ def test_an_outcome_that_does_not_say_what_became_of_an_action_is_seen():
     events = [check(1, 2), event("ack", 2), event("ack", 3)]
     must = explain.explain(events, [], Delays())
     told = logged(events[0], {**events[1], "outcome": "applied"}, {**events[2], "outcome": "acknowledged already"})
-    assert not compare.of_outcomes(NAME, must, told)
-    found = compare.of_outcomes(NAME, must, [told[0], told[1] | {"outcome": "?"}, told[2] | {"outcome": "applied"}])
+    assert not compare.compare_outcomes(NAME, must, told)
+    found = compare.compare_outcomes(
+        NAME, must, [told[0], told[1] | {"outcome": "?"}, told[2] | {"outcome": "applied"}]
+    )
     assert found.texts == (
         f"{NAME}: outcome of event e2 is '?', it changed the alarm",
         f"{NAME}: outcome of event e3 is 'applied', it did not change the alarm",

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import Answer
+from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.prove import observe
 from canopsis.ops.prove.alarm import Count, Mark, Snooze, Ticket
 
@@ -39,15 +39,15 @@ class Site:
     def data(self, _method: str, _path: str) -> list[Mapping[str, Any]]:
         return [ALARM | {"steps": self.steps}]
 
-    def call(self, _method: str, path: str, *, query: Mapping[str, object]) -> Answer:
+    def call(self, _method: str, path: str, *, query: Mapping[str, object]) -> ApiResponse:
         if path == "/api/v1/alarms":
-            return Answer(200, "", b'{"data": [{"_id": "a 1"}]}')
+            return ApiResponse(200, "", b'{"data": [{"_id": "a 1"}]}')
         assert path == "/api/v1/alarms/a%201/steps"
         self.calls += 1
         last = int(str(query.get("older", len(STEPS))))
         first = max(0, last - 2)
         body = {"data": STEPS[first:last][::-1], "older": str(first) if first else None}
-        return Answer(self.status, "", json.dumps(body).encode())
+        return ApiResponse(self.status, "", json.dumps(body).encode())
 
 
 def test_b5_older_steps_are_read_too():

@@ -16,23 +16,23 @@ import pytest
 from prove_fakes import FakeSite, doubled, entity_of, with_steps
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client.apiclient import Answer, Api
+from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.host.processes import PROC, await_end, end
 from canopsis.ops.host.supervisor import Program
 from canopsis.ops.prove import bulk, outages, plan, report, run
-from canopsis.ops.prove.bulk import Asked
+from canopsis.ops.prove.bulk import BulkRequest
 from canopsis.ops.prove.compare import Differences
 from canopsis.ops.prove.model import Entity
-from canopsis.ops.prove.operator_actions import ACTS
+from canopsis.ops.prove.operator_actions import ACTION_HANDLERS
 from canopsis.ops.prove.outages import Command, Freeze, Kill, Strike
-from canopsis.ops.prove.plan import Bulk, Script, Turn
+from canopsis.ops.prove.plan import BulkAction, PlannedEvent, Script
 from canopsis.ops.prove.run import Options, Proof, Round, Site
-from canopsis.ops.prove.sender import CLOCKS_APART, Sender, caller
+from canopsis.ops.prove.sender import MAX_CLOCK_SKEW, Sender, caller
 from canopsis.ops.wait import until
 
 NOW = 1_800_000_000.0
 AWAY = SiteError("no API")
-BUSY = Answer(503, "Service Unavailable", b"{}")
+BUSY = ApiResponse(503, "Service Unavailable", b"{}")
 
 
 # --- the plan
@@ -61,7 +61,7 @@ def test_scripts_are_what_they_are_said_to_be(seed):
 def test_a_plan_has_everything_in_it():
     turns = [turn for script in plan.scripts(Random(1), "p", 1000, 25) for turn in script.turns]
     assert {turn.how for turn in turns} == {"new", "late", "again"}
-    assert {turn.event["event_type"] for turn in turns} == {"check", *ACTS}
+    assert {turn.event["event_type"] for turn in turns} == {"check", *ACTION_HANDLERS}
     assert {turn.event["connector"] for turn in turns} == {plan.CONNECTOR}
 
 
@@ -76,27 +76,27 @@ def test_each_sender_has_entities_of_its_own_and_sends_their_turns_in_order():
             turns = [place.turn for request in lane for place in places(request) if place.script == script]
             assert turns == list(range(len(found[script].turns)))
     assert {len(places(request)) for lane in lanes for request in lane} >= {1, 2, 3}
-    bulks = [(lane, request) for lane in range(3) for request in lanes[lane] if isinstance(request, Bulk)]
+    bulks = [(lane, request) for lane in range(3) for request in lanes[lane] if isinstance(request, BulkAction)]
     assert [set(request.scripts) for _, request in bulks] == [owners[lane] for lane, _ in bulks]
     assert len({request.task_id for _, request in bulks}) == len(bulks) == 6
     seeds = [plan.lanes(Random(seed), "p", found, 3) for seed in range(20)]
-    actions = {each.action for made in seeds for lane in made for each in lane if isinstance(each, Bulk)}
-    assert actions == ACTS.keys()
+    actions = {each.action for made in seeds for lane in made for each in lane if isinstance(each, BulkAction)}
+    assert actions == ACTION_HANDLERS.keys()
 
 
-def places(request: plan.Request) -> list[plan.Place]:
-    return [] if isinstance(request, Bulk) else request
+def places(request: plan.Request) -> list[plan.EventPosition]:
+    return [] if isinstance(request, BulkAction) else request
 
 
 # --- sending
 
 
-def turn(number: int, how: plan.How = "new") -> Turn:
+def turn(number: int, how: plan.Timing = "new") -> PlannedEvent:
     source = {"connector": "c", "connector_name": "n", "component": "a", "state": 1, "output": "o"}
-    return Turn({"event_type": "check", "event_id": f"e{number}", **source}, how)
+    return PlannedEvent({"event_type": "check", "event_id": f"e{number}", **source}, how)
 
 
-def sender(site: FakeSite, *turns: Turn, patience: float = 5.0) -> Sender:
+def sender(site: FakeSite, *turns: PlannedEvent, patience: float = 5.0) -> Sender:
     script = Script("component:a", turns, turn(99))
     return Sender([script], site.call, threading.Event(), patience=patience, now=lambda: NOW)
 
@@ -109,7 +109,7 @@ def test_times_rise_but_for_late_checks_and_repeats():
         sending.send([(0, each)])
     first, second, late, again, last = [events[0]["timestamp"] for events in site.posts]
     assert late < first - 30
-    assert again == first == NOW - CLOCKS_APART
+    assert again == first == NOW - MAX_CLOCK_SKEW
     assert first < second < last
     assert [event["event_id"] for event in sending.tally.accepted[0]] == ["e1", "e2", "e3", "e1", "e4"]
 
@@ -128,7 +128,7 @@ def test_what_is_not_accepted_is_sent_again_as_it_was(lies):
 
 def test_of_an_answer_for_each_only_what_is_left_is_sent_again():
     told = [{"event_id": "e1", "status": "accepted"}, {"event_id": "e2", "status": "refused"}]
-    site = FakeSite([Answer(207, "Multi-Status", json.dumps({"data": told}).encode())])
+    site = FakeSite([ApiResponse(207, "Multi-Status", json.dumps({"data": told}).encode())])
     sending = sender(site)
     sending.send([(0, turn(1)), (0, turn(2))])
     assert sending.tally.sent == 1
@@ -136,7 +136,7 @@ def test_of_an_answer_for_each_only_what_is_left_is_sent_again():
 
 
 def test_a_refusal_is_kept_and_ends_the_retries():
-    site = FakeSite([Answer(400, "Bad Request", b'{"detail": "no"}')])
+    site = FakeSite([ApiResponse(400, "Bad Request", b'{"detail": "no"}')])
     sending = sender(site)
     sending.send([(0, turn(1))])
     assert len(site.posts) == 1
@@ -144,7 +144,7 @@ def test_a_refusal_is_kept_and_ends_the_retries():
 
 
 def test_a_fault_of_the_api_is_told_and_the_event_is_sent_again():
-    site = FakeSite([Answer(500, "Internal Server Error", b"{}")])
+    site = FakeSite([ApiResponse(500, "Internal Server Error", b"{}")])
     sending = sender(site)
     sending.send([(0, turn(1))])
     assert sending.tally.sent == 1
@@ -187,7 +187,7 @@ def test_the_next_address_is_asked_where_one_does_not_answer():
 
 # --- actions on many alarms
 
-BULK = Bulk("t1", "ack", {"message": "known"}, (0, 1))
+BULK = BulkAction("t1", "ack", {"message": "known"}, (0, 1))
 
 
 def many(site: FakeSite) -> Sender:
@@ -207,24 +207,24 @@ def test_an_action_on_many_alarms_is_for_those_that_are_open():
     _, event = sending.tally.accepted[0]
     assert (event["event_type"], event["event_id"], event["output"]) == ("ack", "t1.0", "known")
     assert site.entities["component:a"].steps[-1][1].type == "ack"
-    assert not bulk.of_task(site.call, asked)
+    assert not bulk.check_task(site.call, asked)
     site.tasks["t1"]["pending"] = 1
-    assert bulk.of_task(site.call, asked).wrong == 1
+    assert bulk.check_task(site.call, asked).wrong == 1
 
 
 def test_with_none_open_nothing_is_asked():
     site = FakeSite()
     sending = many(site)
-    sending.act(Bulk("t1", "ack", {}, (1,)))
+    sending.act(BulkAction("t1", "ack", {}, (1,)))
     assert (sending.tally.asked, site.tasks) == ([], {})
 
 
 @pytest.mark.parametrize(
     ("answer", "told"),
     [
-        (Answer(503, "Service Unavailable", b"{}"), []),
-        (Answer(429, "Too Many Requests", b"{}"), []),
-        (Answer(422, "Unprocessable", b"{}"), ["task t1 was refused: 422 Unprocessable"]),
+        (ApiResponse(503, "Service Unavailable", b"{}"), []),
+        (ApiResponse(429, "Too Many Requests", b"{}"), []),
+        (ApiResponse(422, "Unprocessable", b"{}"), ["task t1 was refused: 422 Unprocessable"]),
     ],
 )
 def test_an_action_on_many_alarms_is_asked_for_until_it_is_accepted(answer, told):
@@ -238,7 +238,7 @@ def test_an_action_on_many_alarms_is_asked_for_until_it_is_accepted(answer, told
 
 
 def test_an_event_of_the_api_has_the_time_that_the_log_has():
-    asked = Asked(Bulk("t1", "snooze", {"duration": 2.5}, (0, 1)), {0: "a", 1: "b"}, "me", {"b"})
+    asked = BulkRequest(BulkAction("t1", "snooze", {"duration": 2.5}, (0, 1)), {0: "a", 1: "b"}, "me", {"b"})
     (first, second) = [event for _, event in asked.events()]
     assert (first["duration"], first["output"], first["author"]) == (2.5, "", "me")
     both = [{"_id": "t1.0", "timestamp": 5.0}, {"_id": "t1.1", "timestamp": 6.0}]
@@ -339,7 +339,7 @@ def test_a_command_strikes_and_another_takes_it_back(tmp_path):
 
 
 def names(kinds: str, **pids: int) -> list[str]:
-    return [each.name for each in outages.of_programs(kinds.split(","), FakeSupervisor(**pids))]
+    return [each.name for each in outages.program_strikes(kinds.split(","), FakeSupervisor(**pids))]
 
 
 def test_strikes_are_those_of_the_programs_of_this_host():
@@ -354,9 +354,11 @@ def test_strikes_are_those_of_the_programs_of_this_host():
 
 def test_each_strike_has_a_round_of_its_own_before_they_come_at_random():
     found: list[Strike] = [Command(name, "true", "true") for name in "abc"]
-    alone = [outages.volleys(Random(1), found, number, 4.0) for number in range(3)]
+    alone = [outages.plan_strike_groups(Random(1), found, number, 4.0) for number in range(3)]
     assert [[each.name for each in volley.strikes] for (volley,) in alone] == [["a"], ["b"], ["c"]]
-    later = [volley for number in range(3, 60) for volley in outages.volleys(Random(number), found, number, 4.0)]
+    later = [
+        volley for number in range(3, 60) for volley in outages.plan_strike_groups(Random(number), found, number, 4.0)
+    ]
     assert {len(volley.strikes) for volley in later} == {1, 2}
     assert all(0 <= volley.lasting <= 4 for volley in later)
 
@@ -424,7 +426,7 @@ def test_a_site_that_does_not_is_found_out(spoil, count):
 
 
 def test_what_can_no_longer_become_right_is_not_waited_for(monkeypatch):
-    monkeypatch.setattr(run, "_IN_VAIN", 0.05)
+    monkeypatch.setattr(run, "_PERMANENT_AFTER_SECONDS", 0.05)
     site, begin = FakeSite(spoil=doubled), time.monotonic()
     found = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0))
     assert next(found.rounds()).differences.doubled == 2
@@ -432,7 +434,7 @@ def test_what_can_no_longer_become_right_is_not_waited_for(monkeypatch):
 
 
 def test_what_is_read_while_it_changes_is_read_again(monkeypatch):
-    monkeypatch.setattr(run, "_IN_VAIN", 600.0)
+    monkeypatch.setattr(run, "_PERMANENT_AFTER_SECONDS", 600.0)
     shown = [doubled, lost, swapped]
 
     def spoil(entity: Entity) -> Entity:
@@ -481,7 +483,7 @@ def test_alarms_can_be_kept():
 
 
 def test_a_site_that_does_not_recover_is_told(monkeypatch):
-    monkeypatch.setattr(run, "_REMEMBERED", 0.0)
+    monkeypatch.setattr(run, "_CRASH_REPORT_SECONDS", 0.0)
     found = proof(FakeSite(), Recorded("cut"), problems=("mongodb is FATAL",))
     assert found.end() == ["mongodb is FATAL"]
 

@@ -8,9 +8,9 @@ from runtime_fakes import NOW, FakePublisher
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.registry import registry
-from canopsis.runtime.messages.batcher import BUSY, LONGEST, Batcher
+from canopsis.runtime.messages.batcher import BUSY_RATE, MAX_DELAY, Batcher
 from canopsis.runtime.messages.outbox import Outbox
-from canopsis.runtime.pipeline import Outcome
+from canopsis.runtime.pipeline import BatchResult
 
 
 def event(component="a", **fields):
@@ -26,7 +26,7 @@ def clock():
 def busy(clock):
     """A batcher under load that has just sent all, and knows that ``a`` is critical."""
     batcher = Batcher(lambda: clock[0])
-    batcher.see(int(10 * BUSY), [event(state=2)])
+    batcher.see(int(10 * BUSY_RATE), [event(state=2)])
     batcher.all_sent()
     return batcher
 
@@ -42,8 +42,8 @@ def test_lone_events_do_not_wait(clock):
 
 def test_under_load_repeats_and_measures_wait_a_while(busy, clock):
     busy.see(3, [event(state=2), event("b", state=0), event(event_type="perf", perf_data="x=1")])
-    assert (busy.is_all_due(), busy.take_urgent(), busy.seconds_left()) == (False, set(), LONGEST)
-    clock[0] += LONGEST
+    assert (busy.is_all_due(), busy.take_urgent(), busy.seconds_left()) == (False, set(), MAX_DELAY)
+    clock[0] += MAX_DELAY
     assert busy.is_all_due()
 
 
@@ -68,7 +68,7 @@ def test_an_urgent_event_takes_along_what_came_before_it_in_its_partition():
     first, other, urgent = event(state=0), event("b", state=1), event(state=2)
     assert partition_of(first.entity_id, 8) != partition_of(other.entity_id, 8)
     for each in first, other, urgent:
-        outbox.publish(Outcome(hops={"context": [each]}))
+        outbox.publish(BatchResult(hops={"context": [each]}))
     assert publisher.sent == []
     outbox.hurry([urgent.entity_id])
     assert len(publisher.sent) == 1

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from runtime_fakes import NOW, as_stored
 
-from canopsis.runtime.contract import Dead, InternalMessage
+from canopsis.runtime.contract import InternalMessage, RejectedMessage
 from canopsis.runtime.messages import dead_letters
 
 anything = st.recursive(
@@ -30,7 +30,9 @@ raw_messages = st.builds(
 class TestTotalLetters:
     @given(raw=raw_messages, reason=st.text(st.characters(codec=None)), at=st.text(max_size=9), now=st.floats())
     def test_a1_whatever_came_a_letter_can_be_made_of_it(self, raw, reason, at, now):
-        (operation,) = dead_letters.letters([("cleaner_events", Dead.of(raw, reason, at))], now)["dead_letters"]
+        (operation,) = dead_letters.dead_letter_writes([("cleaner_events", RejectedMessage.of(raw, reason, at))], now)[
+            "dead_letters"
+        ]
         document = as_stored(operation)
         assert bson.decode(bson.encode(document))["body"] == raw.body
         for least in (
@@ -41,9 +43,9 @@ class TestTotalLetters:
 
     @given(raw=raw_messages, reason=st.text(), now=st.floats(NOW, NOW + 9))
     def test_e3_the_same_letter_again_is_counted(self, raw, reason, now):
-        dead = Dead.of(raw, reason, "state")
-        (one,) = dead_letters.letters([("a", dead)], NOW)["dead_letters"]
-        (two,) = dead_letters.letters([("a", dead), ("a", dead)], now)["dead_letters"]
+        dead = RejectedMessage.of(raw, reason, "state")
+        (one,) = dead_letters.dead_letter_writes([("a", dead)], NOW)["dead_letters"]
+        (two,) = dead_letters.dead_letter_writes([("a", dead), ("a", dead)], now)["dead_letters"]
         assert as_stored(one)["_id"] == as_stored(two)["_id"]
         assert (as_stored(one)["count"], as_stored(two)["count"]) == (1, 2)
 
@@ -62,9 +64,9 @@ class TestTotalLetters:
     def test_e3_numbers_do_not_make_another_source(self, one, other, equal):
         ids = {
             as_stored(
-                dead_letters.letters([("e", Dead(body, f"state: {len(body)} is refused", "state"))], NOW)[
-                    "dead_letters"
-                ][0]
+                dead_letters.dead_letter_writes(
+                    [("e", RejectedMessage(body, f"state: {len(body)} is refused", "state"))], NOW
+                )["dead_letters"][0]
             )["_id"]
             for body in (one, other)
         }
@@ -72,13 +74,13 @@ class TestTotalLetters:
 
     def test_e3_another_reason_engine_or_field_is_another_letter(self):
         made = [
-            ("a", Dead(b"x", "r", "f")),
-            ("b", Dead(b"x", "r", "f")),
-            ("a", Dead(b"x", "s", "f")),
-            ("a", Dead(b"x", "r", "g")),
+            ("a", RejectedMessage(b"x", "r", "f")),
+            ("b", RejectedMessage(b"x", "r", "f")),
+            ("a", RejectedMessage(b"x", "s", "f")),
+            ("a", RejectedMessage(b"x", "r", "g")),
         ]
-        assert len(dead_letters.letters(made, NOW)["dead_letters"]) == 4
+        assert len(dead_letters.dead_letter_writes(made, NOW)["dead_letters"]) == 4
 
     def test_e3_what_we_failed_on_is_kept_each_by_itself(self):
-        made = [("alarm", Dead(b'{"component": "a"}', "a bug", key=key)) for key in ("1", "2")]
-        assert len(dead_letters.letters(made, NOW)["dead_letters"]) == 2
+        made = [("alarm", RejectedMessage(b'{"component": "a"}', "a bug", key=key)) for key in ("1", "2")]
+        assert len(dead_letters.dead_letter_writes(made, NOW)["dead_letters"]) == 2

@@ -12,11 +12,11 @@ from canopsis.runtime.messages import pacing
 
 @pytest.mark.parametrize(
     ("waited", "seconds"),
-    [(0.0, pacing.SHORTEST), (0.002, pacing.SHORTEST), (0.004, 0.014), (1.0, pacing.LONGEST)],
+    [(0.0, pacing.MIN_INTERVAL), (0.002, pacing.MIN_INTERVAL), (0.004, 0.014), (1.0, pacing.MAX_INTERVAL)],
     ids=["free host", "shared host", "crowded host", "no more than the longest"],
 )
 def test_who_waits_for_a_cpu_rests_longer(waited, seconds):
-    assert pacing.between(waited) == pytest.approx(seconds)
+    assert pacing.batch_interval(waited) == pytest.approx(seconds)
 
 
 @pytest.fixture

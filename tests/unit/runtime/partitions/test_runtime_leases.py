@@ -11,8 +11,8 @@ from runtime_fakes import FakeEngine, FakePublishing
 
 from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import StoreError, TransportError
-from canopsis.runtime.beat import RETRY_SECONDS, RULES_SECONDS, Beating, Beats
-from canopsis.runtime.contract import Context, Dead, Effects, Outgoing
+from canopsis.runtime.beat import RETRY_SECONDS, RULES_SECONDS, BeatScheduler, BeatTask
+from canopsis.runtime.contract import Context, Effects, Publication, RejectedMessage
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.partitions import assignment
 from canopsis.runtime.partitions.assignment import Instance, Lease
@@ -146,11 +146,11 @@ class TestLease:
         lease.end()
 
 
-def beats(publishing: FakePublishing, *engines: FakeEngine, interval: float = 60.0) -> Beats:
+def beats(publishing: FakePublishing, *engines: FakeEngine, interval: float = 60.0) -> BeatScheduler:
     counters = Counters(tuple(engine.name for engine in engines))
     counters.add({engines[0].name: Tally(10, 10)})
-    beating = [Beating(engine, interval, lambda: ["q1", "q2"]) for engine in engines]
-    return Beats(DB, publishing, WHO, counters, beating)
+    beating = [BeatTask(engine, interval, lambda: ["q1", "q2"]) for engine in engines]
+    return BeatScheduler(DB, publishing, WHO, counters, beating)
 
 
 def _refuse(_messages: object):
@@ -243,8 +243,10 @@ class TestBeats:
         assert servers.write.tries == 0
 
     def test_effects_of_a_beat_are_carried_out(self, servers):
-        sent = Outgoing("canopsis.events", "k", b"{}")
-        engine = FakeEngine("alarm", beats=[Effects(write=dict(WRITES), publish=[sent], dead=[Dead(b"x", "r")])])
+        sent = Publication("canopsis.events", "k", b"{}")
+        engine = FakeEngine(
+            "alarm", beats=[Effects(write=dict(WRITES), publish=[sent], dead=[RejectedMessage(b"x", "r")])]
+        )
         publishing = FakePublishing()
         beats(publishing, engine).turn(time.monotonic() + 100)
         written = servers.write.applied[0]
@@ -252,7 +254,7 @@ class TestBeats:
         assert publishing.published[-1] == sent
 
     def test_work_is_marked_as_done_only_once_the_broker_has_its_messages(self, servers):
-        sent = Outgoing("canopsis.events", "k", b"{}")
+        sent = Publication("canopsis.events", "k", b"{}")
         engine = FakeEngine("alarm", beats=[Effects(publish=[sent], afterwards=dict(WRITES))])
         publishing, now = FakePublishing(), time.monotonic() + 100
         made, publish = beats(publishing, engine), publishing.publish
@@ -309,7 +311,7 @@ class TestBeats:
         assert told == ["the beat of alarm fails: the document is too large", "the beat of alarm works again"]
 
     def test_what_the_broker_did_not_take_is_sent_again_before_the_next_beat(self):
-        sent = Outgoing("canopsis.events", "k", b"{}")
+        sent = Publication("canopsis.events", "k", b"{}")
         engine = FakeEngine("alarm", beats=[Effects(write=dict(WRITES), publish=[sent])])
         made, now = beats(FakePublishing(), engine), time.monotonic() + 100
         away, back = FakePublishing(), FakePublishing()
@@ -327,7 +329,7 @@ class TestBeats:
     def test_a_beat_that_lost_its_lease_writes_and_sends_no_more(self, servers, monkeypatch, renewals, done):
         answers = iter([True] * renewals)
         monkeypatch.setattr(assignment.leases, "take_beat", lambda *_who: next(answers, False))
-        sent = Outgoing("canopsis.events", "k", b"{}")
+        sent = Publication("canopsis.events", "k", b"{}")
         effects = Effects(write=dict(WRITES), publish=[sent], more=True)
         engine, publishing = FakeEngine("alarm", beats=[effects, effects]), FakePublishing()
         made, now = beats(publishing, engine), time.monotonic() + 100
