@@ -31,7 +31,7 @@ from canopsis.runtime.contract import Batch
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import alarms
-from canopsis.store.lists import groups
+from canopsis.store.alarms import counts as groups
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Page, Query

@@ -25,7 +25,7 @@ from load import ENTITIES, MIXES, REPEATING, Mix, Sender, bodies, endless, warm_
 from site_of_benchmark import Site, filled, grouped_alone, own_engines, own_servers, running_site
 
 from canopsis.ops import wait
-from canopsis.store import entity_timers
+from canopsis.store.entities import timers as entity_timers
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store

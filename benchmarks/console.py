@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 import site_of_benchmark  # noqa: F401 - sets the path to the servers of the tests
 
-from canopsis.api.resources import console
+from canopsis.api.console import routes as console
 from canopsis.ops import wait
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "console"))

@@ -18,7 +18,7 @@ from chain import Case, Run
 from figures import table
 from site_of_benchmark import Site, own_engines, own_servers
 
-from canopsis.core.rules.event_filter import KIND
+from canopsis.core.event_filter.rule import KIND
 from canopsis.store import rules
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store

@@ -16,7 +16,7 @@ from figures import cpu_seconds, listeners
 from canopsis.engines.chain import default_chain
 from canopsis.ops import settings, wait
 from canopsis.ops.client.apiclient import Api
-from canopsis.ops.configuration import files
+from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store import alarms, metrics

@@ -2,8 +2,8 @@
 
 import sys
 
-from canopsis.moved_modules import OldNames
+from canopsis.moved_modules import MovedModuleFinder
 
 __version__ = "0.1.0"
 
-sys.meta_path.append(OldNames())
+sys.meta_path.append(MovedModuleFinder())

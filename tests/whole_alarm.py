@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.store import alarm_steps
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 

@@ -5,7 +5,7 @@ from ipaddress import IPv4Network, IPv6Network
 from typing import Annotated, TypeVar
 
 from canopsis.api.login_settings import LOGIN_SETTINGS, LoginSettings
-from canopsis.api.resources import SERVICES
+from canopsis.api.services import SERVICES
 from canopsis.core.health import Process
 from canopsis.settings import setting
 

@@ -10,7 +10,7 @@ from canopsis.cli.common import print_progress
 from canopsis.ops.client.apiclient import Api
 from canopsis.ops.client.sending import DEFAULT_RETRY_SECONDS, Sender
 from canopsis.ops.client.spool import Spool
-from canopsis.ops.configuration import files
+from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 
 

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from canopsis.atomic_files import write_atomically
 from canopsis.deploy.home import Site, run_ansible_program
 from canopsis.errors import SiteError
-from canopsis.whole_files import write_atomically
 
 MAGIC = "$ANSIBLE_VAULT;"
 MODE = 0o600

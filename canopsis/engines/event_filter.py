@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.entities.facts import FACTS, UNKNOWN, KnownEntity
+from canopsis.core.event_filter.rule import KIND, FilterResult, Filters, apply_filters, with_facts
 from canopsis.core.events.envelope import Decision, Envelope
 from canopsis.core.events.event import Event
 from canopsis.core.matching.prefilter import Prefilter
-from canopsis.core.rules.event_filter import KIND, FilterResult, Filters, apply_filters, with_facts
-from canopsis.engines.context.memory import KnownEntities
+from canopsis.engines.context.entity_cache import KnownEntities
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store.live_rules import LiveRules

@@ -9,14 +9,14 @@ from collections.abc import Sequence
 
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
+from canopsis.core.notifications import receiver
 from canopsis.core.notifications.happenings import RESOLVED, happened
 from canopsis.core.notifications.holds import Alert
 from canopsis.core.notifications.routing import Routing, is_relevant, route_change
 from canopsis.core.notifications.rule import KIND, Mode, Rules
-from canopsis.core.rules.notifying import receiver
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
-from canopsis.store import news, notifications
+from canopsis.store import change_feed, notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.rules import RuleCount
 
@@ -55,7 +55,9 @@ class NotificationEngine(Engine):
             changes.append(routing.change)
 
         if changes:
-            effects.write[news.COLLECTION] = [news.insert_entry(news.NOTICES, changes, ctx.new_id(), ctx.now)]
+            effects.write[change_feed.COLLECTION] = [
+                change_feed.insert_entry(change_feed.NOTICES, changes, ctx.new_id(), ctx.now)
+            ]
         return effects
 
 

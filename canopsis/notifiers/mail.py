@@ -12,9 +12,9 @@ from typing import Annotated, Self
 
 from msgspec import Meta, structs
 
+from canopsis.core.notifications import mail_server
+from canopsis.core.notifications.mail_server import ADDRESS, DEFAULT, MailServer
 from canopsis.core.notifications.message import Message
-from canopsis.core.rules import mail_server
-from canopsis.core.rules.mail_server import ADDRESS, DEFAULT, MailServer
 from canopsis.deadline import socket_deadline
 from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.http_client import tls_context

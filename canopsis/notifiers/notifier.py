@@ -13,7 +13,7 @@ from urllib.parse import quote, urlsplit
 import msgspec
 
 from canopsis import extensions, http_client
-from canopsis.core.ack_links import mask_tokens
+from canopsis.core.notifications.ack_links import mask_tokens
 from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.core.structs import describe_validation_error, prepare
 from canopsis.errors import DeliveryError, InputError, shorten

@@ -8,8 +8,8 @@ from typing import Any
 
 import msgspec
 
+from canopsis.core.forecasts.forecast import Forecast
 from canopsis.core.health import Problem, Severity, worst
-from canopsis.core.limits.forecast import Forecast
 from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.host.programs import ENGINES, services
 from canopsis.ops.host.services import ProgramState

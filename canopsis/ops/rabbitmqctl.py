@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from canopsis.errors import SiteError
-from canopsis.ops.configuration import files
-from canopsis.ops.configuration.model import AMQP
+from canopsis.ops.config_files import files
+from canopsis.ops.config_files.model import AMQP
 from canopsis.ops.prefix import Prefix
 
 _TIMEOUT = 20.0

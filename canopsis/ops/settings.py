@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from canopsis.api.login_settings import LOGIN_SETTINGS, REDIRECT_PROVIDERS
 from canopsis.api.settings import WebSettings
 from canopsis.errors import ConfigError
-from canopsis.ops.configuration.files import load
-from canopsis.ops.configuration.ini import ConfigProblem, ParsedFile, SectionValues
-from canopsis.ops.configuration.model import (
+from canopsis.ops.config_files.files import load
+from canopsis.ops.config_files.ini import ConfigProblem, ParsedFile, SectionValues
+from canopsis.ops.config_files.model import (
     AMQP,
     AUTH,
     CHAIN,

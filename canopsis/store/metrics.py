@@ -24,10 +24,10 @@ from pymongo.collection import Collection
 
 from canopsis.core.parameters import text, words
 from canopsis.errors import InputError
+from canopsis.store.entities import members
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.segments import Value
-from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Insert, Operation, Upsert
 from canopsis.store.mongo.query import Listing, Page, SizeCheck, allow_any_size, fetch, search

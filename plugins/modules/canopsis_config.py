@@ -7,7 +7,7 @@ import base64
 import io
 import os
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -60,8 +60,12 @@ try:
     from canopsis.errors import CanopsisError, SiteAwayError
     from canopsis.formats.encodings import text_of
     from canopsis.ops.client import config
-    from canopsis.ops.formats.config_files import Located, documents_of, items_in, items_of, with_secrets
     from canopsis.ops.prefix import Prefix
+
+    if TYPE_CHECKING:
+        from canopsis.formats.config_as_code import Located, documents_of, items_in, items_of, with_secrets
+    else:  # Import from the path that earlier releases have too, because the host may not be updated yet.
+        from canopsis.ops.formats.config_files import Located, documents_of, items_in, items_of, with_secrets
 
     PROBLEM = ""
 except ImportError as error:

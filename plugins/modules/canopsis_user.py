@@ -50,18 +50,18 @@ try:
     from canopsis.ops.prefix import Prefix
 
     if TYPE_CHECKING:
-        from canopsis.cli.access.accounts import Accounts
-        from canopsis.cli.access.audit_trail import operator
-        from canopsis.cli.access.user import wanted
+        from canopsis.cli.accounts import Accounts
+        from canopsis.cli.audit_trail import operator
+        from canopsis.cli.user import wanted
         from canopsis.store.access import users
         from canopsis.store.access.users import User
         from canopsis.store.mongo import client
     else:  # Import from the paths that all releases have, because the host may not be updated yet.
-        from canopsis.cli.accounts import Accounts
         from canopsis.cli.trail import operator
-        from canopsis.cli.user import wanted
         from canopsis.store.users import User
 
+        from canopsis.cli.accounts import Accounts
+        from canopsis.cli.user import wanted
         from canopsis.store import client, users
 
     PROBLEM = ""

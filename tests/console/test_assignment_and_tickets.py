@@ -8,7 +8,7 @@ from console_site import check
 from playwright.sync_api import expect
 from servers import eventually
 
-from canopsis.store import news, notifications
+from canopsis.store import change_feed, notifications
 
 
 @pytest.fixture
@@ -56,7 +56,7 @@ def desk(site, name):
     yield found
     site.web.call("DELETE", f"/api/v1/receivers/{found}")
     site.db[notifications.COLLECTION].delete_many({"receiver": found})
-    site.db[news.COLLECTION].delete_many({"topic": news.NOTICES})
+    site.db[change_feed.COLLECTION].delete_many({"topic": change_feed.NOTICES})
 
 
 def make_ticket(admin, host: str, desk: str, **result: str):

@@ -6,9 +6,9 @@ import pytest
 from browser import visiting
 from playwright.sync_api import expect
 
-from canopsis.core.limits.forecast import Limit
-from canopsis.core.limits.trend import DAY
-from canopsis.store.coordination import forecasts
+from canopsis.core.forecasts.forecast import Limit
+from canopsis.core.forecasts.trend import DAY
+from canopsis.store import forecasts
 
 
 @pytest.fixture

@@ -13,8 +13,7 @@ from canopsis.core.rules.notification import Folded, Message
 from canopsis.store import notifications
 from canopsis.store.access import users
 from canopsis.store.access.users import User
-from canopsis.store.notifications import Lane
-from canopsis.store.outbox import digests
+from canopsis.store.notifications import Lane, digests
 
 SUBJECT = "2 messages: 2 critical"
 

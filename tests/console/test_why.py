@@ -11,8 +11,9 @@ from servers import eventually
 
 from canopsis.core.notifications.notice import EscalationRun, LogEntry, Notice, Page, Phase, Recipient, notice_id
 from canopsis.core.notifications.verdicts import Verdict
-from canopsis.store import notices, notifications
+from canopsis.store import notifications
 from canopsis.store.mongo import write
+from canopsis.store.notifications import notices
 
 RULE = "/api/v1/notification-rules/why-ops"
 STEPS = [{"after": "15m", "to": ["rota:why-ops/2", "why-chat"]}]

@@ -51,7 +51,7 @@ def rerun_with_release(release: str) -> int:
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
         environment = os.environ | {"PYTHONPATH": os.pathsep.join([folder, str(TESTS)])}
-        command = [sys.executable, "-m", "paging_simulator", *sys.argv[1:]]
+        command = [sys.executable, "-m", f"paging_simulator.pipelines.names_{release}", *sys.argv[1:]]
         return subprocess.run(command, cwd=folder, env=environment, check=False).returncode
 
 

@@ -6,12 +6,12 @@ from collections.abc import Iterable
 from datetime import UTC, datetime
 from functools import lru_cache
 
+from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota as StoredRota
 from canopsis.core.rules import rule_set
-from canopsis.core.rules.notifying.contact import Contact
-from canopsis.core.rules.notifying.rota import Rota as StoredRota
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.timing import delay, flapping
 from paging_simulator.scenario import Override, Rota, Rule, Site, Window, clock
 
 MIDNIGHT = datetime(2026, 3, 4, tzinfo=UTC).timestamp()
@@ -42,7 +42,7 @@ def compile_timing(flapping_limits: tuple[int, int] | None, delays: tuple[tuple[
         for service, seconds in delays
     ]
     return TimingRules(
-        flapping=compile_rules(flapping.KIND, flapping_rules), delays=compile_rules(delay.KIND, delay_rules)
+        flapping=compile_rules(flapping_rule.KIND, flapping_rules), delays=compile_rules(delay_rule.KIND, delay_rules)
     )
 
 

@@ -22,14 +22,14 @@ from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
 from canopsis.core.alarms.status import FLAPPING
 from canopsis.core.entities.facts import KnownEntity
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.causes.regroup import GroupMembership, Regroup
 from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.regroup import GroupMembership, Regroup
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
+from canopsis.core.maintenance import maintenance_window
 from canopsis.core.rules.rule_set import RuleSet
-from canopsis.core.rules.timing import maintenance_window
 from paging_simulator import documents, scenario
 from paging_simulator.documents import MIDNIGHT
 from paging_simulator.observations import Action, CitedMessage, Explanation, ListedAlarm, Message, Observations, Row

@@ -30,7 +30,7 @@ from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
 
 VARIABLE = "CANOPSIS_TEST_PREFIX"
-ENGINE = (sys.executable, "-c", "import sys; from canopsis.cli.admin.engine import main; sys.exit(main(sys.argv[1:]))")
+ENGINE = (sys.executable, "-c", "import sys; from canopsis.cli.engine import main; sys.exit(main(sys.argv[1:]))")
 """The command ``canopsis engine`` of the checkout."""
 
 START_SECONDS = 90.0

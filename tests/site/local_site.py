@@ -23,7 +23,7 @@ from canopsis.engines.chain import default_chain
 from canopsis.ops import settings, wait
 from canopsis.ops.client.apiclient import PREFIX as API
 from canopsis.ops.client.apiclient import Api, ApiResponse
-from canopsis.ops.configuration import files
+from canopsis.ops.config_files import files
 from canopsis.ops.host.supervisor import RUNNING, Program, Supervisor
 from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo.client import Store, opened

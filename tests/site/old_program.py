@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode
 
 from local_site import HOST, eventually
 
-from canopsis.ops.configuration import files
+from canopsis.ops.config_files import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
 

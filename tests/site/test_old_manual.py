@@ -9,7 +9,7 @@ import yaml
 from checkout import ROOT, files
 from old_manual import PARSED, lines, matches, pages, released
 
-from canopsis.cli.admin import prove
+from canopsis.cli import prove
 from canopsis.deploy.playbooks import playbooks
 
 pytestmark = pytest.mark.long

@@ -6,7 +6,7 @@ import time
 import pytest
 from local_site import eventually
 
-from canopsis.ops.limits import gauges, history
+from canopsis.ops.forecasts import gauges, history
 
 pytestmark = pytest.mark.long
 

@@ -9,18 +9,19 @@ import msgspec
 
 from canopsis.api.ack_links.texts import Texts
 from canopsis.api.auth import Identity
-from canopsis.api.handlers.causes import members
-from canopsis.api.handlers.rules import stored_rule
+from canopsis.api.grouping import members
 from canopsis.api.http.call import Call
-from canopsis.core.ack_links import AckLink, parse_link_id, verify_token
+from canopsis.api.rules.crud import stored_rule
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.entities.scope import Scope
-from canopsis.core.notifications import rule
-from canopsis.core.rules.notifying import contact, receiver
+from canopsis.core.notifications import receiver, rule
+from canopsis.core.notifications.ack_links import AckLink, parse_link_id, verify_token
+from canopsis.core.on_call import contact
 from canopsis.errors import CanopsisError, RequestError
-from canopsis.store import ack_links, alarms
+from canopsis.store import alarms
 from canopsis.store.access import users
 from canopsis.store.access.users import User
+from canopsis.store.notifications import ack_links
 
 RIGHT = "alarms:act"
 

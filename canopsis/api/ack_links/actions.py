@@ -13,18 +13,18 @@ from flask import request
 
 from canopsis.api.ack_links.access import RIGHT, Grant, LinkError, authorize, recipient_of
 from canopsis.api.ack_links.texts import ENGLISH
-from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.alarm_actions import event_of
-from canopsis.api.handlers.causes import members
+from canopsis.api.alarms.actions import event_of
+from canopsis.api.events import intake as event_intake
+from canopsis.api.grouping import members
 from canopsis.api.http.audit import entry_of
 from canopsis.api.http.call import Call
-from canopsis.core.ack_links import AckLink, LinkUse
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS
+from canopsis.core.notifications.ack_links import AckLink, LinkUse
 from canopsis.core.notifications.context import FROM_MESSAGE
 from canopsis.errors import RequestError, StoreError, TransportError
-from canopsis.store import ack_links
 from canopsis.store.access import audit
+from canopsis.store.notifications import ack_links
 
 ActionName = Literal["ack", "snooze"]
 

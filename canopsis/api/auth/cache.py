@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-from canopsis.api.backend.errand import BackgroundCall
+from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.errors import StoreError
 
 CACHE_TTL, FAST_PATH_TTL = 2.5, 0.5

@@ -11,7 +11,7 @@ from http import HTTPStatus
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import LoginContext
-from canopsis.api.backend.errand import BackgroundCall
+from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.http.audit import entry_of
 from canopsis.api.http.error_responses import LogThrottle
 from canopsis.errors import StoreError

@@ -15,11 +15,11 @@ from canopsis.api.auth.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, read
-from canopsis.core.rules.role import BUILT_IN_ROLES, KIND, BuiltInRole, Role
+from canopsis.core.role import BUILT_IN_ROLES, KIND, BuiltInRole, Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule, RequestError
 from canopsis.store import rules
-from canopsis.store.lists import members
+from canopsis.store.entities import members
 from canopsis.store.mongo.client import Store
 
 NOTHING = Scope((frozenset(),))

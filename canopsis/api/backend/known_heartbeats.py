@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from canopsis.api.backend.interfaces import Database
+from canopsis.core.entities.heartbeat import KIND, Heartbeat
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.timing.heartbeat import KIND, Heartbeat
 from canopsis.errors import InvalidRule, StoreError
 from canopsis.store import rules
 

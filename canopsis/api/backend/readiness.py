@@ -9,12 +9,12 @@ from dataclasses import dataclass, field, replace
 
 from canopsis.api.backend.interfaces import Backend, BrokerSnapshot, QueueDepth
 from canopsis.core import health
+from canopsis.core.forecasts.forecast import Forecast
 from canopsis.core.health import DeadLetterSummary, HealthFacts, Instance, Process, Queue, Server
-from canopsis.core.limits.forecast import Forecast
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarms, dead_letters, entities, notifications, rules
+from canopsis.store import alarms, dead_letters, entities, forecasts, notifications, rules
 from canopsis.store.alarms import OpenAlarmCount
-from canopsis.store.coordination import forecasts, leases
+from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
 

@@ -29,7 +29,7 @@ from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.entities.scope import Scope
 from canopsis.core.parameters import Parameter
-from canopsis.core.rules.role import BuiltInRole, Verb
+from canopsis.core.role import BuiltInRole, Verb
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.store.live_rules import LiveKinds

@@ -16,7 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, as_stored
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
 from canopsis.api.http.responses import many, one, partial_success
-from canopsis.core.rules.role import BuiltInRole
+from canopsis.core.role import BuiltInRole
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document

@@ -10,12 +10,12 @@ import msgspec
 from flask import Response, request
 from werkzeug.exceptions import NotFound
 
+from canopsis.api.console import routes as console
 from canopsis.api.http.call import Call, Endpoint, current_site
 from canopsis.api.http.endpoints import PREFIX, Resource
 from canopsis.api.http.error_responses import problem
 from canopsis.api.http.responses import many
 from canopsis.api.reference import html_page
-from canopsis.api.resources import console
 
 resource = Resource("index")
 root = Resource("root", prefix="")

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from canopsis.api.auth.cache import FAST_PATH_TTL
 from canopsis.api.auth.proxies import is_one_of
-from canopsis.api.handlers import event_intake
-from canopsis.api.handlers.event_intake import BodyValidator, ValidatedBatch
+from canopsis.api.events import intake as event_intake
+from canopsis.api.events.intake import BodyValidator, ValidatedBatch
 from canopsis.api.http import error_responses
 from canopsis.api.http.call import Site
 from canopsis.api.http.responses import listed

@@ -12,7 +12,7 @@ from typing import Any
 from gunicorn import SERVER, util
 from gunicorn.http.errors import ParseException
 
-from canopsis.api.handlers.event_intake import VALIDATOR_KEY
+from canopsis.api.events.intake import VALIDATOR_KEY
 from canopsis.api.http.call import Site
 from canopsis.api.server import limits
 from canopsis.api.server.access_log import AccessLogEntry

@@ -9,8 +9,8 @@ import time
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.stream.history import History
 from canopsis.errors import StoreError
-from canopsis.store import alarm_changes
-from canopsis.store.alarm_changes import ChangedAlarms
+from canopsis.store.alarms import changes as alarm_changes
+from canopsis.store.alarms.changes import ChangedAlarms
 
 LOOKBACK = 180.0
 """Seconds of past alarm changes to load at startup, so that clients of the previous process can resume."""

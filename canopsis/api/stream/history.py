@@ -13,8 +13,8 @@ from canopsis.api.http.responses import encode
 from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import pattern
 from canopsis.store import alarms
-from canopsis.store.alarm_changes import ChangedAlarms
 from canopsis.store.alarms import AlarmQuery
+from canopsis.store.alarms.changes import ChangedAlarms
 from canopsis.store.mongo.operations import Document
 
 MAX_HISTORY_BYTES = 32 << 20

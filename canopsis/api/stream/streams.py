@@ -12,7 +12,7 @@ from canopsis.api.stream.feed import Feed
 from canopsis.api.stream.history import History, View, Views, grouped_views, message
 from canopsis.errors import StoreError
 from canopsis.store import alarms
-from canopsis.store.alarm_changes import is_position
+from canopsis.store.alarms.changes import is_position
 
 MAX_STREAMS_PER_USER = 20
 

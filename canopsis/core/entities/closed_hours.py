@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import msgspec
 
-from canopsis.core.rules.timing.maintenance_window import Windows
+from canopsis.core.maintenance.maintenance_window import Windows
 
 _MAX_JOINED_PERIODS = 100
 """Limits the merging of adjacent periods, which would never end for windows that cover all the time."""

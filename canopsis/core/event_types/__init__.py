@@ -9,12 +9,18 @@ from typing import TYPE_CHECKING
 from canopsis.core.event_types import (
     ack,
     alerts,
+    assign,
     cancel,
     changestate,
     check,
     comment,
+    downtime,
+    entity_changes,
+    group,
     log,
+    noevents,
     perf,
+    regroup,
     resolve,
     snooze,
     ticket,
@@ -22,16 +28,13 @@ from canopsis.core.event_types import (
     user,
     wake,
 )
-from canopsis.core.event_types.causes import group, regroup
 from canopsis.core.event_types.declaration import EventType, Field, fields_of
-from canopsis.core.event_types.entities import changes, downtime, noevents
-from canopsis.core.event_types.people import assign
 from canopsis.core.events.event import Event
 
 _MODULES = (
     *(check, log, perf, trap, user, downtime),
     *(ack, cancel, changestate, comment, snooze, ticket, assign, group),
-    *(resolve, alerts, wake, changes, noevents, regroup),
+    *(resolve, alerts, wake, entity_changes, noevents, regroup),
 )
 
 EVENT_TYPES: dict[str, EventType] = {each.name: each for module in _MODULES for each in module.DECLARED}

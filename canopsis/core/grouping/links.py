@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import Link
 from canopsis.core.grouping.node import AlarmNode, GroupingKey, host_key
-from canopsis.core.rules.grouping import DEFAULT_WITHIN
+from canopsis.core.grouping.rule import DEFAULT_WITHIN
 
 RECOVERY_GRACE = 600.0
 """Maximum seconds that active alarms stay grouped under a recovered cause, while they wait for their next check."""

@@ -9,7 +9,7 @@ import msgspec
 
 from canopsis.core.alarms.alarm import TEST_TAG, ManualGrouping
 from canopsis.core.entities.subject import NAMES
-from canopsis.core.rules.grouping import CompiledGroupingRule, GroupingRule
+from canopsis.core.grouping.rule import CompiledGroupingRule, GroupingRule
 from canopsis.core.rules.rule_set import LoadedRule, RuleSet
 
 Rules = RuleSet[GroupingRule, CompiledGroupingRule]

@@ -15,8 +15,8 @@ from icalendar import Timezone, vRecur, vText
 
 from canopsis.core.budget import spend
 from canopsis.core.calendars.writing import NO_END, UID_SUFFIX, event_of, file_of
+from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE
 from canopsis.core.maintenance.periods import Window, recurrence_of
-from canopsis.core.rules.timing.maintenance_window import DEFAULT_TYPE
 from canopsis.core.schedules.recurrence import Recurrence
 from canopsis.core.schedules.schedule import skipped_starts
 from canopsis.core.schedules.zones import latest, local, zone_of

@@ -8,8 +8,8 @@ from hashlib import blake2b
 from msgspec import structs
 
 from canopsis.core.entities.entity import connector_id
-from canopsis.core.event_types.entities.downtime import Downtime
-from canopsis.core.rules.timing.maintenance_window import MAX_REASON, MaintenanceWindow
+from canopsis.core.event_types.downtime import Downtime
+from canopsis.core.maintenance.maintenance_window import MAX_REASON, MaintenanceWindow
 
 
 def window_id(event: Downtime) -> str:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from canopsis.core.rules.mail_server import ADDRESS
+from canopsis.core.notifications.mail_server import ADDRESS
 from canopsis.core.rules.rule import ID
 from canopsis.errors import InputError
 

@@ -9,13 +9,13 @@ from functools import cached_property, lru_cache
 from math import inf
 from typing import Any, NamedTuple
 
+from canopsis.core.notifications import notification_settings, receiver
 from canopsis.core.notifications.addresses import address_of
 from canopsis.core.notifications.verdicts import Verdict
-from canopsis.core.on_call import shifts
+from canopsis.core.on_call import contact, rota, shifts
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift
-from canopsis.core.rules.notifying import contact, notification_settings, receiver, rota
-from canopsis.core.rules.notifying.contact import Contact
-from canopsis.core.rules.notifying.rota import Rota
 
 KINDS = (receiver.KIND, contact.KIND, rota.KIND, notification_settings.KIND)
 """The kinds of configuration objects that are needed to resolve recipients."""

@@ -9,8 +9,8 @@ from canopsis.core.alarms import status
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import ACTIVATE, ENTER, FLAPS, LEAVE, OPENED, RESUME
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.causes.regroup import Regroup
 from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.regroup import Regroup
 
 RESOLVED, NO_EVENTS = "resolve", "noevents"
 

@@ -6,7 +6,7 @@ A short recovery pauses the timer and does not reset it. Otherwise a service in 
 from __future__ import annotations
 
 from canopsis.core.alarms.status import WEIGHTS
-from canopsis.core.event_types.causes.regroup import JOIN, LEAVE
+from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.happenings import PROBLEM_WORDS
 from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice, Page

@@ -17,8 +17,8 @@ from canopsis.core.notifications.context import CONTEXT_KEY
 from canopsis.core.notifications.directory import alarm_roles
 from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.receiver import Receiver
 from canopsis.core.notifications.rendering import SUBJECT, render_message
-from canopsis.core.rules.notifying.receiver import Receiver
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables

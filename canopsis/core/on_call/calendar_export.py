@@ -8,8 +8,8 @@ from heapq import merge
 from itertools import groupby, islice
 
 from canopsis.core.calendars.writing import UID_SUFFIX, event_of, file_of
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift, between
-from canopsis.core.rules.notifying.rota import Rota
 
 DAYS_BACK, DAYS_AHEAD = 7, 180
 """How many days before and after today an exported calendar covers."""

@@ -20,7 +20,7 @@ from canopsis.core.calendars.entries import NO_LENGTH, CalendarEntry, ImportHook
 from canopsis.core.calendars.events import text_of
 from canopsis.core.on_call.calendar_export import NOBODY
 from canopsis.core.on_call.names import ContactMatcher, Guest, Guests
-from canopsis.core.rules.notifying.rota import MAX_OVERRIDES, Override
+from canopsis.core.on_call.rota import MAX_OVERRIDES, Override
 from canopsis.core.schedules.schedule import Period, Schedule, with_zone
 from canopsis.errors import InputError
 

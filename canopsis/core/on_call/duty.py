@@ -8,8 +8,8 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift, between
-from canopsis.core.rules.notifying.rota import Rota
 
 LOOKAHEAD = 90 * 86_400
 """How far ahead to search for the next handover or gap in coverage, in seconds."""

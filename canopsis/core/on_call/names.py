@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from canopsis.core.notifications.addresses import address_of
-from canopsis.core.rules.notifying.contact import Contact
+from canopsis.core.on_call.contact import Contact
 from canopsis.errors import InputError
 
 _WORD = re.compile(r"\w+(?:[.+@-]\w+)*")

@@ -8,7 +8,7 @@ from hashlib import blake2b
 
 from msgspec import structs
 
-from canopsis.core.rules.notifying.rota import MAX_OVERRIDES, Override
+from canopsis.core.on_call.rota import MAX_OVERRIDES, Override
 from canopsis.errors import InputError
 
 RETENTION = 30 * 86_400

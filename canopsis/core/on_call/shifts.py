@@ -14,8 +14,8 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.budget import spend
+from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.on_call.turns import turn_at
-from canopsis.core.rules.notifying.rota import Override, Rota
 
 Reason = Literal["turn", "override", "off-hours", "gap"]
 

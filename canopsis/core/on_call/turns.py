@@ -12,7 +12,7 @@ from math import gcd, lcm
 from dateutil.relativedelta import relativedelta
 
 from canopsis.core.budget import spend
-from canopsis.core.rules.notifying.rota import Rota, TurnCounting
+from canopsis.core.on_call.rota import Rota, TurnCounting
 from canopsis.core.schedules.hours import WEEK, weekly_spans
 from canopsis.core.schedules.zones import earliest, local, zone_of
 

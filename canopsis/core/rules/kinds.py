@@ -1,15 +1,35 @@
-"""Discovers the kinds of rules by collecting the ``KIND`` constant of each module in this package."""
+"""Lists the kinds of rules and other configuration objects. Each is declared as ``KIND`` in its feature's package."""
 
 from __future__ import annotations
 
 from functools import cache
+from importlib import import_module
 from typing import Any
 
-from canopsis import extensions
 from canopsis.core.rules.rule import ConfigKind
+
+_MODULES = (
+    "event_filter.rule",
+    "grouping.rule",
+    "notifications.mail_server",
+    "mappers.rule",
+    "notifications.rule",
+    "on_call.contact",
+    "notifications.notification_settings",
+    "notifications.receiver",
+    "on_call.rota",
+    "role",
+    "rules.table",
+    "alarms.delay_rule",
+    "alarms.flapping_rule",
+    "entities.heartbeat",
+    "maintenance.maintenance_window",
+    "entities.silence_rule",
+)
 
 
 @cache
 def kinds() -> dict[str, ConfigKind[Any]]:
-    """Return all kinds of rules and other configuration objects, by name."""
-    return {each.name: each for each in extensions.in_package("canopsis.core.rules", "KIND", ConfigKind)}
+    """Return the kinds by name."""
+    declared = (import_module(f"canopsis.core.{module}").KIND for module in _MODULES)
+    return {kind.name: kind for kind in declared}

@@ -10,6 +10,7 @@ from typing import Annotated
 import msgspec
 from msgspec import UNSET, UnsetType, structs
 
+from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm, FlapHistory
 from canopsis.core.alarms.alert import alert_body, alert_routing_key
 from canopsis.core.alarms.change import Change, LifecycleRules
@@ -21,7 +22,7 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Envelope, Suppression
 from canopsis.core.events.event import Action, Event
-from canopsis.core.rules.timing import delay, flapping, maintenance_window
+from canopsis.core.maintenance import maintenance_window
 from canopsis.engines.alarm import ticket_numbers
 from canopsis.engines.alarm.grouping import AlarmGrouper
 from canopsis.engines.alarm.history import ProcessedEvents
@@ -110,8 +111,8 @@ class AlarmEngine(Engine):
         self._since = inf
         """Entities that are not in the cache have had no check since this time."""
         self._rules = LifecycleRules(**structs.asdict(options))
-        self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping.KIND)
-        self._delays = LiveRules(delay.KIND)
+        self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping_rule.KIND)
+        self._delays = LiveRules(delay_rule.KIND)
         self._timers, self._sweep = AlarmTimers(self._rules), WindowSweep(self._windows)
         self._grouping = AlarmGrouper()
 

@@ -12,18 +12,18 @@ from math import inf
 import msgspec
 
 from canopsis.core.alarms.timers import internal_event
-from canopsis.core.event_types.causes.regroup import GroupMembership, Regroup
+from canopsis.core.event_types.regroup import GroupMembership, Regroup
 from canopsis.core.events.event import Event
+from canopsis.core.grouping import rule as grouping
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.node import Rules, fields_read, node_of
-from canopsis.core.rules import grouping
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
 from canopsis.engines.alarm.timers import FIRST_PAUSE, MAX_PAUSE
 from canopsis.engines.alarm.window_sweep import MAX_BEAT_GAP
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context
-from canopsis.store import alarms, news
+from canopsis.store import alarms, change_feed
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document, Writes
 
@@ -61,7 +61,7 @@ class AlarmGrouper:
         reload_all = not ran_recently or rules is not self._rules
         if reload_all and is_upgrading(ctx):
             return [], {}
-        changed_ids, done = ctx.ask(news.unread, news.GROUPING, str, MAX_CHANGES)
+        changed_ids, done = ctx.ask(change_feed.unread, change_feed.GROUPING, str, MAX_CHANGES)
         ids = None if reload_all else set(changed_ids)
         found = ctx.ask(alarms.for_grouping, ids, fields_read(rules)) if reload_all or ids else []
         if reload_all:
@@ -76,9 +76,9 @@ class AlarmGrouper:
         self._last_run = now
         since = min((each.since for each in self._retries.values()), default=None)
         if since != self._stored_pending_since or done or reload_all:
-            done = [news.pending_since_update(since), *done]
+            done = [change_feed.pending_since_update(since), *done]
             self._stored_pending_since = since
-        return self._events(now), {news.COLLECTION: done} if done else {}
+        return self._events(now), {change_feed.COLLECTION: done} if done else {}
 
     def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()

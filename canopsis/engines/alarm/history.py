@@ -18,8 +18,8 @@ from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
-from canopsis.store import alarm_steps
 from canopsis.store import alarms as stored_alarms
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.history import event_log
 
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from canopsis.core.alarms.timers import internal_event
 from canopsis.core.event_types.ticket import AssocTicket
 from canopsis.runtime.contract import Context, Effects, to_the_chain
-from canopsis.store.outbox import tickets
-from canopsis.store.outbox.tickets import TicketAnnouncement
+from canopsis.store.notifications import tickets
+from canopsis.store.notifications.tickets import TicketAnnouncement
 
 
 def announced(now: float, ctx: Context) -> Effects:

@@ -12,7 +12,8 @@ from canopsis.core.alarms.change import Change
 from canopsis.core.alarms.steps import Segment, archive_old_steps
 from canopsis.core.events.event import Event
 from canopsis.core.grouping.node import BASE_FIELDS
-from canopsis.store import alarm_steps, alarms, news
+from canopsis.store import alarms, change_feed
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.operations import Guarded, Insert, Operation, Writes
 
 _ALWAYS_WRITTEN = {"last_event", "events_count", "written_by"}
@@ -103,7 +104,9 @@ class AlarmWrites:
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
         writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
         if moved := [work.alarm.id for work in works if not _GROUPING_FIELDS.isdisjoint(work.fields)]:
-            writes[news.COLLECTION] = [news.insert_entry(news.GROUPING, moved, self._new_id(), now)]
+            writes[change_feed.COLLECTION] = [
+                change_feed.insert_entry(change_feed.GROUPING, moved, self._new_id(), now)
+            ]
         return writes
 
     def _record_event_ids(self, events: Sequence[Event], after: Sequence[Event]) -> None:

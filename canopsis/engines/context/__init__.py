@@ -13,20 +13,21 @@ from canopsis.core.entities.entity import entities_of, partition_of
 from canopsis.core.entities.facts import INFOS, UNKNOWN
 from canopsis.core.entities.silence import SilenceTimeout, silence_output
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.entities.changes import EntityDeleted, EntityUpdated
-from canopsis.core.event_types.entities.noevents import RESUMED_OUTPUT, WATCHED, NoEvents
+from canopsis.core.event_types.entity_changes import EntityDeleted, EntityUpdated
+from canopsis.core.event_types.noevents import RESUMED_OUTPUT, WATCHED, NoEvents
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Action, Event
 from canopsis.engines.context.downtimes import Downtimes
-from canopsis.engines.context.hearing import LastSeenRecorder
-from canopsis.engines.context.memory import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
+from canopsis.engines.context.entity_cache import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
+from canopsis.engines.context.last_seen import LastSeenRecorder
 from canopsis.engines.context.timers import EntityTimers
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
-from canopsis.store import entities, entity_timers
+from canopsis.store import entities
+from canopsis.store.entities import timers as entity_timers
 from canopsis.store.mongo.operations import Document
 
 DISABLED, DELETED = "the entity is disabled", "the entity was deleted"

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from canopsis.core.event_types.entities.downtime import Downtime
+from canopsis.core.event_types.downtime import Downtime
 from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
 from canopsis.core.maintenance.downtimes import apply_downtime, window_id
+from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow
 from canopsis.runtime.contract import Context, Effects
 from canopsis.store import rules
 

@@ -13,19 +13,20 @@ from time import monotonic
 from msgspec import structs
 
 from canopsis.core.alarms.timers import internal_event
+from canopsis.core.entities import heartbeat
 from canopsis.core.entities.entity import connector_id, entities_of, names_in
 from canopsis.core.entities.silence import names_of_alarm
 from canopsis.core.event_types.check import Check
-from canopsis.core.event_types.entities.changes import INHERITED, EntityDeleted, EntityUpdated
-from canopsis.core.event_types.entities.noevents import WATCHED, NoEvents
+from canopsis.core.event_types.entity_changes import INHERITED, EntityDeleted, EntityUpdated
+from canopsis.core.event_types.noevents import WATCHED, NoEvents
 from canopsis.core.events.event import Event
-from canopsis.core.rules.timing import heartbeat
-from canopsis.engines.context.watching import SilenceMonitor
+from canopsis.engines.context.silence_monitor import SilenceMonitor
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context, Effects, to_the_chain
-from canopsis.store import entities, entity_timers
-from canopsis.store.entity_timers import SilenceJobProgress
+from canopsis.store import entities
+from canopsis.store.entities import timers as entity_timers
+from canopsis.store.entities.timers import SilenceJobProgress
 from canopsis.store.mongo.operations import Document, Operation
 
 MAX_ENTITIES_PER_BEAT = 3000

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import time
 
-from canopsis.core.notifications import directory
+from canopsis.core.notifications import directory, notification_settings, receiver
 from canopsis.core.notifications.rule import KIND
-from canopsis.core.rules.notifying import notification_settings, receiver
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions

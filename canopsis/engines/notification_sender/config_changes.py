@@ -13,10 +13,10 @@ from canopsis.core.alarms.alarm import TEST_TAG
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.rule import ActiveRule, Rules
 from canopsis.runtime.contract import Context, Effects
-from canopsis.store import alarms, news, notices
+from canopsis.store import alarms, change_feed
 from canopsis.store.mongo.operations import Operation
-from canopsis.store.outbox import applied_config
-from canopsis.store.outbox.applied_config import AppliedConfig
+from canopsis.store.notifications import applied_config, notices
+from canopsis.store.notifications.applied_config import AppliedConfig
 
 RECHECK_AFTER = 10.0
 """Seconds after a rule edit until open alarms are matched again, in case a worker was still using the old rules."""
@@ -61,7 +61,7 @@ class ConfigWatcher:
             return None
 
         paging = [each for each in rules.rules if each.rule.id in search_for and each.act.pages_any_match]
-        writes = {notices.COLLECTION: waking, news.COLLECTION: _match_open_alarms(paging, rules, now, ctx)}
+        writes = {notices.COLLECTION: waking, change_feed.COLLECTION: _match_open_alarms(paging, rules, now, ctx)}
         return Effects(
             write={collection: operations for collection, operations in writes.items() if operations},
             afterwards={applied_config.COLLECTION: [applied_config.saved(current)]},
@@ -80,7 +80,10 @@ def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, c
             changes.append(AlarmChange(alarm["_id"], event_id="", at=now, matching=matching))
 
     batches = (changes[start : start + CHANGES_PER_DOCUMENT] for start in range(0, len(changes), CHANGES_PER_DOCUMENT))
-    return [replace(news.insert_entry(news.NOTICES, batch, ctx.new_id(), now), guarded=False) for batch in batches]
+    return [
+        replace(change_feed.insert_entry(change_feed.NOTICES, batch, ctx.new_id(), now), guarded=False)
+        for batch in batches
+    ]
 
 
 def _hash(stored: object) -> str:

@@ -11,9 +11,8 @@ from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.errors import RuleFailure
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications
-from canopsis.store.notifications import ClaimedNotification, Lane
-from canopsis.store.outbox import digests
-from canopsis.store.outbox.digests import DigestCandidate, PendingDigest
+from canopsis.store.notifications import ClaimedNotification, Lane, digests
+from canopsis.store.notifications.digests import DigestCandidate, PendingDigest
 
 DIGEST = "digest"
 """The value of a digest message's ``happened`` field."""

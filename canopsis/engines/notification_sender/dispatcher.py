@@ -20,11 +20,11 @@ from canopsis.core.notifications.wording import MAX_LISTED
 from canopsis.engines.notification_sender.config_changes import ConfigWatcher
 from canopsis.notifiers.notifier import notifiers
 from canopsis.runtime.contract import Context, Effects
-from canopsis.store import alarms, news, notices, notifications, unnotified
+from canopsis.store import alarms, change_feed, notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.mongo.operations import Document, Insert, Operation, Writes
-from canopsis.store.outbox import results
-from canopsis.store.outbox.records import StoredRecords
+from canopsis.store.notifications import notices, results, unnotified
+from canopsis.store.notifications.records import StoredRecords
 
 MAX_INPUTS = 2000
 """The maximum number of alarm changes, of timers and of delivery results that one round processes."""
@@ -51,7 +51,7 @@ class Dispatcher:
             edits.more = True
             return edits
 
-        changes, deleting_changes = ctx.ask(news.unread, news.NOTICES, AlarmChange, MAX_INPUTS)
+        changes, deleting_changes = ctx.ask(change_feed.unread, change_feed.NOTICES, AlarmChange, MAX_INPUTS)
         due = ctx.ask(notices.due, now, MAX_INPUTS)
         settled = ctx.ask(results.unreported, MAX_INPUTS)
         if not deleting_changes and not due and not settled:
@@ -67,13 +67,13 @@ class Dispatcher:
             woken={*due, *settled_alarm_ids},
             now=now,
             # Read this before the alarms, so that their grouping is at least this recent.
-            grouped_until=ctx.ask(news.grouped_until),
+            grouped_until=ctx.ask(change_feed.grouped_until),
         )
 
         effects = _effects_of(result, now, ctx)
         effects.afterwards |= _without_empty(
             {
-                news.COLLECTION: deleting_changes,
+                change_feed.COLLECTION: deleting_changes,
                 notifications.COLLECTION: [results.reported(settled)] if settled else [],
             }
         )

@@ -5,15 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from urllib.parse import urlencode
 
-from canopsis.core.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
 from canopsis.core.alarms import status
 from canopsis.core.notifications import rule
+from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
 from canopsis.core.notifications.message import Message
-from canopsis.core.rules.notifying.notification_settings import NotificationSettings
+from canopsis.core.notifications.notification_settings import NotificationSettings
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.notifiers import mail
 from canopsis.runtime.contract import Context
-from canopsis.store import ack_links, rules
+from canopsis.store import rules
+from canopsis.store.notifications import ack_links
 
 
 @dataclass(frozen=True, slots=True)

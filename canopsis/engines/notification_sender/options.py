@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from canopsis.core.rules.notifying.notification_settings import CONSOLE_URL, CONSOLE_URL_HINT
+from canopsis.core.notifications.notification_settings import CONSOLE_URL, CONSOLE_URL_HINT
 from canopsis.errors import ConfigError
 from canopsis.runtime.manifest import Options, about, count, seconds
 

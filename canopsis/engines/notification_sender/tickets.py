@@ -14,9 +14,8 @@ from canopsis.core.entities.subject import NAMES
 from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings, TicketReceipt
 from canopsis.runtime.contract import Context
-from canopsis.store.notifications import Lane
-from canopsis.store.outbox import tickets
-from canopsis.store.outbox.tickets import TicketAnnouncement, TicketState
+from canopsis.store.notifications import Lane, tickets
+from canopsis.store.notifications.tickets import TicketAnnouncement, TicketState
 
 
 def deliver(message: Message, lane: Lane, notifier: Notifier, settings: Settings, ctx: Context) -> Receipt:

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field, replace
 from math import inf
 
 from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.receiver import Receiver, mailbox
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
-from canopsis.core.rules.notifying.receiver import Receiver, mailbox
 from canopsis.engines.notification_sender import tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
@@ -22,9 +22,8 @@ from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import ClaimedNotification, Lane
-from canopsis.store.outbox import lanes
-from canopsis.store.outbox.lanes import LaneLock
+from canopsis.store.notifications import ClaimedNotification, Lane, lanes
+from canopsis.store.notifications.lanes import LaneLock
 
 CLAIM_SECONDS = 15.0
 """Seconds until a sender's lock on a receiver's queue expires. The messages that it had claimed are then due again."""

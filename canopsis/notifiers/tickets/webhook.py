@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Annotated, Literal
 
+from canopsis.core.mappers.jsonpath import Path
 from canopsis.core.notifications.message import FiledTicket, Message
-from canopsis.core.rules.jsonpath import Path
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpResponse, check_url, request
 from canopsis.notifiers.notifier import Notifier, TicketReceipt, setting

@@ -14,12 +14,12 @@ from functools import partial
 from pathlib import Path
 from typing import IO
 
+from canopsis.atomic_files import sync_folder
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk
 from canopsis.ops.backup.archive import Archive, Writer
 from canopsis.ops.backup.manifest import Manifest, Origin
 from canopsis.ops.prefix import current_user
-from canopsis.whole_files import sync_folder
 
 RESERVE = 2 * free_disk.MIN_FREE_BYTES
 """Bytes that a backup must leave free, because MongoDB and RabbitMQ may share the disk."""

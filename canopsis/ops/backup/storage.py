@@ -20,7 +20,7 @@ from canopsis.ops.backup.archive import Archive, Writer
 from canopsis.ops.backup.folder import Destination, WrittenArchive
 from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.remote import address as remote
-from canopsis.ops.backup.remote.place import RemoteStorage
+from canopsis.ops.backup.remote.base import RemoteStorage
 from canopsis.ops.prefix import current_user
 
 

@@ -26,7 +26,7 @@ from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.backup.remote.address import is_remote
 from canopsis.ops.backup.storage import ArchiveAccess
-from canopsis.ops.configuration import files
+from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
 from canopsis.store.backup import dump

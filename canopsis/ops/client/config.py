@@ -8,11 +8,11 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.config.plan import ItemChange, Plan
+from canopsis.core.config_as_code.plan import ItemChange, Plan
 from canopsis.errors import SiteError
+from canopsis.formats.config_as_code import Located
 from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.configuration.files import client
-from canopsis.ops.formats.config_files import Located
+from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 
 _PATH = f"{PREFIX}/config"

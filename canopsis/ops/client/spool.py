@@ -20,9 +20,9 @@ from typing import Any, BinaryIO
 
 import msgspec
 
+from canopsis.atomic_files import sync_folder
 from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.client.sending import Event, Sender, SendResult, with_defaults
-from canopsis.whole_files import sync_folder
 
 LOCK_TIMEOUT = 30.0
 """Seconds to wait for other processes to send older files. After that, the events stay spooled for a later run."""

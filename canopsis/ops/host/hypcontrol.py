@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from canopsis.errors import CanopsisError, ConfigError
-from canopsis.ops.configuration import files
-from canopsis.ops.configuration.ini import suggest_names
+from canopsis.ops.config_files import files
+from canopsis.ops.config_files.ini import suggest_names
 from canopsis.ops.host import daemon, services
 from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.host.services import ProgramOutcome

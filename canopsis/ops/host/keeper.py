@@ -8,7 +8,7 @@ import time
 from contextlib import suppress
 from xmlrpc.client import Fault
 
-from canopsis.core.limits.forecast import MEASUREMENT_INTERVAL
+from canopsis.core.forecasts.forecast import MEASUREMENT_INTERVAL
 from canopsis.errors import SiteError
 from canopsis.ops.host import daemon, processes
 from canopsis.ops.host.daemon import ProgressCallback

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from canopsis.errors import ConfigError, HttpError
 from canopsis.http_client import Client
-from canopsis.ops.configuration import files
-from canopsis.ops.configuration.value_types import host_port
+from canopsis.ops.config_files import files
+from canopsis.ops.config_files.value_types import host_port
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.configuration.ini import suggest_names
+from canopsis.ops.config_files.ini import suggest_names
 from canopsis.ops.prefix import Prefix
 
 ENGINES = "amqp2engines"

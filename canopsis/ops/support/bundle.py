@@ -14,14 +14,14 @@ from pathlib import Path
 
 from canopsis.errors import ConfigError, SiteError, StoreError
 from canopsis.ops import free_disk, settings
-from canopsis.ops.configuration import explain, files
-from canopsis.ops.configuration.model import FILES
-from canopsis.ops.limits import gauges, history
+from canopsis.ops.config_files import explain, files
+from canopsis.ops.config_files.model import FILES
+from canopsis.ops.forecasts import gauges, history
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.rabbitmqctl import list_queues
 from canopsis.ops.support import checks, secrets
 from canopsis.ops.support.masking import Mask
-from canopsis.store.mongo import client, figures
+from canopsis.store.mongo import client, statistics
 
 LOG_BYTES = 256 << 10
 """The number of bytes to include from the end of each log."""
@@ -103,7 +103,7 @@ def _database(prefix: Prefix, bundle: Bundle) -> None:
     try:
         with client.opened(settings.storage(prefix, service)) as db:
             bundle.secrets |= secrets.collect_from_database(db)
-            bundle.parts["database.json"] = figures.sizes(db)
+            bundle.parts["database.json"] = statistics.sizes(db)
     except (StoreError, ConfigError) as error:
         bundle.missing.append(f"database.json: {unknown}: {error}")
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from canopsis.core.health import Problem
+from canopsis.core.notifications import mail_server
 from canopsis.core.notifications.wording import counted
-from canopsis.core.rules import mail_server
 from canopsis.core.rules.rule import parse
 from canopsis.errors import ConfigError, DeliveryError, InvalidRule, StoreError
 from canopsis.notifiers import mail
@@ -17,7 +17,7 @@ from canopsis.outbound_proxy import set_site_proxy
 from canopsis.store import rules
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
-from canopsis.store.outbox import failures
+from canopsis.store.notifications import failures
 
 LOOKBACK_SECONDS = 86_400
 

@@ -14,8 +14,8 @@ import yaml
 from canopsis.core.rules.kinds import kinds
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import notifier_of
-from canopsis.ops.configuration import files
-from canopsis.ops.configuration.model import BACKUP, FILES, keys_of, section_of
+from canopsis.ops.config_files import files
+from canopsis.ops.config_files.model import BACKUP, FILES, keys_of, section_of
 from canopsis.ops.prefix import Prefix
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store

@@ -19,6 +19,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from canopsis.atomic_files import write_atomically
 from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import broker
 from canopsis.ops.prefix import Prefix
@@ -27,7 +28,6 @@ from canopsis.ops.wait import until
 from canopsis.transport import topology, verbatim
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
-from canopsis.whole_files import write_atomically
 
 FOLDER = "var/lib/rabbitmq/moving"
 _MIGRATION_USER = "canopsis-moving"

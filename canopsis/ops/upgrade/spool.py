@@ -8,8 +8,8 @@ from pathlib import Path
 
 import msgspec
 
+from canopsis.atomic_files import write_atomically
 from canopsis.transport.verbatim import RawMessage
-from canopsis.whole_files import write_atomically
 
 
 @dataclass(frozen=True, slots=True)

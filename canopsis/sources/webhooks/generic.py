@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from canopsis.core.rules.mapper import KIND, map_payload
+from canopsis.core.mappers.rule import KIND, map_payload
 from canopsis.sources.webhook import RuleOutput, Source, WebhookRequest
 
 

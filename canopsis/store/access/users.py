@@ -18,7 +18,7 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import DuplicateKeyError
 
 from canopsis.core.parameters import INVISIBLE_CHARACTERS
-from canopsis.core.rules.role import BuiltInRole
+from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
 from canopsis.store import views

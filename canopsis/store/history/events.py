@@ -28,11 +28,11 @@ from canopsis.core.matching.pattern import Matcher
 from canopsis.core.matching.search import named
 from canopsis.core.parameters import moment, several, terms, words
 from canopsis.errors import InputError
+from canopsis.store.entities import members
 from canopsis.store.filters import SubjectQuery
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.event_log import COLLECTION, shown
 from canopsis.store.history.segments import RawGroup
-from canopsis.store.lists import members
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, check_paging, given, window

@@ -21,9 +21,9 @@ from canopsis.core.matching import pattern as patterns
 from canopsis.store import alarms, entities
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import escape
-from canopsis.store.mongo.narrowing import narrowed
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
+from canopsis.store.mongo.prefilter import narrowed
 
 MAX_ALARMS_SHOWN = 100
 

@@ -11,7 +11,8 @@ from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.muting import ENTER, LEAVE
 from canopsis.core.alarms.steps import split_counter
 from canopsis.core.maintenance.availability import STATE_STEPS, AlarmHistory
-from canopsis.store import alarm_steps, alarms
+from canopsis.store import alarms
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 

@@ -12,30 +12,19 @@ from typing import Any
 from pymongo import IndexModel
 
 from canopsis.errors import SiteError, StoreError
-from canopsis.store import (
-    ack_links,
-    alarm_steps,
-    alarms,
-    dead_letters,
-    entities,
-    entity_timers,
-    metrics,
-    news,
-    notices,
-    notifications,
-    rules,
-    views,
-)
+from canopsis.store import alarms, change_feed, dead_letters, entities, forecasts, metrics, notifications, rules, views
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
-from canopsis.store.coordination import fences, forecasts, idempotency_keys, leases, poison_messages, tasks
+from canopsis.store.alarms import steps as alarm_steps
+from canopsis.store.coordination import fences, idempotency_keys, leases, poison_messages, tasks
+from canopsis.store.entities import comments, staging
+from canopsis.store.entities import timers as entity_timers
 from canopsis.store.history import event_log
-from canopsis.store.inventory import comments, staging
 from canopsis.store.maintenance import calendar_versions
 from canopsis.store.mongo import expiry, indexes
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
-from canopsis.store.outbox import applied_config, lanes, tickets
+from canopsis.store.notifications import ack_links, applied_config, lanes, notices, tickets
 
 META = "meta"
 RESTORE = "restore"
@@ -75,7 +64,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     tickets.COLLECTION: tickets.INDEXES,
     ack_links.COLLECTION: ack_links.INDEXES,
     ack_links.KEYS: (),
-    news.COLLECTION: news.INDEXES,
+    change_feed.COLLECTION: change_feed.INDEXES,
     notices.COLLECTION: notices.INDEXES,
     applied_config.COLLECTION: (),
     metrics.HOURLY: (),

@@ -21,8 +21,9 @@ from canopsis.engines.chain import default_chain
 from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
 from canopsis.runtime.messages.poison_messages import MAX_CRASHES, SUSPECT_REDELIVERIES
 from canopsis.runtime.settings import ProcessSettings
-from canopsis.store import alarms, entities, entity_timers, notifications
+from canopsis.store import alarms, entities, notifications
 from canopsis.store.coordination import leases
+from canopsis.store.entities import timers as entity_timers
 
 PARTITIONS = 2
 PATIENCE = 240.0

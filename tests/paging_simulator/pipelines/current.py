@@ -15,9 +15,9 @@ from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.notifications.rounds import run_round
 from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.notifications.rule import DEFAULT_RULE, KIND
-from canopsis.core.why.explanation import Delivery
-from canopsis.core.why.forecast import Scenario, forecast
-from canopsis.core.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
+from canopsis.core.notifications.why.explanation import Delivery
+from canopsis.core.notifications.why.forecast import Scenario, forecast
+from canopsis.core.notifications.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
 from canopsis.engines.notification_sender.options import SenderOptions
 from paging_simulator import documents
 from paging_simulator.observations import Prediction

@@ -8,12 +8,12 @@ import msgspec
 from canopsis.core.notifying.notice import Heard, Notice, is_alone
 from canopsis.core.notifying.rounds import Round, alert_of
 from canopsis.core.notifying.who import Directory
-
-from canopsis.core.alarms.alert import alert_body
-from canopsis.core.rules.notification import KIND, USUAL, happened
 from canopsis.core.why.explanation import Delivery
 from canopsis.core.why.forecast import forecast
 from canopsis.core.why.summary import Record, folded_by
+
+from canopsis.core.alarms.alert import alert_body
+from canopsis.core.rules.notification import KIND, USUAL, happened
 from paging_simulator import documents
 from paging_simulator.observations import Prediction
 from paging_simulator.pipelines.why import deliveries_of, predictions_of

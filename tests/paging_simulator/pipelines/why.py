@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from canopsis.core.why.explanation import Delivery
-from canopsis.core.why.summary import NotificationSummary
+from canopsis.core.notifications.why.explanation import Delivery
+from canopsis.core.notifications.why.summary import NotificationSummary
 from paging_simulator.documents import MIDNIGHT
 from paging_simulator.observations import Prediction
 

@@ -13,7 +13,7 @@ from web import ROLES, Answer, key_of, violations
 from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.http.call import EXTENSION, create_site
-from canopsis.api.resources import SERVICES
+from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.store import rules
 from canopsis.store.access import users

@@ -10,11 +10,11 @@ from typing import Any
 from servers import HOST, MongoDB, RabbitMQ
 from web import FILES, Web, add_users, key_of
 
-from canopsis.core.config.plan import Plan
+from canopsis.core.config_as_code.plan import Plan
+from canopsis.formats.config_as_code import documents_of, items_of
 from canopsis.ops.client import config
 from canopsis.ops.client.apiclient import Api
 from canopsis.ops.client.settings import ClientSettings
-from canopsis.ops.formats.config_files import documents_of, items_of
 from canopsis.store.mongo.client import Store
 
 SECRETS = ("s3cret-of-mail", "s3cret-of-path", "s3cret-of-header")

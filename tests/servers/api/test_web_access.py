@@ -18,7 +18,7 @@ from canopsis.api.app import create_app
 from canopsis.api.auth.providers.authkey import digest
 from canopsis.api.settings import WebSettings
 from canopsis.core.entities.entity import id_of
-from canopsis.core.rules.role import KIND, Role
+from canopsis.core.role import KIND, Role
 from canopsis.store import alarms, entities
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User

@@ -11,7 +11,7 @@ from servers import eventually
 from web import PASSWORD, Answer, Web
 
 from canopsis.api.auth.cache import CACHE_TTL
-from canopsis.core.rules.role import KIND, Role
+from canopsis.core.role import KIND, Role
 from canopsis.core.rules.rule import document_of
 from canopsis.store import rules
 from canopsis.store.rules import RuleUpdate

@@ -18,19 +18,20 @@ from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.settings import WebSettings
-from canopsis.core.ack_links import LIFETIME
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.notifications.ack_links import LIFETIME
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.message import DigestItem, Message
-from canopsis.core.rules.notifying.notification_settings import NO_SETTINGS, NotificationSettings
+from canopsis.core.notifications.notification_settings import NO_SETTINGS, NotificationSettings
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.errors import StoreError, TransportError
 from canopsis.runtime.context import StoreContext
-from canopsis.store import ack_links, alarms, rules
+from canopsis.store import alarms, rules
 from canopsis.store.access import audit, users
 from canopsis.store.access.users import User
+from canopsis.store.notifications import ack_links
 
 NOW = 1_800_000_000.0
 SITE = "https://canopsis.example.org"

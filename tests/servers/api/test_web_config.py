@@ -25,10 +25,10 @@ from config_site import (
 )
 from web import key_of
 
-from canopsis.cli.admin import config as command
-from canopsis.cli.daily import rules as rules_command
-from canopsis.core.config.items import kind_names
-from canopsis.core.config.plan import Plan
+from canopsis.cli import config as command
+from canopsis.cli import rules as rules_command
+from canopsis.core.config_as_code.items import kind_names
+from canopsis.core.config_as_code.plan import Plan
 from canopsis.errors import SiteError
 from canopsis.store import rules, views
 from canopsis.store.access import audit

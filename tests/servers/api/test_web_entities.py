@@ -9,12 +9,12 @@ import pytest
 from clocked import Clocked
 from web import key_of
 
-from canopsis.api.handlers.inventory import imports
-from canopsis.cli.daily import entities as command
+from canopsis.api.entities import imports
+from canopsis.cli import entities as command
 from canopsis.errors import StoreError
 from canopsis.ops.client import apiclient, entity_imports
 from canopsis.store import entities
-from canopsis.store.inventory import edits
+from canopsis.store.entities import edits
 
 WEB1, DISK = "component:web1", "resource:web1/disk %2F50%25"
 HOSTS = "host,service,team,parents,site\nsw1,,network,,paris\nweb1,,web,sw1,paris\nweb1,disk /50%,,,\n"

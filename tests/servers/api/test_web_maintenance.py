@@ -6,7 +6,7 @@ import pytest
 from clocked import Clocked, at
 from web import stored_alarm
 
-from canopsis.api.handlers.maintenance import preview
+from canopsis.api.maintenance import preview
 from canopsis.core.entities.entity import id_of
 
 PATH = "/maintenance-windows"

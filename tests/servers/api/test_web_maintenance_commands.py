@@ -9,11 +9,11 @@ import pytest
 from clocked import Clocked, at
 from web import key_of, stored_alarm
 
-from canopsis.api.handlers.maintenance import preview
-from canopsis.api.resources import availability as route
-from canopsis.cli.daily import availability
-from canopsis.cli.daily.maintenance import verbs
+from canopsis.api.maintenance import availability_routes as route
+from canopsis.api.maintenance import preview
+from canopsis.cli import availability
 from canopsis.cli.main import main
+from canopsis.cli.maintenance import verbs
 from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.client.settings import ClientSettings
 

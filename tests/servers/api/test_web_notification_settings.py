@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from config_site import send, write_client_conf
 
-from canopsis.cli.daily import rules as rules_command
+from canopsis.cli import rules as rules_command
 from canopsis.store import rules
 
 PATH = "/api/v1/notification-settings"

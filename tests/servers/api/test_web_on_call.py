@@ -11,12 +11,12 @@ import pytest
 from clocked import Clocked, at
 from web import key_of
 
-from canopsis.api.handlers.on_call import rotas
-from canopsis.cli.daily import on_call
+from canopsis.api.on_call import rotas
+from canopsis.cli import on_call
 from canopsis.cli.main import main
+from canopsis.formats.config_as_code import documents_of
 from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.client.settings import ClientSettings
-from canopsis.ops.formats.config_files import documents_of
 
 MANUAL = Path(__file__).parents[3] / "docs" / "on-call.md"
 NOW = at("2026-03-25T12:00:00Z")

@@ -11,7 +11,7 @@ from receiver import Receiver
 from servers import SHORT_CHAIN, RabbitMQ, start_engine
 from web import FILES, write_files
 
-from canopsis.cli.admin import receivers as command
+from canopsis.cli import receivers as command
 from canopsis.notifiers.notifier import MASK
 from canopsis.store import notifications, rules
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from logged import log, made
 
-from canopsis.core.rules.event_filter import KIND
+from canopsis.core.event_filter.rule import KIND
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store
 

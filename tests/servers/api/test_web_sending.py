@@ -11,9 +11,10 @@ from web import key_of, stored_alarm
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.notice import new_notice
 from canopsis.core.rules.notification import BY_HAND
-from canopsis.store import news, notices
+from canopsis.store import change_feed
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
+from canopsis.store.notifications import notices
 
 RECEIVERS = {
     "desk": {"notifier": "glpi", "settings": {"url": "https://glpi.example.org", "user_token": "S3CRET"}},
@@ -34,8 +35,8 @@ def _site(web, site_db):
 
 @pytest.fixture
 def heard(site_db):
-    site_db[news.COLLECTION].delete_many({})
-    return lambda: news.unread(site_db, news.NOTICES, AlarmChange, 10)[0]
+    site_db[change_feed.COLLECTION].delete_many({})
+    return lambda: change_feed.unread(site_db, change_feed.NOTICES, AlarmChange, 10)[0]
 
 
 def send(web, alarm: str, receiver: str = "desk", role: str = "operator"):

@@ -15,7 +15,7 @@ from servers import HOST, MongoDB, eventually
 from web import Web, key_of
 
 from canopsis.api.stream.streams import MAX_STREAMS_PER_USER, SPARE_THREADS
-from canopsis.core.rules.role import KIND
+from canopsis.core.role import KIND
 from canopsis.store import alarms, rules
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User

@@ -24,7 +24,7 @@ from canopsis.api.app import RESOURCES
 from canopsis.api.auth.passwords import hash_password
 from canopsis.api.backend.readiness import INPUT_QUEUE
 from canopsis.api.reference import openapi
-from canopsis.core.rules.role import BUILT_IN_ROLES
+from canopsis.core.role import BUILT_IN_ROLES
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo.client import Store

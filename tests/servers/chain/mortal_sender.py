@@ -27,10 +27,10 @@ from canopsis.ops.wait import until
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.monitoring.counters import Counters
 from canopsis.runtime.partitions.assignment import Instance
-from canopsis.store import news, notices, notifications
+from canopsis.store import change_feed, notifications
 from canopsis.store.mongo import client
 from canopsis.store.mongo.settings import StoreSettings
-from canopsis.store.outbox import lanes
+from canopsis.store.notifications import lanes, notices
 from canopsis.transport.settings import AmqpSettings
 
 KINDS = ("dispatch", "lane", "fold", "claim", "request", "settle")
@@ -81,7 +81,9 @@ def _kind_of(collection: str, command: Any) -> str:
     if collection == lanes.COLLECTION:
         return "lane"
     if not threading.current_thread().name.startswith("notify"):
-        return "dispatch" if collection in (news.COLLECTION, notices.COLLECTION, notifications.COLLECTION) else ""
+        return (
+            "dispatch" if collection in (change_feed.COLLECTION, notices.COLLECTION, notifications.COLLECTION) else ""
+        )
     if "documents" in command or "digest" in command["updates"][0]["u"]["$set"]:
         return "fold"
     return "claim" if "$inc" in command["updates"][0]["u"] else "settle"
@@ -114,7 +116,7 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
                 return False
             # Nobody waits for a pause or a minute. Only now: a turn under way would not see the clock jump.
             clock.skip(45)
-            is_told = not db[news.COLLECTION].find_one() and not notices.due(db, clock.now() + 3600, 1)
+            is_told = not db[change_feed.COLLECTION].find_one() and not notices.due(db, clock.now() + 3600, 1)
             return is_told and not notifications.count_waiting(db)
 
         assert until(is_done, 600)

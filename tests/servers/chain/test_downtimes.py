@@ -8,7 +8,7 @@ from feeding import check
 from servers import eventually
 
 from canopsis.core.events.normalise import normalise
-from canopsis.core.rules.timing.maintenance_window import KIND
+from canopsis.core.maintenance.maintenance_window import KIND
 from canopsis.engines.context import ContextEngine
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch

@@ -27,7 +27,7 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
-from canopsis.store import alarms, news, notifications, rules
+from canopsis.store import alarms, change_feed, notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.rules import RuleUpdate
 
@@ -123,7 +123,7 @@ class Alarms:
                 heard.append(AlarmChange(alarm.id, event_id, (word,), (lane,), state=2, at=now))
             else:
                 heard.append(AlarmChange(alarm.id, event_id, (word,), state=0, at=now))
-        news.add(self._db, news.insert_entry(news.NOTICES, heard, next(self._ids), now))
+        change_feed.add(self._db, change_feed.insert_entry(change_feed.NOTICES, heard, next(self._ids), now))
 
 
 @dataclass

@@ -5,8 +5,8 @@ from __future__ import annotations
 from feeding import check
 from servers import eventually
 
-from canopsis.api.handlers.label_matchers import pattern_of, read
-from canopsis.core.rules.timing.maintenance_window import KIND, MaintenanceWindow
+from canopsis.api.compatibility.label_matchers import pattern_of, read
+from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
 from canopsis.store import alarms, rules
 
 

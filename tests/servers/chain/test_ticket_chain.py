@@ -12,8 +12,8 @@ from ticket_systems import Glpi, JiraCloud
 
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.engines.chain import default_chain
-from canopsis.store import news, rules
-from canopsis.store.outbox import tickets
+from canopsis.store import change_feed, rules
+from canopsis.store.notifications import tickets
 from canopsis.store.rules import RuleUpdate
 
 
@@ -36,7 +36,7 @@ def test_two_rules_make_one_ticket_an_operator_another_and_the_end_closes_both(s
         eventually(lambda: numbers() == [("jira", "OPS-1", f"{jira.url}/browse/OPS-1")])
 
         heard = AlarmChange(site.db.alarms.find_one()["_id"], "by-hand", to=("glpi",))
-        news.add(site.db, news.insert_entry(news.NOTICES, [heard], "by-hand", time.time()))
+        change_feed.add(site.db, change_feed.insert_entry(change_feed.NOTICES, [heard], "by-hand", time.time()))
         eventually(lambda: [each[:2] for each in numbers()] == [("jira", "OPS-1"), ("glpi", "1")])
 
         feed.events([check("web", 0, resource="disk")])

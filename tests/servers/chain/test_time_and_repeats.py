@@ -21,7 +21,7 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.write_retry import RetryingStore
-from canopsis.store import alarm_steps
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store

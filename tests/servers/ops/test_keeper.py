@@ -8,7 +8,7 @@ import pytest
 from scratch_host import SERVICES, Host
 from servers import eventually
 
-from canopsis.cli.admin import status
+from canopsis.cli import status
 from canopsis.ops.host import daemon, keeper, processes
 from canopsis.ops.host.supervisor import Supervisor
 

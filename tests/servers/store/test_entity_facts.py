@@ -3,8 +3,9 @@
 import pytest
 from clockwork import Clockwork
 
-from canopsis.store import entities, entity_timers
+from canopsis.store import entities
 from canopsis.store.coordination import leases
+from canopsis.store.entities import timers as entity_timers
 
 HOST, DISK = "component:web", "resource:web/disk"
 

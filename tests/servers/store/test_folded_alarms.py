@@ -8,7 +8,7 @@ from canopsis.api.http.arguments import read_object
 from canopsis.core.entities.scope import Scope
 from canopsis.errors import InputError
 from canopsis.store import alarms
-from canopsis.store.lists import groups
+from canopsis.store.alarms import counts as groups
 
 MARK = {"author": "ann", "message": "", "t": 1.0}
 

@@ -14,8 +14,8 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.selection import Members, Selection
 from canopsis.errors import InputError
 from canopsis.store import alarms, entities, metrics, notifications
+from canopsis.store.entities import members
 from canopsis.store.history import events
-from canopsis.store.lists import members
 from canopsis.store.mongo.field_names import escaped
 from canopsis.store.mongo.query import Listing, restrict_to_scope, scope_expression
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from canopsis.core.event_filter.rule import KIND, FilterRule
 from canopsis.core.rules import table
-from canopsis.core.rules.event_filter import KIND, FilterRule
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.store import rules

@@ -26,8 +26,7 @@ from canopsis.runtime.partitions.assignment import Instance
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import Lane, NotificationQuery
-from canopsis.store.outbox import digests, lanes, tickets
+from canopsis.store.notifications import Lane, NotificationQuery, digests, lanes, tickets
 from canopsis.store.rules import RuleUpdate
 from canopsis.transport.settings import AmqpSettings
 

@@ -7,7 +7,7 @@ from canopsis.core.entities import selection
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
-from canopsis.store.lists import members
+from canopsis.store.entities import members
 
 SOURCE, SOURCE_ALARM = "connector:icinga/poller1", "poller1/icinga events"
 BACKUP = "heartbeats/backup"

@@ -11,9 +11,10 @@ from clockwork import Clockwork
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.rules.notification import USUAL
 from canopsis.runtime.context import StoreContext
-from canopsis.store import alarms, news, notices, notifications
+from canopsis.store import alarms, change_feed, notifications
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations, write
+from canopsis.store.notifications import notices
 
 SWITCHES = [f"sw-par-{number:02}" for number in range(1, 7)]
 HOSTS = {f"host{number:03}": SWITCHES[0] if number < 60 else SWITCHES[1 + number % 5] for number in range(300)}
@@ -93,7 +94,7 @@ def test_a_dead_switch_is_one_line_one_message_and_one_at_the_end(site):
     assert site.messages() == ["pager: [resolved] sw-par-01 is over; none of 539 alarms behind it still burning"]
     assert site.lines() == {"host299/check0": 0, "host001/check7": 0}
     assert site.db[notices.COLLECTION].count_documents({"phase": {"$ne": "closed"}}) == 2
-    assert site.db[news.COLLECTION].count_documents({}) == 0
+    assert site.db[change_feed.COLLECTION].count_documents({}) == 0
 
 
 def test_what_burns_on_after_its_cause_is_a_line_and_a_message_though_the_group_was_acknowledged(site):
@@ -230,7 +231,7 @@ def test_whom_an_operator_sent_an_alarm_hears_of_its_end_without_any_rule(site):
     site.delete("notification-rule", "page")
     site.check(2)
     heard = AlarmChange(site.alarm()["_id"], "click", to=("pager",))
-    news.add(site.db, news.insert_entry(news.NOTICES, [heard], "click", site.now))
+    change_feed.add(site.db, change_feed.insert_entry(change_feed.NOTICES, [heard], "click", site.now))
     site.run(1)
     site.act("comment", output="looking")
     site.run(1)

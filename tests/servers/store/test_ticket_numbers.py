@@ -18,7 +18,7 @@ from canopsis.notifiers.notifier import Notifier, notifier_of
 from canopsis.runtime.context import StoreContext
 from canopsis.store.mongo.client import Store
 from canopsis.store.notifications import Lane
-from canopsis.store.outbox.tickets import COLLECTION
+from canopsis.store.notifications.tickets import COLLECTION
 
 NOW = 1_800_000_000.0
 ACK, LAST = replace(message("ack"), id="n2"), replace(END, id="n3")

@@ -13,15 +13,14 @@ from clockwork import START, TELL, Clockwork
 from web import key_of
 
 from canopsis.api.backend.database import MongoDatabase
-from canopsis.cli.daily import rules
-from canopsis.cli.daily.why import command
+from canopsis.cli import rules
 from canopsis.cli.main import main
+from canopsis.cli.why import command
 from canopsis.core.rules.notification import USUAL, Folded, Message
 from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.store import notifications
-from canopsis.store.notifications import Lane
-from canopsis.store.outbox import about_alarm, digests
+from canopsis.store.notifications import Lane, about_alarm, digests
 
 PROBLEMS = {"connector": "icinga", "state": {"$gt": 0}}
 OPS = {"pattern": PROBLEMS, "to": ["rota:ops"], "escalate": [{"after": "15m", "to": ["rota:ops/2", "chat"]}]}

@@ -21,19 +21,20 @@ from canopsis.api.backend.interfaces import Backend, BrokerSnapshot, Publication
 from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.reference import openapi
-from canopsis.api.resources import SERVICES
+from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.core.health import Server
-from canopsis.core.rules.role import BUILT_IN_ROLES, Role
+from canopsis.core.role import BUILT_IN_ROLES, Role
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarm_steps, alarms, dead_letters, entities, metrics, notifications, rules, views
+from canopsis.store import alarms, dead_letters, entities, forecasts, metrics, notifications, rules, views
 from canopsis.store.access import accounts, audit, login_attempts, sessions, users
 from canopsis.store.access.login_attempts import BackoffPolicy, ThrottleState
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import OpenAlarmCount
-from canopsis.store.coordination import forecasts, leases
+from canopsis.store.alarms import steps as alarm_steps
+from canopsis.store.coordination import leases
+from canopsis.store.entities import exports
 from canopsis.store.history import events
-from canopsis.store.inventory import exports
 from canopsis.store.metrics import Series
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document

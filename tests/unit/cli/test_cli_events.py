@@ -12,8 +12,7 @@ from typing import Any
 import pytest
 from cli_fakes import Asked, FakeApi
 
-from canopsis.cli import send_event
-from canopsis.cli.daily import check
+from canopsis.cli import check, send_event
 from canopsis.core.events.normalise import normalise
 from canopsis.ops.client.apiclient import ApiResponse
 

@@ -12,8 +12,7 @@ from pathlib import Path
 import pytest
 
 from canopsis import __version__
-from canopsis.cli import common, hypcontrol, main, send_event, service
-from canopsis.cli.admin import version
+from canopsis.cli import common, hypcontrol, main, send_event, service, version
 from canopsis.cli.common import table
 from canopsis.errors import CanopsisError, ConfigError, InputError, SiteError, StoreError, TransportError
 
@@ -141,7 +140,7 @@ def test_a_bug_is_not_hidden():
 
 
 def test_a_reader_that_goes_away_is_no_traceback():
-    code = "import sys; from canopsis.cli.admin.config import main; sys.exit(main(['explain', '--markdown']))"
+    code = "import sys; from canopsis.cli.config import main; sys.exit(main(['explain', '--markdown']))"
     reading, writing = os.pipe()
     os.close(reading)
     with os.fdopen(writing, "wb") as out:

@@ -9,8 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from canopsis.cli import send_event
-from canopsis.cli.daily import check
+from canopsis.cli import check, send_event
 from canopsis.core.retry_after import seconds_to_wait
 from canopsis.errors import SiteAwayError
 from canopsis.ops.client import spool

@@ -8,7 +8,7 @@ from urllib.parse import quote
 import pytest
 
 from canopsis.api.server.access_log import AccessLogEntry
-from canopsis.core.ack_links import AckLink, derive_link_id, sign_link
+from canopsis.core.notifications.ack_links import AckLink, derive_link_id, sign_link
 from canopsis.notifiers.notifier import Settings, without_secrets
 from canopsis.ops.support.masking import Mask
 

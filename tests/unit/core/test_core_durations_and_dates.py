@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from canopsis.api.handlers.rules import parse_submitted_rule
 from canopsis.api.http.body import read_struct
-from canopsis.cli.daily.maintenance import times
+from canopsis.api.rules.crud import parse_submitted_rule
+from canopsis.cli.maintenance import times
 from canopsis.core import parameters
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.events.normalise import normalise
@@ -18,7 +18,7 @@ from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import Rule, parse
 from canopsis.core.schedules import durations
 from canopsis.errors import InputError
-from canopsis.ops.configuration import value_types
+from canopsis.ops.config_files import value_types
 
 NOW = 1_800_000_000.0
 SNOOZE = {"connector": "a", "connector_name": "b", "component": "web1", "event_type": "snooze", "author": "ann"}

@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 import msgspec
 import pytest
 
-from canopsis.core.rules.event_filter import FilterRule
+from canopsis.core.event_filter.rule import FilterRule
 from canopsis.core.structs import choices, describe_validation_error
 
 _THREADS = """
@@ -111,7 +111,7 @@ def test_what_is_wrong_is_named(document, field, value, allowed):
     [
         ("canopsis.store.access.users", "User", _USER),
         ("canopsis.store.alarms", "Alarm", _ALARM),
-        ("canopsis.core.rules.event_filter", "FilterRule", _RULE),
+        ("canopsis.core.event_filter.rule", "FilterRule", _RULE),
     ],
 )
 def test_threads_that_meet_a_struct_at_once_do_no_harm(module, name, value):

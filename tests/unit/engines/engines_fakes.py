@@ -16,12 +16,13 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.normalise import normalise
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import InternalMessage
-from canopsis.store import alarm_steps, alarms, entities, news, notifications, rules
+from canopsis.store import alarms, change_feed, entities, notifications, rules
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.coordination import leases
 from canopsis.store.history import event_log, legacy_log
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Document
-from canopsis.store.outbox import tickets
+from canopsis.store.notifications import tickets
 
 NOW = 1_700_000_000.0
 
@@ -44,7 +45,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     entities.known: "known_entities",
     rules.changed: "changed_rules",
     notifications.notified_pairs: "told_alarms",
-    news.unread: "unread_news",
+    change_feed.unread: "unread_news",
     tickets.unannounced: "new_tickets",
     leases.hosts_before: "hosts_before",
     leases.is_behind: "is_behind",

@@ -23,7 +23,7 @@ from canopsis.engines import alarm as alarm_module
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects, Publication
-from canopsis.store.alarm_steps import segment_id
+from canopsis.store.alarms.steps import segment_id
 from canopsis.store.mongo.operations import Guarded, Insert, Merge, Operation
 
 PARTITIONS = 8

@@ -36,7 +36,7 @@ from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.contract import Batch, Effects
-from canopsis.store import alarm_steps
+from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.history import segments
 from canopsis.store.mongo.operations import Guarded, Insert, Operation
 

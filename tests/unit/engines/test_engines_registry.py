@@ -14,7 +14,7 @@ from engines_fakes import FakeContext, event
 from canopsis.engines import registry
 from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError
-from canopsis.ops.configuration.model import keys_of_options
+from canopsis.ops.config_files.model import keys_of_options
 from canopsis.runtime.contract import Batch, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest, Options, about, count, paths, placed, seconds
 

@@ -3,7 +3,7 @@
 import pytest
 
 from canopsis.errors import InputError
-from canopsis.ops.formats.config_files import documents_of
+from canopsis.formats.config_as_code import documents_of
 
 
 @pytest.mark.parametrize(

@@ -10,13 +10,13 @@ import pytest
 from ops_scratch import SECRETS, change, write
 
 from canopsis.api.login_settings import LdapSettings
-from canopsis.api.resources import SERVICES
+from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.engines.chain import default_chain
 from canopsis.errors import ConfigError, SiteError
 from canopsis.ops import settings
-from canopsis.ops.configuration import check, files
-from canopsis.ops.configuration.model import AMQP, FILES, STORAGE
+from canopsis.ops.config_files import check, files
+from canopsis.ops.config_files.model import AMQP, FILES, STORAGE
 from canopsis.store.mongo.settings import Retention
 
 

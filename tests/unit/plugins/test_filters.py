@@ -11,7 +11,7 @@ import pytest
 from ansible.errors import AnsibleFilterError
 from jinja2 import Undefined
 
-from canopsis.ops.formats.config_files import SUFFIXES
+from canopsis.formats.config_as_code import SUFFIXES
 
 Filters = dict[str, Callable[..., Any]]
 

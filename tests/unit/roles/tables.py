@@ -12,7 +12,7 @@ from typing import Any
 import yaml
 
 from canopsis.engines.chain import default_chain
-from canopsis.ops.configuration import explain
+from canopsis.ops.config_files import explain
 from canopsis.runtime.settings import EngineSettings
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -13,7 +13,7 @@ from ansible.module_utils.canopsis_endpoint import one_line
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 
-from canopsis.ops.configuration import ini, model
+from canopsis.ops.config_files import ini, model
 
 AMQP = "amqps://site:am%40qp@b1:5671,b2:5671/their%2Fhost"
 MONGODB = "mongodb://people:mongo@d1,d2:27018/alarms?replicaSet=theirs&authSource=staff&tls=true"

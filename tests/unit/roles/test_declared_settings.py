@@ -4,7 +4,7 @@ import pytest
 import tables
 from jinja2.nativetypes import NativeEnvironment
 
-from canopsis.ops.configuration import explain, value_types
+from canopsis.ops.config_files import explain, value_types
 
 SETTINGS = {
     "collectd_amqp_vhost": "master.virtual_host",

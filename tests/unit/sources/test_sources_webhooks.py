@@ -16,7 +16,7 @@ import yaml
 
 from canopsis.core.events.normalise import normalise
 from canopsis.core.events.timestamps import parse_iso_timestamp
-from canopsis.core.rules.mapper import KIND
+from canopsis.core.mappers.rule import KIND
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InputError, InvalidEvent
 from canopsis.sources.webhook import RuleOutput, WebhookRequest, sources
@@ -182,7 +182,7 @@ def test_a_source_of_an_installed_package_is_one_of_the_site_and_one_that_is_los
 
 @pytest.mark.usefixtures("package")
 def test_the_web_server_says_which_source_it_does_not_serve():
-    code = "import canopsis.api.resources.sources"
+    code = "import canopsis.api.events.sources_routes"
     environment = os.environ | {"PYTHONPATH": os.pathsep.join(map(str, (ROOT, *sys.path)))}
     done = subprocess.run([sys.executable, "-c", code], env=environment, text=True, capture_output=True, check=True)
     assert "the source lost is disabled because it cannot be loaded: own_source.lost:SOURCE" in done.stderr

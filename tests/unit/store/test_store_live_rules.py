@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from canopsis.core.rules.event_filter import KIND
+from canopsis.core.event_filter.rule import KIND
 from canopsis.errors import StoreError
 from canopsis.store.live_rules import POLL_SECONDS, LiveKinds
 from canopsis.store.rules import Rules

@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.store.mongo.narrowing import narrowed
+from canopsis.store.mongo.prefilter import narrowed
 
 HOST = {"component": {"$in": ["web1"]}}
 

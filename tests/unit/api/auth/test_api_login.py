@@ -497,7 +497,7 @@ class TestLookups:
             lookups.get("ann")
 
     def test_a_known_one_does_not_wait_for_a_silent_database_and_follows_its_late_answer(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.backend.errand.MAX_WAIT", 0.01)
+        monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.01)
         clock, asked, speaks = [0.0], [], threading.Event()
 
         def lookup(key):
@@ -530,7 +530,7 @@ class TestLookups:
         assert lookups.get("ann") == "revoked"
 
     def test_who_takes_no_old_answer_waits_for_a_slow_database(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.backend.errand.MAX_WAIT", 0.0)
+        monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.0)
         answers = iter(("old", "new"))
         lookups = LookupCache(lambda _key: threading.Event().wait(0.05) or next(answers))
         assert [lookups.get("ann", 0.0), lookups.get("ann", 0.0)] == ["old", "new"]
@@ -551,7 +551,7 @@ class TestLookups:
 
 
 def test_a_request_does_not_wait_until_the_use_of_its_key_is_noted(monkeypatch):
-    monkeypatch.setattr("canopsis.api.backend.errand.MAX_WAIT", 0.01)
+    monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.01)
     api, speaks, noted = Api(), threading.Event(), threading.Event()
     api.database.answers[note_key] = lambda *_use: (speaks.wait(30), noted.set())
     assert api.get("/api/v1/me").status_code == 200

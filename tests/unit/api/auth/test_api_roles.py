@@ -7,10 +7,10 @@ from api_fakes import Api, alarm, event, sha256
 
 from canopsis.api.http.call import Endpoint, lowest_roles
 from canopsis.core.entities.selection import Members
-from canopsis.core.rules.role import Role
+from canopsis.core.role import Role
 from canopsis.errors import InputError
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.lists import members
+from canopsis.store.entities import members
 
 WEB = Role(id="web-team", rights=["alarms:*", "events:create", "entities:read"], perimeter=["web*"])
 DATABASES = Role(id="databases", rights=["alarms:read"], perimeter=["db1", "db2/disk"])

@@ -9,7 +9,7 @@ from api_fakes import NOW, ROLES, Api, alarm, event, sha256
 
 from canopsis.api.app import RESOURCES
 from canopsis.api.http.call import Endpoint
-from canopsis.api.resources import SERVICES
+from canopsis.api.services import SERVICES
 from canopsis.store import alarms
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User

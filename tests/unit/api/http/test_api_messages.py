@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.api.backend.interfaces import Backend
-from canopsis.api.handlers import event_intake
+from canopsis.api.events import intake as event_intake
 from canopsis.core.events.event import routing_key
 from canopsis.core.events.normalise import normalise
 from canopsis.core.text import name_of

@@ -9,7 +9,7 @@ from urllib.parse import urljoin
 import pytest
 from api_fakes import Api
 
-from canopsis.api.resources import SERVICES
+from canopsis.api.services import SERVICES
 
 PAGE = "/api/docs"
 

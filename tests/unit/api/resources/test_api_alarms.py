@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from api_fakes import NOW, Api, alarm
 
-from canopsis.api.resources import alarms as resource
+from canopsis.api.alarms import routes as resource
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.query import Page, Paging
 

@@ -10,12 +10,12 @@ import msgspec
 import pytest
 from api_fakes import NOW, alarm, sha256
 
-from canopsis.api.handlers.label_matchers import Matcher, labels_of, pattern_of, read
-from canopsis.api.handlers.maintenance import windows
-from canopsis.api.handlers.maintenance.snoozes import id_of
+from canopsis.api.compatibility.label_matchers import Matcher, labels_of, pattern_of, read
+from canopsis.api.compatibility.snoozes import id_of
+from canopsis.api.maintenance import windows
 from canopsis.core.alarms.alarm import Alarm, SnoozeMark
 from canopsis.core.matching import pattern
-from canopsis.core.rules.role import Role
+from canopsis.core.role import Role
 from canopsis.store import alarms
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import AlarmQuery

@@ -8,7 +8,7 @@ import pytest
 from api_fakes import Api, alarm
 from msgspec import convert
 
-from canopsis.api.handlers.causes import members
+from canopsis.api.grouping import members
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.store import alarms
 from canopsis.store.coordination import tasks

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from api_fakes import DOCUMENT, alarm
 
-from canopsis.api.resources import console
+from canopsis.api.console import routes as console
 from canopsis.notifiers.notifier import notifiers
 from canopsis.store import alarms
 from canopsis.store.mongo.query import Page

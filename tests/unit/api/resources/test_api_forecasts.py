@@ -3,9 +3,9 @@
 import pytest
 from test_api_status import working
 
-from canopsis.core.limits import forecast
-from canopsis.core.limits.forecast import Limit
-from canopsis.store.coordination import forecasts
+from canopsis.core.forecasts import forecast
+from canopsis.core.forecasts.forecast import Limit
+from canopsis.store import forecasts
 
 DISK = {"kind": "disk", "name": "var/log", "left": 60}
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from api_fakes import Api, sha256
 
-from canopsis.core.rules.role import Role
+from canopsis.core.role import Role
 from canopsis.store import rules
 from canopsis.store.access.users import AuthKey, User
 

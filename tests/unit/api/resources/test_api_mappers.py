@@ -9,8 +9,8 @@ import pytest
 from api_fakes import NOW, Api
 
 from canopsis.api.backend.rule_counts import RuleCountBuffer
-from canopsis.api.handlers.event_intake import MAX_EVENTS
-from canopsis.api.resources.rules import mappers
+from canopsis.api.events.intake import MAX_EVENTS
+from canopsis.api.mappers import routes as mappers
 from canopsis.store import rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import Counts, Rules

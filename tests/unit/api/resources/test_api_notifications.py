@@ -10,8 +10,7 @@ import pytest
 from api_fakes import NOW
 from api_fakes import alarm as alarm_document
 
-from canopsis.api.handlers.notifying import notifier_settings
-from canopsis.api.resources.rules import notification_rules
+from canopsis.api.notifications import notification_rules_routes, notifier_settings
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.notifiers.notifier import MASK, notifiers
 from canopsis.store import alarms, notifications, rules
@@ -46,7 +45,7 @@ def stored(api):
     """The rules that the database has."""
     found: list[Document] = []
     api.database.answers |= {
-        notification_rules.RULES.thing.get: lambda name: next(
+        notification_rules_routes.RULES.thing.get: lambda name: next(
             (notifier_settings.shown(each | FACTS) for each in found if each["id"] == name), None
         ),
         rules.changed: lambda _kinds, _known: Rules({}, {"notification-rule": found} | DIRECTORY),
@@ -72,7 +71,7 @@ def test_what_cannot_be_used_is_refused_without_its_secrets(api):
 def test_a_rule_that_the_database_cannot_hold_is_refused(api):
     answer = api.post(PATH, rule(pattern={"extra.n": 1 << 64}))
     assert (answer.status_code, answer.json["field"]) == (400, "pattern.extra.n")
-    assert api.database.calls_of(notification_rules.RULES.put) == []
+    assert api.database.calls_of(notification_rules_routes.RULES.put) == []
 
 
 def test_a_trial_tells_who_would_be_told_what(api, stored):

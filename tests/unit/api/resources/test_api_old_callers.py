@@ -9,10 +9,10 @@ import pytest
 from api_fakes import NOW, Api, event, sha256
 
 from canopsis.api.auth.passwords import hash_password
-from canopsis.api.handlers import legacy_formats
+from canopsis.api.compatibility import legacy_formats
 from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.events.normalise import normalise
-from canopsis.core.rules.role import Role
+from canopsis.core.role import Role
 from canopsis.store import entities, metrics
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.metrics import Series

@@ -15,8 +15,8 @@ from test_api_status import CHAIN, LIVING, working
 
 from canopsis import __version__
 from canopsis.api.backend import readiness
-from canopsis.api.resources.prometheus import METRICS
 from canopsis.api.server import traffic
+from canopsis.api.status.prometheus_routes import METRICS
 from canopsis.core.health import Process, SilentSource, UnnotifiedAlarms
 from canopsis.store import alarms, entities
 from canopsis.store.alarms import OpenAlarmCount

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 from api_fakes import NOW, Api, event
 
-from canopsis.api.resources.rules import event_filters, tables
+from canopsis.api.event_filter import event_filters_routes
+from canopsis.api.rules import tables_routes
 from canopsis.store import rules
 from canopsis.store.history import event_log
 from canopsis.store.mongo.operations import Document
@@ -35,9 +36,9 @@ def stored(api):
         return document | FACTS
 
     api.database.answers |= {
-        event_filters.RULES.put: put,
-        event_filters.RULES.thing.get: lambda _name: None,
-        tables.ROWS.put: lambda sent, _author, _rev: rules.document_of(sent) | FACTS,
+        event_filters_routes.RULES.put: put,
+        event_filters_routes.RULES.thing.get: lambda _name: None,
+        tables_routes.ROWS.put: lambda sent, _author, _rev: rules.document_of(sent) | FACTS,
         rules.changed: lambda _kinds, _known: Rules({}, found),
         event_log.get: lambda name: (
             {"_id": name, "received": TIME, "entity_id": "x", **event(component="stored")} if name == "e9" else None

@@ -11,14 +11,14 @@ from api_fakes import Api, FakeBroker, FakeDatabase, alarm
 
 from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
-from canopsis.api.handlers import health
 from canopsis.api.settings import WebSettings
+from canopsis.api.status import health
 from canopsis.api.stream import history
 from canopsis.api.stream.history import History, View
 from canopsis.api.stream.streams import Streams
 from canopsis.core.entities.scope import Scope
-from canopsis.store.alarm_changes import ChangedAlarms
 from canopsis.store.alarms import AlarmQuery
+from canopsis.store.alarms.changes import ChangedAlarms
 
 WALL = "https://wall.example.org"
 EVERYTHING = View(AlarmQuery(), None)

@@ -10,8 +10,8 @@ import pytest
 
 from canopsis.api.auth.passwords import verify
 from canopsis.api.auth.providers.authkey import digest
-from canopsis.cli.access import key as keys
-from canopsis.cli.access import user
+from canopsis.cli import key as keys
+from canopsis.cli import user
 from canopsis.errors import InputError
 from canopsis.store.access import sessions
 from canopsis.store.access.users import AuthKey, User

@@ -7,7 +7,7 @@ import json
 import pytest
 from cli_fakes import Asked
 
-from canopsis.cli.access import audit, role
+from canopsis.cli import audit, role
 from canopsis.ops.client.apiclient import ApiResponse
 
 ENTRY = {

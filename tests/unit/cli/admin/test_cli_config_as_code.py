@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from canopsis.cli.admin import config
+from canopsis.cli import config
 
 SERVER = "kind: mail-server\nid: default\npassword: "
 

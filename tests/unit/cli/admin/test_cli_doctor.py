@@ -10,12 +10,12 @@ from types import SimpleNamespace
 import pytest
 from ops_scratch import change, write
 
-from canopsis.cli.admin import doctor
+from canopsis.cli import doctor
 from canopsis.errors import StoreError, TransportError
+from canopsis.ops.forecasts import watch
 from canopsis.ops.host import advisories, daemon, services
 from canopsis.ops.host.services import ProgramState
 from canopsis.ops.host.supervisor import Program
-from canopsis.ops.limits import watch
 from canopsis.ops.support import checks, deliveries
 
 SITE = {"servers": [], "engines": [], "queues": []}

@@ -14,14 +14,14 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 from ops_scratch import change, write
 
-from canopsis.cli.admin import forecast, status
+from canopsis.cli import forecast, status
 from canopsis.core.events.normalise import normalise
-from canopsis.core.limits.trend import DAY, HOUR
+from canopsis.core.forecasts.trend import DAY, HOUR
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk
 from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.ops.forecasts import certificates, gauges, history, watch
 from canopsis.ops.host import keeper, services
-from canopsis.ops.limits import certificates, gauges, history, watch
 
 GB = 10**9
 NOW = 1_800_000_000.0

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import pytest
 from prove_fakes import FakeSite, doubled
 
-from canopsis.cli.admin import prove
+from canopsis.cli import prove
 from canopsis.core.health import Problem
 from canopsis.ops.health import HealthReport
 from canopsis.ops.prove import outages

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 from ops_scratch import SECRETS, change, write
 
-from canopsis.cli.admin import config, engine, migrate, status
-from canopsis.cli.admin.status import render
+from canopsis.cli import config, engine, migrate, status
+from canopsis.cli.status import render
 from canopsis.engines.registry import registry
 from canopsis.errors import SiteError, StoreError
-from canopsis.ops.configuration import explain
-from canopsis.ops.configuration.model import FILES
+from canopsis.ops.config_files import explain
+from canopsis.ops.config_files.model import FILES
 from canopsis.ops.host import services
 from canopsis.ops.host.services import ProgramState
 from canopsis.runtime import process

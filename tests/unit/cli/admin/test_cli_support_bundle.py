@@ -10,12 +10,12 @@ from urllib.parse import quote
 import pytest
 from ops_scratch import SECRETS, change, write
 
-from canopsis.cli.admin import support_bundle
+from canopsis.cli import support_bundle
 from canopsis.errors import SiteError, StoreError
 from canopsis.ops.host import advisories, services
 from canopsis.ops.support import bundle, checks, deliveries
 from canopsis.store import rules
-from canopsis.store.mongo import client, figures
+from canopsis.store.mongo import client, statistics
 
 PEM = "PRIVATE" + " KEY"
 """In parts, so that the search for committed secrets passes over this file."""
@@ -65,7 +65,7 @@ def make(prefix, api, monkeypatch, tmp_path):
     monkeypatch.setattr(
         rules, "changed", lambda _db, kinds, _known: rules.Rules({}, {k: RULES.get(k, []) for k in kinds})
     )
-    monkeypatch.setattr(figures, "sizes", lambda _db: {"version": "6.0"})
+    monkeypatch.setattr(statistics, "sizes", lambda _db: {"version": "6.0"})
     api.answer([{"problems": [{"severity": "down", "where": "x", "what": " ".join(ALL)}]}])
 
     def run(log=""):

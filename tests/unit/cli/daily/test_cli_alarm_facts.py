@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.cli.daily import alarms
+from canopsis.cli import alarms
 
 ALARM = {"state": 2, "status": 1, "created": 0.0, "component": "sw1", "team": "network", "parents": ["a", "b"]}
 INFOS = {"site": "paris", "rack row": 3, "backup": False}

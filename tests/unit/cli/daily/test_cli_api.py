@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 from cli_fakes import Asked
 
-from canopsis.cli.daily import alarms, api, dead_letters
+from canopsis.cli import alarms, api, dead_letters
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client import apiclient
 from canopsis.ops.client.apiclient import ApiResponse
-from canopsis.ops.configuration import files
+from canopsis.ops.config_files import files
 
 ALARM: dict[str, Any] = {
     "_id": "a1",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from canopsis.cli.daily import act, alarms
+from canopsis.cli import act, alarms
 from canopsis.ops.client.apiclient import ApiResponse
 
 USUAL = {"state": 2, "status": 1, "created": 0.0, "output": "down"}

@@ -7,8 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from canopsis.cli import common
-from canopsis.cli.daily import alarms
+from canopsis.cli import alarms, common
 
 HOSTILE = "\x1b[2J\x1b]0;title\x07 \x9b31m \x08\x7f \u202e"
 SPELLED_OUT = r"\u001b[2J\u001b]0;title\u0007 \u009b31m \u0008\u007f \u202e"

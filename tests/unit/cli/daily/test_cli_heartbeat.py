@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from canopsis.cli.daily.heartbeat import main
+from canopsis.cli.heartbeat import main
 
 
 def test_without_a_job_it_only_calls_and_prints_nothing(api, capfd):

@@ -6,8 +6,8 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from canopsis.cli.daily.maintenance import planning, times
-from canopsis.cli.daily.maintenance.where import covered
+from canopsis.cli.maintenance import planning, times
+from canopsis.cli.maintenance.where import covered
 from canopsis.errors import InputError
 
 PARIS = ZoneInfo("Europe/Paris")

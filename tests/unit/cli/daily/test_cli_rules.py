@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from cli_fakes import Asked
 
-from canopsis.cli.daily import rules
+from canopsis.cli import rules
 from canopsis.core.rules.kinds import kinds
 from canopsis.ops.client.apiclient import ApiResponse
 

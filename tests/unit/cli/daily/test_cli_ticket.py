@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from canopsis.cli.daily import ticket
+from canopsis.cli import ticket
 from canopsis.ops.client.apiclient import ApiResponse
 
 ACCEPTED = {"alarm_id": "a1", "event_id": "e1", "status": "accepted"}

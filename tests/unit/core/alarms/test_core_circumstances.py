@@ -9,21 +9,22 @@ import msgspec
 import pytest
 from core_samples import NOW, RULES, act, check, steps_of
 
-from canopsis.core.alarms import lifecycle
+from canopsis.core.alarms import delay_rule, flapping_rule, lifecycle
 from canopsis.core.alarms.alert import alert_body
 from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
 from canopsis.core.alarms.timers import due_events
+from canopsis.core.entities import silence_rule
 from canopsis.core.entities.facts import UNKNOWN, KnownEntity
+from canopsis.core.entities.heartbeat import Heartbeat
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.cancel import Cancel
 from canopsis.core.event_types.changestate import ChangeState
-from canopsis.core.event_types.entities.noevents import NoEvents
+from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.event_types.wake import Wake
+from canopsis.core.maintenance import maintenance_window
 from canopsis.core.rules.notification import happened
 from canopsis.core.rules.rule_set import build_rule_set
-from canopsis.core.rules.timing import delay, flapping, maintenance_window, silence
-from canopsis.core.rules.timing.heartbeat import Heartbeat
 from canopsis.errors import InputError
 
 ALL = {"id": "r", "pattern": {"component": "srv1"}}
@@ -40,8 +41,8 @@ class Life:
 
     def __init__(self, windows=(), flaps=None, delays=()):
         made = build_rule_set(maintenance_window.KIND, windows, {})
-        limits = build_rule_set(flapping.KIND, [] if flaps is None else [ALL | flaps], {})
-        self.rules = TimingRules(made, limits, build_rule_set(delay.KIND, [ALL | each for each in delays], {}))
+        limits = build_rule_set(flapping_rule.KIND, [] if flaps is None else [ALL | flaps], {})
+        self.rules = TimingRules(made, limits, build_rule_set(delay_rule.KIND, [ALL | each for each in delays], {}))
         self.alarm, self.known, self.t, self.count, self.heard = None, UNKNOWN, 0.0, 0, []
 
     def apply(self, event):
@@ -229,9 +230,9 @@ def test_alerts_that_expire_during_a_silence_do_not_end_it():
 
 
 def test_rules_that_cannot_work_are_refused():
-    assert [each.field for each in build_rule_set(delay.KIND, [ALL], {}).refused] == ["problem_delay"]
+    assert [each.field for each in build_rule_set(delay_rule.KIND, [ALL], {}).refused] == ["problem_delay"]
     refused = build_rule_set(
-        silence.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}
+        silence_rule.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}
     ).refused
     assert [each.field for each in refused] == ["after", "pattern"]
     with pytest.raises(InputError, match="component"):

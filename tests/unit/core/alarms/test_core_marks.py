@@ -12,7 +12,7 @@ from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel
 from canopsis.core.event_types.changestate import ChangeState
-from canopsis.core.event_types.entities.noevents import NoEvents
+from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.events.normalise import normalise
 

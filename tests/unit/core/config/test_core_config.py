@@ -10,15 +10,15 @@ import yaml
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from canopsis.core.config.differences import Difference, differences, is_same
-from canopsis.core.config.items import Item, canonical_form, item_of, kind_names
-from canopsis.core.config.plan import ItemChange, Plan
-from canopsis.core.config.references import reject_references, resolved
-from canopsis.core.config.yaml_text import yaml_of
+from canopsis.core.config_as_code.differences import Difference, differences, is_same
+from canopsis.core.config_as_code.items import Item, canonical_form, item_of, kind_names
+from canopsis.core.config_as_code.plan import ItemChange, Plan
+from canopsis.core.config_as_code.references import reject_references, resolved
+from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
-from canopsis.ops.formats import yaml12
+from canopsis.formats import yaml12
 
 DROP = {"id": "r", "type": "drop", "pattern": {"component": "web"}}
 

@@ -10,7 +10,7 @@ from canopsis.core.entities import scope, selection
 from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members
-from canopsis.core.rules.role import Role
+from canopsis.core.role import Role
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, InvalidRule
 

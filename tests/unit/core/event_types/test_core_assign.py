@@ -6,7 +6,7 @@ from core_samples import NOW, RULES, act, alarm_after, check, good
 from canopsis.core.alarms.alarm import Assignee
 from canopsis.core.alarms.lifecycle import apply, outcome_of
 from canopsis.core.event_types import ACTIONS
-from canopsis.core.event_types.people.assign import Assign, Unassign
+from canopsis.core.event_types.assign import Assign, Unassign
 from canopsis.errors import InvalidEvent
 
 ALARM = alarm_after(check(2, 0, "e1"))

@@ -10,9 +10,9 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Mark
 from canopsis.core.events.normalise import normalise
 from canopsis.core.maintenance.downtimes import apply_downtime, window_id
+from canopsis.core.maintenance.maintenance_window import KIND, find_covering_window
 from canopsis.core.rules.rule import document_of
 from canopsis.core.rules.rule_set import build_rule_set
-from canopsis.core.rules.timing.maintenance_window import KIND, find_covering_window
 from canopsis.errors import InvalidEvent
 
 NOW = 1_800_000_000

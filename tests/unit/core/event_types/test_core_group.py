@@ -8,8 +8,8 @@ from canopsis.core.alarms.alarm import SYSTEM, Cause, Followers
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack
-from canopsis.core.event_types.causes.group import Group, Ungroup
-from canopsis.core.event_types.causes.regroup import GroupMembership, Regroup
+from canopsis.core.event_types.group import Group, Ungroup
+from canopsis.core.event_types.regroup import GroupMembership, Regroup
 from canopsis.core.event_types.snooze import Snooze
 
 ALARM = alarm_after(check(2, 0, "e1"))

@@ -11,7 +11,7 @@ from canopsis.core.alarms.alarm import Followers
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import fields_read, node_of
-from canopsis.core.rules.grouping import KIND, GroupingRule
+from canopsis.core.grouping.rule import KIND, GroupingRule
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InvalidRule

@@ -2,9 +2,9 @@
 
 import pytest
 
-from canopsis.core.limits import forecast
-from canopsis.core.limits.forecast import Limit
-from canopsis.core.limits.trend import DAY
+from canopsis.core.forecasts import forecast
+from canopsis.core.forecasts.forecast import Limit
+from canopsis.core.forecasts.trend import DAY
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from canopsis.core.limits import trend
-from canopsis.core.limits.trend import DAY, HOUR
+from canopsis.core.forecasts import trend
+from canopsis.core.forecasts.trend import DAY, HOUR
 
 
 def told(story, hours):

@@ -11,9 +11,9 @@ from canopsis.core.calendars.events import Version
 from canopsis.core.maintenance.calendar_export import calendar_of
 from canopsis.core.maintenance.calendar_import import entries_of, window_of
 from canopsis.core.maintenance.calendar_versions import ImportRecord, digest_of, is_unchanged, outdated_ids
+from canopsis.core.maintenance.maintenance_window import KIND
 from canopsis.core.maintenance.periods import schedule_of
 from canopsis.core.rules.rule import document_of, parse
-from canopsis.core.rules.timing.maintenance_window import KIND
 from canopsis.errors import InputError
 
 NOW = datetime(2026, 3, 1, tzinfo=UTC)

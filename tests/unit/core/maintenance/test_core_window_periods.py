@@ -5,11 +5,11 @@ from datetime import UTC, datetime
 import pytest
 
 from canopsis.core.entities.scope import Scope
+from canopsis.core.maintenance.maintenance_window import KIND, find_covering_window
 from canopsis.core.maintenance.periods import Span, between, end_current_period, schedule_of, span_of
-from canopsis.core.maintenance.reach import is_within_scope, parts_outside_scope
+from canopsis.core.maintenance.scope_check import is_within_scope, parts_outside_scope
 from canopsis.core.rules.rule import document_of, parse
 from canopsis.core.rules.rule_set import build_rule_set
-from canopsis.core.rules.timing.maintenance_window import KIND, find_covering_window
 
 
 def at(text):

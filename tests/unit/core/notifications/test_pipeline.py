@@ -34,15 +34,15 @@ from canopsis.core.notifications.holds import explain_silence
 from canopsis.core.notifications.legacy_notices import convert_notice, is_legacy
 from canopsis.core.notifications.message import DigestItem, Message
 from canopsis.core.notifications.notice import MAX_LOG_ENTRIES, DeliveryResult, Notice, Phase, new_notice
+from canopsis.core.notifications.notification_settings import NotificationSettings
 from canopsis.core.notifications.outgoing import OutgoingMessage
+from canopsis.core.notifications.receiver import Receiver, mailbox
 from canopsis.core.notifications.rounds import run_round
 from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, KIND, NotificationRule
 from canopsis.core.notifications.verdicts import Verdict
-from canopsis.core.rules.notifying.contact import Contact
-from canopsis.core.rules.notifying.notification_settings import NotificationSettings
-from canopsis.core.rules.notifying.receiver import Receiver, mailbox
-from canopsis.core.rules.notifying.rota import Rota
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InputError, InvalidRule

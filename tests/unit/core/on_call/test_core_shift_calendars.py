@@ -7,10 +7,10 @@ from icalendar import Calendar
 
 from canopsis.core.on_call import calendar_export
 from canopsis.core.on_call.calendar_import import EventImportResult, ImportOptions, read
+from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.names import ContactMatcher
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import between, on_call
-from canopsis.core.rules.notifying.contact import Contact
-from canopsis.core.rules.notifying.rota import Rota
 from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError

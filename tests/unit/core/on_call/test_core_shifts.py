@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.config.items import canonical_form
+from canopsis.core.config_as_code.items import canonical_form
 from canopsis.core.on_call import overrides, turns
 from canopsis.core.on_call.duty import Person, duty_of
+from canopsis.core.on_call.rota import MAX_OVERRIDES, Override, Rota
 from canopsis.core.on_call.shifts import between, on_call
-from canopsis.core.rules.notifying.rota import MAX_OVERRIDES, Override, Rota
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from canopsis.core.rules.jsonpath import ABSENT, Path, is_path
+from canopsis.core.mappers.jsonpath import ABSENT, Path, is_path
 from canopsis.errors import InputError
 
 WHOLE: dict[str, Any] = {

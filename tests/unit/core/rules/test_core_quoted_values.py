@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from canopsis.api.handlers.rules import parse_submitted_rule
+from canopsis.api.rules.crud import parse_submitted_rule
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ConfigObject, parse
 from canopsis.errors import InputError

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from canopsis.core.event_filter.rule import KIND, FilterRule
 from canopsis.core.matching import regex
-from canopsis.core.rules.event_filter import KIND, FilterRule
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import MAX_DEPTH, check_storable, document_of, parse
 from canopsis.core.rules.rule_set import RuleKind, build_rule_set

@@ -13,12 +13,12 @@ from core_samples import good, needed
 from hypothesis import given
 from hypothesis import strategies as st
 
+from canopsis.core.event_filter.draft import EventDraft
+from canopsis.core.event_filter.rule import KIND, FilterResult, Filters, apply_filters, explain
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.events.envelope import decode_batch
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.normalise import normalise
-from canopsis.core.rules.draft import EventDraft
-from canopsis.core.rules.event_filter import KIND, FilterResult, Filters, apply_filters, explain
 from canopsis.core.rules.rule_set import build_rule_set
 
 NOW = 1_700_000_000.0

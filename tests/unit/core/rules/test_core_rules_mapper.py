@@ -12,7 +12,7 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.rules.mapper import KIND, MAX_LISTED_MAPPERS, Mapper, Mappers, explain, map_payload
+from canopsis.core.mappers.rule import KIND, MAX_LISTED_MAPPERS, Mapper, Mappers, explain, map_payload
 from canopsis.core.rules.rule import document_of, parse
 from canopsis.core.rules.rule_set import RuleSet, build_rule_set
 from canopsis.errors import InvalidEvent, InvalidRule

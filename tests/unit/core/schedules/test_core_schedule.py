@@ -11,8 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.core import budget
+from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
 from canopsis.core.rules.rule import parse
-from canopsis.core.rules.timing.maintenance_window import MaintenanceWindow
 from canopsis.core.schedules.durations import seconds_of, text_of
 from canopsis.core.schedules.schedule import Schedule
 from canopsis.errors import InputError, InvalidRule

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 import msgspec
 import pytest
 
+from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import (
     Alarm,
     Cause,
@@ -23,19 +24,18 @@ from canopsis.core.events.envelope import Decision
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.notice import LogEntry, Notice, Phase, Recipient
 from canopsis.core.notifications.verdicts import STAGES, Verdict
+from canopsis.core.notifications.why import applied_rules
+from canopsis.core.notifications.why import forecast as forecasts
+from canopsis.core.notifications.why.dry_run import DryRunInput, dry_run_rules, problem_started_at
+from canopsis.core.notifications.why.explanation import Delivery, EventTrail
+from canopsis.core.notifications.why.findings import verdict_at
+from canopsis.core.notifications.why.forecast import Scenario, forecast
+from canopsis.core.notifications.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
 from canopsis.core.rules.notification import KIND
-from canopsis.core.rules.notifying.contact import Contact
-from canopsis.core.rules.notifying.rota import Rota
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
-from canopsis.core.rules.timing import delay, flapping
-from canopsis.core.why import forecast as forecasts
-from canopsis.core.why import rules_met
-from canopsis.core.why.explanation import Delivery, EventTrail
-from canopsis.core.why.findings import verdict_at
-from canopsis.core.why.forecast import Scenario, forecast
-from canopsis.core.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
-from canopsis.core.why.trial import DryRunInput, dry_run_rules, problem_started_at
 
 NOW = datetime(2030, 1, 7, 8, 50, tzinfo=UTC).timestamp()
 """Ten minutes before the rota is handed from Ann to Bob."""
@@ -221,26 +221,26 @@ def test_a_message_about_the_cause_from_before_the_alarm_is_marked_as_earlier():
 
 def test_an_alarm_that_is_over_meets_rules_as_it_was():
     steps = [step("stateinc", 1), step("stateinc", 2), step("statedec", 1), step("statedec", 0)]
-    assert [each["state"] for each in rules_met.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
-    (alert,) = rules_met.alerts_of(alarm(steps=steps))
+    assert [each["state"] for each in applied_rules.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
+    (alert,) = applied_rules.alerts_of(alarm(steps=steps))
     (ready,) = rules(DIRECT | {"pattern": {"component": "db", "state": 2, "team": "x"}}).rules
-    assert rules_met.explain_mismatch(ready.rule, alert).fields == ["component", "team"]
+    assert applied_rules.explain_mismatch(ready.rule, alert).fields == ["component", "team"]
 
 
 def test_the_first_event_and_the_newest_are_shown():
     steps = [step("statecounter", e=""), *(step(kind, e=str(n)) for n in range(30) for kind in ("ack", "comment"))]
-    found = rules_met.with_trails(rules_met.events_of(alarm(steps=steps)), {"0": []})
+    found = applied_rules.with_trails(applied_rules.events_of(alarm(steps=steps)), {"0": []})
     assert [each.event_id for each in found] == ["0", *map(str, range(11, 30))]
     assert (found[0].steps, found[0].trail, found[1].trail) == (["ack", "comment"], [], None)
 
 
 def test_windows_and_timing_rules_mark_an_alarm_have_ended_or_match():
     def timing(around, **fields):
-        found = rules_met.timing_of(alarm(**fields), around, NOW)
+        found = applied_rules.timing_of(alarm(**fields), around, NOW)
         return [f"{each.kind} {each.rule} {each.effect}" for each in found]
 
-    delays = rules({"resolve_delay": "1m"}, {"problem_delay": "1m"}, {"problem_delay": "2m"}, kind=delay.KIND)
-    around = TimingRules(delays=delays, flapping=rules({}, kind=flapping.KIND))
+    delays = rules({"resolve_delay": "1m"}, {"problem_delay": "1m"}, {"problem_delay": "2m"}, kind=delay_rule.KIND)
+    around = TimingRules(delays=delays, flapping=rules({}, kind=flapping_rule.KIND))
     assert timing(around, pending_until=NOW + 1) == [
         *(f"delay-rule {each}" for each in ("r0 matches", "r1 marks", "r2 matches")),
         "flapping-rule r0 matches",

@@ -7,8 +7,8 @@ from ops_scratch import change, write
 
 from canopsis.engines import registry
 from canopsis.notifiers.notifier import notifiers
-from canopsis.ops.configuration import check
-from canopsis.ops.configuration.model import FILES
+from canopsis.ops.config_files import check
+from canopsis.ops.config_files.model import FILES
 from canopsis.ops.prefix import Prefix
 from canopsis.sources.webhook import sources
 

@@ -8,8 +8,8 @@ import pytest
 from ops_scratch import SECRETS
 
 from canopsis.errors import ConfigError
-from canopsis.ops.configuration import explain, files, ini
-from canopsis.ops.configuration.model import FILES, Key, engine_options
+from canopsis.ops.config_files import explain, files, ini
+from canopsis.ops.config_files.model import FILES, Key, engine_options
 
 ROOT = Path(__file__).parents[4]
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from canopsis.errors import ConfigError
-from canopsis.ops.configuration import ini, value_types
-from canopsis.ops.configuration.model import CLIENT, File, Key, Section
+from canopsis.ops.config_files import ini, value_types
+from canopsis.ops.config_files.model import CLIENT, File, Key, Section
 
 MODEL = File(
     "sample.conf",

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from canopsis.ops.configuration.model import ENGINE, FILES, File, engine_options, keys_of, section_of
+from canopsis.ops.config_files.model import ENGINE, FILES, File, engine_options, keys_of, section_of
 from canopsis.ops.host import daemon, probes
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix

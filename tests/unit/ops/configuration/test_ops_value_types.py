@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.ops.configuration import value_types
-from canopsis.ops.configuration.value_types import ValueType
+from canopsis.ops.config_files import value_types
+from canopsis.ops.config_files.value_types import ValueType
 
 GOOD: list[tuple[ValueType, str, object]] = [
     (value_types.text(), "", ""),

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.errors import InputError
-from canopsis.ops.formats.event_files import UnreadableLine, read_csv, read_json
+from canopsis.formats.event_files import UnreadableLine, read_csv, read_json
 
 
 def from_json(text: str) -> list[object]:

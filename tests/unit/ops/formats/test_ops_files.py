@@ -4,10 +4,9 @@ import pytest
 import yaml
 
 from canopsis.errors import InputError
-from canopsis.formats import spreadsheets
+from canopsis.formats import spreadsheets, yaml12
 from canopsis.formats.encodings import read_lines
-from canopsis.ops.formats import yaml12
-from canopsis.ops.formats.event_files import UnreadableLine, read_csv
+from canopsis.formats.event_files import UnreadableLine, read_csv
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])

@@ -1,0 +1,1 @@
+"""Routes for logins, users, API keys, roles and the audit trail."""

@@ -1,0 +1,125 @@
+"""Manage users: their names, roles and whether they are enabled."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from functools import partial
+from typing import Annotated, Any
+
+import msgspec
+
+from canopsis.api.access import api_keys, password_change
+from canopsis.api.access.password_change import new_password
+from canopsis.api.auth import Identity
+from canopsis.api.auth.passwords import hash_password
+from canopsis.api.http import slashes
+from canopsis.api.http.body import read_struct, text
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Crud
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.core.structs import HIDDEN
+from canopsis.errors import InputError
+from canopsis.store.access import accounts, users
+from canopsis.store.access.accounts import UserQuery
+from canopsis.store.access.users import MAX_USER_NAME_LENGTH, NAME, NAMES, User
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+
+resource = Resource("users", service="users")
+slashes.allow(resource.blueprint, "/users", "/keys", "/me/keys")
+
+MAX_ROLES = 50
+
+_NAME = msgspec.Meta(
+    description="The login name.",
+    min_length=1,
+    max_length=MAX_USER_NAME_LENGTH,
+    pattern=NAME,
+    extra={"allowed": NAMES},
+)
+_PASSWORD = new_password("A new password ends all sessions. Omit it to keep the current one.")
+
+
+class Account(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """A user account to create or replace."""
+
+    id: Annotated[str, _NAME]
+    roles: Annotated[list[str], msgspec.Meta(max_length=MAX_ROLES)] = msgspec.field(default_factory=lambda: ["reader"])
+    enabled: bool = True
+    full_name: Annotated[str, text("The person's name, or the account's purpose.", 200)] = ""
+    mail: Annotated[str, text("The mail address.", 254)] = ""
+    password: Annotated[str, _PASSWORD] = ""
+
+
+class ShownUser(msgspec.Struct, kw_only=True):
+    """A user account. ``source`` is its login provider, and ``keys`` lists the names of its API keys."""
+
+    id: str
+    roles: list[str]
+    enabled: bool
+    full_name: str
+    mail: str
+    source: str
+    has_password: bool
+    keys: list[str]
+    last_login: datetime | None
+    rev: int
+
+
+def _parsed(sent: Mapping[str, Any]) -> Account:
+    """Parse a submitted user account and replace its password with a hash. Raises InputError."""
+    found = read_struct(sent, Account)
+    return msgspec.structs.replace(found, password=hash_password(found.password)) if found.password else found
+
+
+def _written(shown: Document) -> Document:
+    return {name: shown[name] for name in ("id", "roles", "enabled", "full_name", "mail")}
+
+
+def _allow(call: Call, sent: Account | None, found: Document | None) -> None:
+    """Raise RequestError (403) if the account has, or would get, permissions that the caller does not have."""
+    if sent is not None:
+        call.site.roles.demand_known({f"roles[{place}]": name for place, name in enumerate(sent.roles)})
+        call.site.roles.require_rights_of_user(call.identity, Identity(sent.id, tuple(sent.roles), "session"))
+    if found is not None:
+        call.site.roles.require_rights_of_user(call.identity, Identity(found["id"], tuple(found["roles"]), "session"))
+
+
+def _put(db: Store, sent: Account, _author: str, rev: int | None) -> Document | None:
+    done = users.change(db, sent.id, partial(_updated_user, sent), rev)
+    return None if done is None else accounts.get(db, sent.id)
+
+
+def _updated_user(sent: Account, old: User | None) -> User:
+    user = old or User(name=sent.id)
+    if sent.password and user.source != "local":
+        raise InputError(
+            "password", HIDDEN, f"no password: the provider {user.source} manages the password of {user.name}"
+        )
+    facts = {"roles": sent.roles, "enabled": sent.enabled, "full_name": sent.full_name, "mail": sent.mail}
+    return msgspec.structs.replace(user, **facts, password=sent.password or user.password)
+
+
+def _delete(db: Store, name: str, rev: int | None) -> bool:
+    done = users.change(db, name, lambda _old: None, rev)
+    return done is not None and done.before is not None
+
+
+USERS = Crud(
+    "/users",
+    ItemLookup("user", "user_id", accounts.get),
+    Account,
+    ShownUser,
+    UserQuery,
+    accounts.listing,
+    _put,
+    _delete,
+    _written,
+    parse=_parsed,
+    reading="admin",
+    allow=_allow,
+)
+USERS.declare(resource)
+api_keys.declare(resource)
+password_change.declare(resource)

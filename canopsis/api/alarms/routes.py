@@ -1,0 +1,78 @@
+"""Routes to read alarms and act on them."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+from flask import Response
+
+from canopsis.api.alarms import actions as alarm_actions
+from canopsis.api.alarms import bulk_actions
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.responses import page_of, part_of
+from canopsis.api.notifications import manual_send
+from canopsis.core import parameters
+from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.errors import RequestError
+from canopsis.store import alarms
+from canopsis.store.alarms import MAX_STEPS_PER_PAGE, AlarmQuery
+from canopsis.store.alarms import counts as groups
+from canopsis.store.alarms import steps as alarm_steps
+
+resource = Resource("alarms", service="alarms")
+
+ALARM = ItemLookup("alarm", "alarm_id", alarms.get, entity="entity_id")
+ALARM_WITH_STEPS = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
+
+
+class StepsQuery(msgspec.Struct, frozen=True):
+    """Selects a page of an alarm's history."""
+
+    older: Annotated[str | None, parameters.text("Cursor: the `older` value of the previous response.", limit=64)] = (
+        None
+    )
+
+
+resource.listing(
+    "/alarms", "List alarms, by default the open ones, the newest first.", alarms.listing, AlarmQuery, answer=Alarm
+)
+resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", ALARM_WITH_STEPS, answer=Alarm)
+
+
+@resource.get(
+    "/alarm-groups",
+    "Count alarms by the values of a field, the largest group first.",
+    query=groups.GroupQuery,
+    bounded=True,
+    answer=groups.Group,
+)
+def list_groups(call: Call) -> Response:
+    return page_of(call.ask(groups.listing, call.query))
+
+
+@resource.get(
+    "/alarms/<alarm_id>/steps",
+    "List the steps of an alarm, newest first, in parts: `older` in a response points to the next part.",
+    segments=ALARM.segments,
+    query=StepsQuery,
+    bounded=True,
+    answer=Step,
+    answers={404: "There is no such alarm, or it has no such part."},
+)
+def steps(call: Call) -> Response:
+    """Return a page of an alarm's history. Paging returns each step once, even while new steps are added."""
+    alarm, older = ALARM.find(call), call.query.older
+    counters = [step["value"] for step in alarm["steps"] if step["type"] == "statecounter"]
+    own = [step for step in alarm["steps"] if step["type"] != "statecounter"]
+    begin, shown = (alarm.get("older", ""), own) if older is None else (older, [])
+    found = call.ask(alarm_steps.read_older_steps, alarm["_id"], begin, MAX_STEPS_PER_PAGE - len(shown))
+    if found is None:
+        raise RequestError(404, f"alarm {alarm['_id']} has no part {begin}", {"field": "older", "value": begin})
+    return part_of([*found[0], *shown][::-1], sum(counters) + len(own), found[1] or None)
+
+
+alarm_actions.declare(resource, ALARM)
+bulk_actions.declare(resource)
+manual_send.declare(resource, ALARM)

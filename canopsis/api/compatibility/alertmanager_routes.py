@@ -1,0 +1,133 @@
+"""Serves open alarms through Alertmanager's API v2, for clients such as Nagstamon, karma and ``amtool``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis import __version__
+from canopsis.api.compatibility import silences, snoozes
+from canopsis.api.compatibility.label_matchers import Matcher, firing_alarms, labels_of, read, time_text
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import bare
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.parameters import flag, text
+
+resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", plain_errors=True)
+silences.declare(resource)
+
+ENDS_IN = 300.0
+"""Seconds from now to an alert's ``endsAt``, after which a client that has had no update may consider it resolved."""
+
+RECEIVER = "canopsis"
+
+
+class AlertsQuery(silences.Filter, frozen=True):
+    """Alertmanager's query parameters for filtering alerts."""
+
+    active: Annotated[bool, flag("Include active alerts.")] = True
+    silenced: Annotated[bool, flag("Include alerts that are snoozed or in maintenance.")] = True
+    inhibited: Annotated[bool, flag("Accepted but ignored: no alarm inhibits another.")] = True
+    unprocessed: Annotated[bool, flag("Accepted but ignored.")] = True
+    muted: Annotated[bool, flag("Accepted but ignored.")] = True
+    receiver: Annotated[str | None, text(f"An expression for receivers; the only receiver is {RECEIVER}.")] = None
+
+
+class AlertStatus(msgspec.Struct):
+    """Whether an alert is active, or suppressed by a silence."""
+
+    state: str
+    silencedBy: list[str]  # noqa: N815 - Alertmanager's field name
+    inhibitedBy: list[str] = []  # noqa: N815 - Alertmanager's field name
+    mutedBy: list[str] = []  # noqa: N815 - Alertmanager's field name
+
+
+class Alert(msgspec.Struct):
+    """An open alarm in the format of an Alertmanager alert."""
+
+    fingerprint: str
+    labels: dict[str, str]
+    annotations: dict[str, str]
+    startsAt: str  # noqa: N815 - Alertmanager's field name
+    endsAt: str  # noqa: N815 - Alertmanager's field name
+    updatedAt: str  # noqa: N815 - Alertmanager's field name
+    generatorURL: str  # noqa: N815 - Alertmanager's field name
+    receivers: list[dict[str, str]]
+    status: AlertStatus
+
+
+@resource.get(
+    "/alerts",
+    "List open alarms as Alertmanager alerts.",
+    query=AlertsQuery,
+    answer=list[Alert],
+    bare=True,
+    bounded=True,
+)
+def alerts(call: Call) -> Response:
+    return bare(list(_matching_alerts(call)))
+
+
+@resource.get(
+    "/alerts/groups",
+    "List open alarms as groups of alerts, one for each name.",
+    query=AlertsQuery,
+    answer=Any,
+    bare=True,
+    bounded=True,
+)
+def groups(call: Call) -> Response:
+    found: dict[str, list[Alert]] = {}
+    for alert in _matching_alerts(call):
+        found.setdefault(alert.labels["alertname"], []).append(alert)
+    receiver = {"name": RECEIVER}
+    shown = [{"labels": {"alertname": name}, "receiver": receiver, "alerts": each} for name, each in found.items()]
+    return bare(shown)
+
+
+@resource.get("/receivers", "List the only receiver.", answer=Any, bare=True, bounded=True)
+def receivers(_call: Call) -> Response:
+    return bare([{"name": RECEIVER}])
+
+
+@resource.get("/status", "Show the version in Alertmanager's format.", answer=Any, bare=True, bounded=True)
+def status(call: Call) -> Response:
+    unknown = dict.fromkeys(("branch", "buildDate", "buildUser", "goVersion", "revision"), "")
+    version = unknown | {"version": __version__}
+    moment = time_text(call.now)
+    cluster = {"name": "canopsis", "status": "ready", "peers": []}
+    return bare({"cluster": cluster, "versionInfo": version, "config": {"original": ""}, "uptime": moment})
+
+
+def _matching_alerts(call: Call) -> Iterator[Alert]:
+    query: AlertsQuery = call.query
+    wanted = [read(each) for each in query.filter or ()]
+    if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
+        return
+    for alarm in firing_alarms(call, wanted):
+        is_requested = query.silenced if alarm.snooze or alarm.maintenance else query.active
+        if is_requested:
+            yield _alert(alarm, call.now)
+
+
+def _alert(alarm: Alarm, now: float) -> Alert:
+    annotations = {"summary": alarm.output, "description": alarm.long_output, "display_name": alarm.display_name}
+    if alarm.ack is not None:
+        annotations["acknowledged_by"] = alarm.ack.author
+    silenced = [alarm.maintenance.window] if alarm.maintenance is not None else []
+    silenced += [snoozes.id_of(alarm.snooze)] if alarm.snooze is not None else []
+    return Alert(
+        alarm.id,
+        labels_of(alarm),
+        {name: value for name, value in annotations.items() if value},
+        time_text(alarm.created),
+        time_text(now + ENDS_IN),
+        time_text(alarm.last_event),
+        "",
+        [{"name": RECEIVER}],
+        AlertStatus("suppressed" if silenced else "active", silenced),
+    )

@@ -1,0 +1,62 @@
+"""Presents snoozed alarms as Alertmanager silences. Alarms that were snoozed together form one silence."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from hashlib import blake2b
+from typing import Any
+
+from canopsis.api.alarms.actions import event_of
+from canopsis.api.compatibility.label_matchers import Matcher, firing_alarms, one_of, time_text
+from canopsis.api.compatibility.silence_windows import Silence, SilenceStatus
+from canopsis.api.events import intake as event_intake
+from canopsis.api.http.call import Call
+from canopsis.core.alarms.alarm import Alarm, SnoozeMark
+from canopsis.core.event_types import ACTIONS
+
+
+def id_of(snooze: SnoozeMark) -> str:
+    """Derive a silence id from a snooze. Snoozes with the same author, message and end time get the same id."""
+    key = f"{snooze.author}\0{snooze.message}\0{snooze.until:.0f}"
+    return blake2b(key.encode(errors="replace"), digest_size=16).hexdigest()
+
+
+def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
+    """Return, by id, the silences of the snoozed alarms that satisfy all matchers. Raises InputError, StoreError."""
+    found: dict[str, tuple[SnoozeMark, list[str]]] = {}
+    for alarm in firing_alarms(call, wanted):
+        if alarm.snooze is not None:
+            found.setdefault(id_of(alarm.snooze), (alarm.snooze, []))[1].append(alarm.entity_id)
+    return {name: _silence(*each) for name, each in found.items()}
+
+
+def _silence(snooze: SnoozeMark, entity_ids: Sequence[str]) -> Silence:
+    times = time_text(snooze.t), time_text(snooze.until), time_text(snooze.t)
+    matchers = [one_of("entity_id", entity_ids)]
+    return Silence(id_of(snooze), matchers, *times, snooze.author, snooze.message, SilenceStatus("active"))
+
+
+def alarms_of(call: Call, silence_id: str) -> list[Alarm]:
+    """Return the snoozed alarms that belong to a silence id. Raises StoreError."""
+    return [
+        alarm for alarm in firing_alarms(call, ()) if alarm.snooze is not None and id_of(alarm.snooze) == silence_id
+    ]
+
+
+def begin(call: Call, alarms: Sequence[Alarm], message: str, until: float) -> str:
+    """Snooze alarms, replacing any existing snooze, and return the silence id. Raises RequestError (503)."""
+    snooze = SnoozeMark(call.user, message, call.now, float(int(until)))
+    events = [_event("unsnooze", alarm, message, call) for alarm in alarms if alarm.snooze is not None]
+    events += [_event("snooze", alarm, message, call, duration=snooze.until - call.now) for alarm in alarms]
+    event_intake.publish(events, call.backend)
+    return id_of(snooze)
+
+
+def end(call: Call, alarms: Iterable[Alarm]) -> None:
+    """Unsnooze the alarms. Raises RequestError (503)."""
+    if events := [_event("unsnooze", alarm, "", call) for alarm in alarms]:
+        event_intake.publish(events, call.backend)
+
+
+def _event(action: str, alarm: Alarm, message: str, call: Call, **given: object) -> dict[str, Any]:
+    return event_of(ACTIONS[action], alarm, {"message": message, **given}, call, "")

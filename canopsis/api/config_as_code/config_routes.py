@@ -1,0 +1,117 @@
+"""Routes to export, plan and apply the configuration. Each item needs the same permissions as its own routes."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from flask import Response
+from msgspec import Meta, structs, to_builtins
+
+from canopsis.api.config_as_code.exporting import ExportedKind, ExportQuery, export_config
+from canopsis.api.config_as_code.planning import DesiredConfig, Planner
+from canopsis.api.config_as_code.writing import write
+from canopsis.api.http.body import MAX_BODY, body_of
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import many, one
+from canopsis.core.config_as_code.plan import Plan
+from canopsis.errors import InputError, RequestError
+
+resource = Resource("config", service="config")
+
+_SERVICE_DISABLED = {404: "The web service of a kind that you named is off."}
+_APPLY_RESPONSES = {
+    200: "The site has this configuration now.",
+    207: "With `partial`: some items are refused, the others are written.",
+    409: "The plan is no longer the one in `expect`; nothing is written.",
+}
+
+
+class ApplyRequest(DesiredConfig, kw_only=True):
+    """The desired configuration, and the conditions under which it is applied."""
+
+    expect: Annotated[str, Meta(description="Write only if the plan has this fingerprint.", max_length=64)] = ""
+    partial: Annotated[
+        bool, Meta(description="Save the valid items even if others are rejected; pruning treats them as made by hand.")
+    ] = False
+
+
+@resource.get(
+    "/config",
+    "Export the configuration, with secrets masked.",
+    query=ExportQuery,
+    answer=ExportedKind,
+    answers=_SERVICE_DISABLED,
+    bounded=True,
+)
+def export(call: Call) -> Response:
+    return many(export_config(call, secrets=False))
+
+
+@resource.post(
+    "/config/export-secrets",
+    "Export the configuration with its secrets; the audit trail records it.",
+    role="admin",
+    subject="secrets",
+    verb="read",
+    shown_once=True,
+    query=ExportQuery,
+    answer=ExportedKind,
+    answers=_SERVICE_DISABLED,
+)
+def export_secrets(call: Call) -> Response:
+    roles = call.site.roles
+    # The permission alone is not enough, because a custom role with *:read also has it.
+    if call.identity is None or roles.rights(call.identity) != dict.fromkeys(roles.lowest):
+        members = {"field": "role", "value": call.user, "allowed": "admin"}
+        raise RequestError(403, "only an administrator may export secrets", members)
+    found = export_config(call, secrets=True)
+    call.changes["after"] = {each.kind: each.count for each in found}
+    return many(found)
+
+
+@resource.post(
+    "/config/plan",
+    "Show what applying a configuration would change; nothing is written.",
+    verb="read",
+    audited=False,
+    bounded=True,
+    body=body_of(DesiredConfig, limit=MAX_BODY),
+    answer=Plan,
+)
+def plan(call: Call) -> Response:
+    return one(Planner(call, call.body).plan())
+
+
+@resource.post(
+    "/config/apply",
+    "Apply a configuration. If an item is refused, nothing is written.",
+    verb="update",
+    own=True,
+    body=body_of(ApplyRequest, limit=MAX_BODY),
+    answer=Plan,
+    answers=_APPLY_RESPONSES,
+)
+def apply(call: Call) -> Response:
+    wanted: ApplyRequest = call.body
+    if wanted.partial and wanted.prune:
+        raise InputError("prune", wanted.prune, "false when partial is set")
+    planner = Planner(call, wanted)
+    found = planner.plan()
+    if not wanted.partial:
+        _check_nothing_rejected(found)
+    if wanted.expect not in ("", found.fingerprint):
+        members = {"field": "expect", "value": wanted.expect, "allowed": "the fingerprint of the current plan"}
+        raise RequestError(409, "the site or the items have changed since the plan: plan again", members)
+    write(call, planner.steps, claim=not wanted.partial)
+    done = structs.replace(found, applied=True)
+    call.changes["after"] = done.summary()
+    return one(done, 207 if done.refused else 200)
+
+
+def _check_nothing_rejected(found: Plan) -> None:
+    """Raise RequestError (400), listing the rejected items, if the plan has any."""
+    if refused := found.refused:
+        first = refused[0]
+        detail = f"nothing is written; refused items: {len(refused)}, first {first.kind} {first.id}: {first.reason}"
+        raise RequestError(400, detail, {"field": "items", "refused": to_builtins(refused)})

@@ -1,0 +1,60 @@
+"""Exports the configuration as one file per item kind, such as receivers or notification rules."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Any
+
+import msgspec
+from msgspec import UNSET, Meta, UnsetType
+
+from canopsis.api.config_as_code.sections import Section, sections
+from canopsis.api.http.call import Call
+from canopsis.core.config_as_code.items import Item, kind_names
+from canopsis.core.config_as_code.yaml_text import yaml_of
+from canopsis.core.parameters import choice, flag, several
+from canopsis.errors import RequestError
+
+
+class ExportQuery(msgspec.Struct, frozen=True):
+    """Query parameters of a configuration export."""
+
+    kind: Annotated[
+        Sequence[str] | None, several("Only these kinds; default: all that you may read.", kind_names())
+    ] = None
+    ended: Annotated[bool, flag("Include the maintenance windows that have ended.")] = False
+    format: Annotated[str, choice("yaml fills `content`, json fills `items`.", ("yaml", "json"))] = "yaml"
+
+
+class ExportedKind(msgspec.Struct, omit_defaults=True):
+    """The exported items of one kind, sorted by id. ``name`` is a suggested file name."""
+
+    kind: str
+    name: str
+    count: int
+    content: str | UnsetType = UNSET
+    items: list[dict[str, Any]] | UnsetType = UNSET
+    left_out: Annotated[str, Meta(description="Why the kind is not exported.")] = ""
+
+
+def export_config(call: Call, *, secrets: bool) -> list[ExportedKind]:
+    """Export the requested item kinds. Raises RequestError if an explicitly requested kind is not readable."""
+    named = call.query.kind
+    return [_export_kind(call, each, secrets) for each in sections().values() if not named or each.name in named]
+
+
+def _export_kind(call: Call, section: Section, secrets: bool) -> ExportedKind:
+    query: ExportQuery = call.query
+    name = f"{section.crud.path.removeprefix('/')}.yml"
+    try:
+        authorized = section.authorize(call, "GET")
+    except RequestError as error:
+        if query.kind:
+            raise
+        return ExportedKind(section.name, name, 0, left_out=str(error))
+    stored = section.stored(call, 0.0 if query.ended else call.now)
+    forms = (section.stored_form(stored[key]) for key in sorted(stored) if section.is_in_scope(authorized, stored[key]))
+    items = [Item(section.name, form if secrets else section.crud.masked(form)).document for form in forms]
+    if query.format == "json":
+        return ExportedKind(section.name, name, len(items), items=items)
+    return ExportedKind(section.name, name, len(items), content=yaml_of(items))

@@ -1,0 +1,233 @@
+"""Compares the desired configuration with the stored one and validates each change. Nothing is written."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+from hashlib import sha256
+from itertools import groupby
+from typing import Annotated, Any
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.api.config_as_code.sections import Section, sections
+from canopsis.api.http.call import Call
+from canopsis.api.http.responses import encode
+from canopsis.core.config_as_code.differences import Difference, differences, is_same
+from canopsis.core.config_as_code.items import (
+    MUTUALLY_REFERRING_KINDS,
+    Item,
+    as_json,
+    canonical_form,
+    defaults_of,
+    item_of,
+    kind_names,
+)
+from canopsis.core.config_as_code.plan import ItemChange, Plan
+from canopsis.core.config_as_code.references import reject_references
+from canopsis.errors import InputError, InvalidRule, RequestError
+from canopsis.store.mongo.operations import Document
+
+_KIND = Meta(pattern=rf"^({'|'.join(kind_names())})$(?!\n)", extra={"allowed": ", ".join(kind_names())})
+
+
+class DesiredConfig(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """The desired configuration of the Canopsis installation."""
+
+    items: Annotated[list[dict[str, Any]], Meta(description="Each has `kind`, `id` and the fields of its own route.")]
+    kinds: Annotated[list[Annotated[str, _KIND]], Meta(description="Only these kinds; empty: those of the items.")] = []
+    prune: Annotated[bool, Meta(description="Delete the other items of these kinds.")] = False
+    prune_windows: Annotated[bool, Meta(description="With prune: also the windows that others made.")] = False
+    ended: Annotated[bool, Meta(description="With prune: also the windows that have ended.")] = False
+
+
+@dataclass(frozen=True, slots=True)
+class PlanStep:
+    """One planned configuration change, with the data needed to write it.
+
+    Attributes:
+        parsed: The new item. None for a deletion or a rejected change.
+        found: The currently stored item, with its secrets masked.
+    """
+
+    change: ItemChange
+    parsed: msgspec.Struct | None = None
+    found: Document | None = None
+
+
+class Planner:
+    """Computes the steps that turn the stored configuration into the desired one.
+
+    The constructor raises InputError for an item without an id or a kind, and StoreError.
+    """
+
+    def __init__(self, call: Call, wanted: DesiredConfig) -> None:
+        self._call = replace(call, foreseen=self._planned_items)
+        self._wanted = wanted
+        self._planned: dict[str, dict[str, Document]] = {}
+        self._authorized: dict[tuple[str, str], Call | str] = {}
+        self._unchanged = self._spared = 0
+        by_kind = _by_kind(wanted)
+
+        def writes(kind: str, only: Collection[str] | None) -> Iterator[PlanStep]:
+            items = [each for each in by_kind[kind] if only is None or each.id in only]
+            return self._plan_writes(sections()[kind], items)
+
+        def deletions(kind: str, _only: Collection[str] | None) -> Iterator[PlanStep]:
+            return self._plan_deletions(sections()[kind], {each.id for each in by_kind[kind]})
+
+        self.steps = list(_in_order(list(by_kind), writes))
+        # Delete in reverse order, so that rules are deleted before the items that they refer to.
+        self.steps += _in_order(list(reversed(by_kind)), deletions) if wanted.prune else ()
+
+    def plan(self) -> Plan:
+        changes_with_revisions = [(step.change, step.found and step.found["rev"]) for step in self.steps]
+        fingerprint = sha256(encode(changes_with_revisions)).hexdigest()[:16]
+        return Plan([step.change for step in self.steps], self._unchanged, self._spared, fingerprint)
+
+    def _planned_items(self, kind: str, named: Sequence[str] = ()) -> dict[str, Document]:
+        """Return the items of one kind as they would be stored after the steps planned so far."""
+        if kind not in self._planned:
+            since = 0.0 if self._wanted.ended and self._wanted.prune else self._call.now
+            self._planned[kind] = sections()[kind].stored(self._call, since, named)
+        return self._planned[kind]
+
+    def _authorize(self, section: Section, method: str) -> Call:
+        """Return a cached Call authorized for this method on the item kind's CRUD route. Raises RequestError."""
+        key = section.name, method
+        if key not in self._authorized:
+            try:
+                self._authorized[key] = section.authorize(self._call, method)
+            except RequestError as error:
+                self._authorized[key] = str(error)
+        found = self._authorized[key]
+        if isinstance(found, str):
+            raise RequestError(403, found)
+        return found
+
+    def _authorize_read(self, section: Section) -> Call:
+        """Return a Call authorized to read this item kind. Raises RequestError.
+
+        Write permission is enough, because the response to a write also shows the item.
+        """
+        try:
+            return self._authorize(section, "GET")
+        except RequestError:
+            return self._authorize(section, "PUT")
+
+    def _plan_writes(self, section: Section, items: Sequence[Item]) -> Iterator[PlanStep]:
+        counts = Counter(each.id for each in items)
+        stored = self._planned_items(section.name, list(counts))
+        obstacles = section.obstacles(self._call, [key for key in counts if key not in stored])
+        obstacles |= {key: f"it is given {count} times: keep one" for key, count in counts.items() if count > 1}
+        for item in {each.id: each for each in items}.values():
+            try:
+                self._authorize_read(section)
+                if item.id in obstacles:
+                    yield _rejected_step(section, item.id, obstacles[item.id])
+                else:
+                    yield from self._plan_write(section, item, stored)
+            except (InputError, RequestError) as error:
+                yield _rejected_step(section, item.id, error)
+
+    def _plan_write(self, section: Section, item: Item, stored: dict[str, Document]) -> Iterator[PlanStep]:
+        """Yield the step that writes an item, unless it is unchanged. Raises InputError, RequestError."""
+        crud, found = section.crud, stored.get(item.id)
+        if found and not section.is_in_scope(self._authorize_read(section), found):
+            raise InputError("id", item.id, "an unused id: this one belongs to an item outside your scope")
+        before = section.stored_form(found) if found else None
+        # Skip parsing, which takes most of the time, for an item that is identical to its export.
+        if found and before and "unusable" not in found and is_same(item.fields, crud.masked(before)):
+            self._unchanged += 1
+            return
+        parsed = self._parse_item(section, item, found)
+        after = section.form(parsed)
+        if is_same(before, after):
+            self._unchanged += 1
+            return
+        shown = crud.masked(found) if found else None
+        crud.allow(self._authorize(section, "PUT"), parsed, shown)
+        stored[item.id] = canonical_form(parsed)
+        fields = _changed_fields(section, before, after) if before else _new_item_fields(section, item, after)
+        yield PlanStep(ItemChange(section.name, item.id, "change" if found else "create", fields), parsed, shown)
+
+    def _parse_item(self, section: Section, item: Item, found: Document | None) -> msgspec.Struct:
+        """Parse an item and replace its masked secrets with the stored values. Raises InputError, RequestError."""
+        crud = section.crud
+        reject_references(item)
+        if crud.limit is not None and len(encode(item.fields)) > crud.limit:
+            raise InputError("item", "too large", f"at most {crud.limit} bytes")
+        sent = section.parsed(self._call, item.fields, found)
+        if (given := as_json(sent)) != crud.masked(given):
+            # Require write permission. Otherwise "unchanged" would let a read-only user confirm a guessed secret.
+            self._authorize(section, "PUT")
+        parsed: msgspec.Struct = crud.restored(sent, found or {})
+        return parsed
+
+    def _plan_deletions(self, section: Section, kept: set[str]) -> Iterator[PlanStep]:
+        try:
+            read_call = self._authorize_read(section)
+        except RequestError as error:
+            yield _rejected_step(section, "*", error)
+            return
+        stored = self._planned_items(section.name)
+        others = {key for key in stored.keys() - kept if section.is_in_scope(read_call, stored[key])}
+        to_delete = others if self._wanted.prune_windows else section.prunable_ids(self._call, others)
+        self._spared += len(others - to_delete)
+        for key in sorted(to_delete):
+            shown = section.crud.masked(stored[key])
+            try:
+                section.crud.allow(self._authorize(section, "DELETE"), None, shown)
+            except (InputError, RequestError) as error:
+                yield _rejected_step(section, key, error)
+            else:
+                del stored[key]
+                yield PlanStep(ItemChange(section.name, key, "delete"), found=shown)
+
+
+def _in_order(
+    kinds: Sequence[str], plan: Callable[[str, Collection[str] | None], Iterator[PlanStep]]
+) -> Iterator[PlanStep]:
+    """Call ``plan(kind, ids)`` for each item kind and yield the steps. ``ids`` is None for all items.
+
+    Some kinds can refer to each other, so their rejected items are retried for as long as other items succeed.
+    """
+    for is_mutual, group in groupby(kinds, MUTUALLY_REFERRING_KINDS.__contains__):
+        steps = [step for kind in group for step in plan(kind, None)]
+        while is_mutual and (accepted := [step for step in steps if step.change.action != "refuse"]):
+            yield from accepted
+            refused = groupby((step.change for step in steps if step.change.action == "refuse"), lambda one: one.kind)
+            steps = [step for kind, changes in refused for step in plan(kind, {each.id for each in changes})]
+        yield from steps
+
+
+def _by_kind(wanted: DesiredConfig) -> dict[str, list[Item]]:
+    """Group the desired items by kind, in the order in which the kinds are written. Raises InputError."""
+    found: dict[str, list[Item]] = {name: [] for name in sections()}
+    for place, document in enumerate(wanted.items):
+        item = item_of(document, f"items[{place}]")
+        found[item.kind].append(item)
+    return {kind: items for kind, items in found.items() if (kind in wanted.kinds if wanted.kinds else items)}
+
+
+def _rejected_step(section: Section, key: str, why: Exception | str) -> PlanStep:
+    reason = str(why).removeprefix(f"rule {why.rule}: ") if isinstance(why, InvalidRule) else str(why)
+    return PlanStep(ItemChange(section.name, key, "refuse", reason=reason))
+
+
+def _new_item_fields(section: Section, item: Item, form: Document) -> list[Difference]:
+    """List the fields of a new item. Server defaults are omitted, because a start of "now" differs in every plan."""
+    hidden = {"id", *(name for name in section.filled if not item.fields.get(name))}
+    return [Difference(name, after=value) for name, value in section.crud.masked(form).items() if name not in hidden]
+
+
+def _changed_fields(section: Section, before: Document, after: Document) -> list[Difference]:
+    """List the fields that differ between two versions of an item, without revealing secret values."""
+    shown = section.crud.masked
+    struct: type = section.crud.kind
+    defaults = {name: value for name, value in defaults_of(struct).items() if value is not None}
+    visible = {each.field: each for each in differences({**defaults, **shown(before)}, {**defaults, **shown(after)})}
+    real = differences({**defaults, **before}, {**defaults, **after})
+    return [visible.get(each.field) or Difference(each.field, secret=True) for each in real]

@@ -1,0 +1,114 @@
+"""Connects each kind of configuration item to its storage and to the permissions and checks of its CRUD routes."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+from importlib import import_module
+from typing import Any
+
+import msgspec
+
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Crud
+from canopsis.api.http.dispatch import require_service, scope_for
+from canopsis.api.http.endpoints import PREFIX
+from canopsis.api.services import MODULES
+from canopsis.core.config_as_code.items import VIEW, as_json, canonical_form, kind_names
+from canopsis.core.rules.kinds import kinds
+from canopsis.errors import InputError
+from canopsis.store import rules, views
+from canopsis.store.mongo.operations import Document
+
+ORIGIN = "config"
+"""The origin recorded on maintenance windows that were created by applying a configuration."""
+
+
+@dataclass(frozen=True)
+class Section:
+    """Reads, parses and authorizes one kind of configuration item. ``DeclaredKind`` explains the fields."""
+
+    name: str
+    crud: Crud[Any, Any]
+    filled: tuple[str, ...] = ()
+    expires: bool = False
+
+    def authorize(self, call: Call, method: str) -> Call:
+        """Authorize ``call`` against this item kind's CRUD route and return it with that route's scope.
+
+        Raises RequestError (403, 404).
+        """
+        path = f"{PREFIX}{self.crud.path}/<{self.crud.thing.segment}>"
+        endpoint = next(each for each in call.site.endpoints if (each.method, each.path) == (method, path))
+        scope = scope_for(endpoint, call.site, call.identity) if call.identity else None
+        require_service(endpoint, call.site)
+        return replace(call, endpoint=endpoint, scope=scope, changes={})
+
+    def stored(self, call: Call, since: float, named: Collection[str] = ()) -> dict[str, Document]:
+        """Return the stored items by id, with secrets. Items that ended before ``since`` must be in ``named``."""
+        return call.ask(rules.of_kind, self.name, since, named)
+
+    def is_in_scope(self, call: Call, found: Document) -> bool:
+        """Return whether a stored item is within the scope of an authorized call."""
+        lies_in = self.crud.thing.lies_in
+        return call.scope is None or lies_in is None or lies_in(call.scope, found)
+
+    def prunable_ids(self, call: Call, ids: Collection[str]) -> set[str]:
+        """Return the ids that pruning may delete by default.
+
+        This excludes maintenance windows that operators or other tools created, which they do all the time.
+        """
+        return call.ask(rules.of_origin, self.name, ids, ORIGIN) if self.expires else set(ids)
+
+    def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None) -> msgspec.Struct:
+        """Parse the item that would replace the stored item ``found``. Secrets may be masked. Raises InputError."""
+        if not fields["id"]:
+            # Some routes would generate an id, and a different one on every run.
+            raise InputError("id", "", "a name of your choice")
+        parsed: msgspec.Struct = self.crud.read(call, fields, found)
+        return parsed
+
+    def obstacles(self, _call: Call, _new: Sequence[str]) -> dict[str, str]:
+        """Return, by id, the reason why the database would reject a new item. Subclasses override this."""
+        return {}
+
+    def form(self, parsed: msgspec.Struct) -> Document:
+        """Return the normalized form of an item, which is used for comparison and export."""
+        return canonical_form(self.crud.normal(parsed))
+
+    def stored_form(self, found: Document) -> Document:
+        """Return the normalized form of a stored item, or its raw fields if this release cannot parse it."""
+        written = self.crud.written(found)
+        try:
+            return self.form(msgspec.convert(written, self.crud.kind))
+        except (msgspec.ValidationError, InputError):
+            fields: Document = as_json(written)
+            return fields
+
+
+@dataclass(frozen=True)
+class ViewSection(Section):
+    """The configuration section for shared views. A new view is owned by the user who applies the configuration."""
+
+    def stored(self, call: Call, _since: float, _named: Collection[str] = ()) -> dict[str, Document]:
+        return call.ask(views.shared)
+
+    def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None) -> msgspec.Struct:
+        """Parse a view and mark it as shared. Raises InputError for a private view."""
+        if fields.get("shared", True) is not True:
+            raise InputError("shared", fields["shared"], "true: private views are no part of the configuration")
+        return super().parsed(call, {**fields, "shared": True}, found)
+
+    def obstacles(self, call: Call, new: Sequence[str]) -> dict[str, str]:
+        return {key: str(error) for key, error in call.ask(views.creation_errors, new, call.user).items()}
+
+
+@cache
+def sections() -> dict[str, Section]:
+    """Return the Section of each item kind, in the order in which the kinds are written."""
+    declared = (each for module in MODULES.values() for each in vars(import_module(module)).values())
+    cruds = {each.path: each for each in declared if isinstance(each, Crud)}
+    found = {name: Section(name, cruds[f"/{kind.path}"], kind.filled, kind.expires) for name, kind in kinds().items()}
+    found[VIEW] = ViewSection(VIEW, cruds["/views"])
+    return {name: found[name] for name in kind_names()}

@@ -1,0 +1,77 @@
+"""Writes the steps of a configuration plan to the database and records them in the audit trail."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import groupby
+
+from flask import Response
+
+from canopsis.api.config_as_code.planning import PlanStep
+from canopsis.api.config_as_code.sections import ORIGIN, Section, sections
+from canopsis.api.http import audit
+from canopsis.api.http.call import Call
+from canopsis.api.http.responses import encode
+from canopsis.store import rules
+from canopsis.store.access.audit import MAX_VALUE_BYTES
+
+MAX_BATCH_ITEMS = 500
+
+
+def write(call: Call, steps: Sequence[PlanStep], *, claim: bool) -> None:
+    """Write the accepted steps of a plan. With ``claim``, a later prune may delete the new maintenance windows.
+
+    Raises StoreError. Batches that were written before the error are not rolled back.
+    """
+    accepted = (step for step in steps if step.change.action != "refuse")
+    by_kind_and_deletion = groupby(accepted, lambda step: (step.change.kind, step.parsed is None))
+    groups = [(key, list(group)) for key, group in by_kind_and_deletion]
+    # Authorize everything before the first write, because the steps may change the caller's own roles.
+    calls = [sections()[kind].authorize(call, "DELETE" if deletes else "PUT") for (kind, deletes), _ in groups]
+    for ((kind, deletes), group), authorized in zip(groups, calls, strict=True):
+        section = sections()[kind]
+        for batch in _batches(group):
+            handler = partial(_delete, section, batch) if deletes else partial(_put, section, batch, claim)
+            audit.handle_audited(
+                replace(authorized, endpoint=replace(authorized.endpoint, handler=handler), changes={})
+            )
+
+
+def _batches(steps: Sequence[PlanStep]) -> Iterator[list[PlanStep]]:
+    """Split the steps into batches that are small enough for one audit trail entry each."""
+    batch: list[PlanStep] = []
+    size = 0
+    for step in steps:
+        step_size = max(len(encode(step.parsed)), len(encode(step.found)))
+        if batch and (size + step_size > MAX_VALUE_BYTES // 2 or len(batch) == MAX_BATCH_ITEMS):
+            yield batch
+            batch, size = [], 0
+        batch.append(step)
+        size += step_size
+    yield batch
+
+
+def _put(section: Section, steps: Sequence[PlanStep], claim: bool, call: Call) -> Response:
+    crud = section.crud
+    if crud.put_all is not None:
+        pairs = call.ask(crud.put_all, [step.parsed for step in steps], call.user)
+    else:
+        stored = [call.ask(crud.put, step.parsed, call.user, None) for step in steps]
+        pairs = [(step.found, after) for step, after in zip(steps, stored, strict=True) if after]
+    call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
+    if claim and section.expires:
+        call.ask(rules.note_origin, section.name, [after["id"] for before, after in pairs if not before], ORIGIN)
+    return Response()
+
+
+def _delete(section: Section, steps: Sequence[PlanStep], call: Call) -> Response:
+    crud, ids = section.crud, [step.change.id for step in steps]
+    if crud.delete_all is not None:
+        call.ask(crud.delete_all, ids)
+    else:
+        for key in ids:
+            call.ask(crud.delete, key, None)
+    call.changes["before"] = [step.found for step in steps]
+    return Response()

@@ -1,0 +1,1 @@
+"""Routes for hosts and services, their imports and exports, heartbeats and silence rules."""

@@ -1,0 +1,161 @@
+"""Routes to show, create, update and delete a single entity (a host or a service)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from http import HTTPStatus
+from typing import Annotated, Any
+from urllib.parse import quote
+
+import msgspec
+from flask import Response, request
+
+from canopsis.api.http import slashes
+from canopsis.api.http.body import JSON, body_of, object_in
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import MERGE_PATCH, Deleted
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
+from canopsis.api.http.responses import one
+from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
+from canopsis.errors import InputError, RequestError
+from canopsis.store import entities
+from canopsis.store.entities import Entity, edits, plans
+from canopsis.store.entities.edits import EditOptions, EntityOutcome
+from canopsis.store.entities.plans import Plan
+from canopsis.store.mongo.operations import Document
+
+resource = Resource("entity_facts", service="entities")
+slashes.allow(resource.blueprint, "/entities")
+
+ENTITY = ItemLookup("entity", "entity_id", entities.show, entity="_id")
+PATH = "/entities/<entity_id>"
+
+BATCH = 1000
+
+_MAX_BODY_BYTES = 2 << 20
+_WRITE_RESPONSES = {404: ENTITY.none, 412: "The `If-Match` condition failed; nothing is written."}
+_ITEM_OPTIONS: dict[str, Any] = {"segments": ENTITY.segments, "bounded": True, "answers": _WRITE_RESPONSES}
+
+Names = list[str] | None
+
+
+class EntityChange(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The entity attributes to change. An omitted field is left unchanged, and null removes a value."""
+
+    enabled: Annotated[bool | None, msgspec.Meta(description="A disabled entity has no alarm.")] = None
+    team: Annotated[str | None, msgspec.Meta(description="The team that looks after it.")] = None
+    owner: Annotated[str | None, msgspec.Meta(description="The person who is responsible for it.")] = None
+    tags: Annotated[Names, msgspec.Meta(description="Its own tags; in a form, one per line.")] = None
+    parents: Annotated[
+        Names, msgspec.Meta(description="The hosts that it depends on, by name or by id; in a form, one per line.")
+    ] = None
+    infos: Annotated[
+        dict[str, Any], msgspec.Meta(description="By name: a text, a whole number, true, false or a list of texts.")
+    ] = {}
+
+
+class NewEntity(EntityChange, kw_only=True):
+    """A host or a service to create, with its attributes."""
+
+    component: Annotated[str, msgspec.Meta(description="The name of the host.", min_length=1)]
+    resource: Annotated[str | None, msgspec.Meta(description="The name of the service; none for a host.")] = None
+
+
+resource.item(PATH, "Show an entity.", ENTITY, answer=Entity)
+
+
+@resource.post(
+    "/entities",
+    "Create an entity, and the hosts that it names if they are unknown.",
+    role="operator",
+    bounded=True,
+    body=body_of(NewEntity, limit=_MAX_BODY_BYTES),
+    answer=Entity,
+    answers={201: "Created; `Location` has its URL.", 409: "This entity already exists; use PATCH to change it."},
+)
+def create_entity(call: Call) -> Response:
+    edit = edit_of(_raw_body(call, ("component", "resource", *EDITABLE_FIELDS)))
+    if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
+        members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
+        raise RequestError(409, f"entity {edit.id} already exists", members)
+    response = tagged(request, _store(call, edit, None), 201)
+    response.headers["Location"] = f"{request.path.rstrip('/')}/{quote(edit.id, safe='')}"
+    return response
+
+
+@resource.patch(
+    PATH,
+    "Change attributes of an entity. Events and rules no longer overwrite the changed ones.",
+    role="operator",
+    body=body_of(EntityChange, types=(MERGE_PATCH, JSON), limit=_MAX_BODY_BYTES),
+    answer=Entity,
+    **_ITEM_OPTIONS,
+)
+def change_entity(call: Call) -> Response:
+    found = ENTITY.find(call)
+    check_preconditions(request, found)
+    return tagged(
+        request, _store(call, edit_of(_raw_body(call, EDITABLE_FIELDS) | {"entity_id": found["_id"]}, "update"), found)
+    )
+
+
+@resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ITEM_OPTIONS)
+def delete_entity(call: Call) -> Response:
+    """Delete an entity. Dependent entities are handled first, so that a retry after an outage can finish the job."""
+    found = ENTITY.find(call)
+    check_preconditions(request, found)
+    edit = Edit(found["_id"], "delete")
+    _apply(call, _dependent_edits(call, edit))
+    _apply_one(call, edit, found)
+    call.changes["before"] = found
+    return one(Deleted(edit.id))
+
+
+def _raw_body(call: Call, fields: Sequence[str]) -> dict[str, object]:
+    """Return the raw JSON body, because the Struct cannot distinguish null from an omitted field."""
+    sent = object_in(call.content)
+    for name in sent.keys() - fields:
+        raise InputError(name, sent[name], f"the fields {', '.join(fields)}; put other values in infos")
+    return sent
+
+
+def _store(call: Call, edit: Edit, found: Document | None) -> Document:
+    dependent = _dependent_edits(call, edit)
+    _apply_one(call, edit, found)
+    _apply(call, dependent)
+    stored = call.ask(entities.show, edit.id)
+    if stored is None:
+        raise RequestError(404, f"another request deleted the entity {edit.id} at the same time")
+    call.changes.update(before=found, after=stored)
+    return stored
+
+
+def _dependent_edits(call: Call, edit: Edit) -> list[Edit]:
+    """Return the edits of other entities that this edit requires. Raises InputError, RequestError (403), StoreError."""
+    plan = Plan(call.scope)
+    plan.add(edit)
+    dependent = call.ask(plans.complete, plan)
+    if plan.errors:
+        raise request_error_of(plan.errors[0], str(plan.errors[0]))
+    return dependent
+
+
+def request_error_of(error: InputError, detail: str, **more: object) -> RequestError:
+    """Convert an entity validation error to an HTTP error: 403 if it is outside the user's scope, otherwise 400."""
+    status = HTTPStatus.FORBIDDEN if error.allowed == plans.IN_SCOPE else HTTPStatus.BAD_REQUEST
+    return RequestError(status, detail, {"field": error.field, "value": error.value, "allowed": error.allowed} | more)
+
+
+def _apply_one(call: Call, edit: Edit, found: Document | None) -> None:
+    rev = found["rev"] if found is not None and is_conditional(request) else None
+    outcomes: list[EntityOutcome] = call.ask(edits.apply, [edit], EditOptions(call.now, rev=rev), call.weigh)
+    if not outcomes:
+        raise precondition_failed(request, "If-Match", "it has changed since you read it")
+    if outcomes[0].reason:
+        raise RequestError(400, outcomes[0].reason)
+
+
+def _apply(call: Call, wanted: Sequence[Edit]) -> None:
+    for start in range(0, len(wanted), BATCH):
+        call.ask(edits.apply, wanted[start : start + BATCH], EditOptions(call.now))

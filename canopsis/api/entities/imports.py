@@ -1,0 +1,327 @@
+"""Routes to import entities from a file.
+
+One request validates the entire file. Nothing is written if a row is invalid, unless the user asks to skip bad rows. A
+large file is uploaded in parts and applied in batches. Each of these requests is small, quick and safe to retry.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.entities.facts import BATCH, request_error_of
+from canopsis.api.http.body import ANY, MAX_BODY, WORD, WORDS, Body
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
+from canopsis.core.entities.edits import Edit
+from canopsis.core.entities.records import Origin
+from canopsis.core.parameters import flag, integer, text
+from canopsis.core.structs import prepare
+from canopsis.core.text import MAX_NAME
+from canopsis.errors import InputError, RequestError
+from canopsis.formats.entities import files
+from canopsis.formats.entities.columns import HostColumn
+from canopsis.formats.entities.files import MAX_PARTS, PART_BYTES
+from canopsis.store.entities import edits, plans, staging
+from canopsis.store.entities.edits import EditOptions, EntityOutcome
+from canopsis.store.entities.plans import Plan
+from canopsis.store.entities.staging import Series
+
+resource = Resource("entity_imports", service="entities")
+
+MAX_ROWS = 250_000
+
+_BATCH_BYTES = 1 << 20
+_ROW_BYTES = 48
+"""Estimated memory that an import keeps per row, in bytes. It is charged to the request's memory budget."""
+
+_FORMATS = "CSV, JSON, Nagios object definitions or Icinga 2 dependencies"
+_FILE = {"type": "string", "description": f"{_FORMATS}, in UTF-8, UTF-16 or Windows-1252."}
+_ROUTE_OPTIONS: dict[str, Any] = {"role": "admin", "subject": "entity_imports", "verb": "create", "bounded": True}
+_OUTCOMES = ("made", "changed", "unchanged", "deleted", "refused")
+
+
+class ImportQuery(msgspec.Struct, frozen=True):
+    """Query parameters of an entity import."""
+
+    origin: Annotated[str, text("A name for where such files come from, such as cmdb.", 64)] = ""
+    whole: Annotated[bool, flag("Also delete what this origin brought before and the file no longer has.")] = False
+    dry_run: Annotated[bool, flag("Only show what would change.")] = False
+    upload: Annotated[str, text("The file was sent in parts, under this name; the body is empty.", 64)] = ""
+    parts: Annotated[int, integer("With upload: the number of parts.", 1, MAX_PARTS)] = 1
+    host_column: Annotated[str, text("For CSV: the column that names the hosts.", MAX_NAME)] = ""
+    skip_bad_rows: Annotated[bool, flag("Leave out rows that are invalid or repeat an entity.")] = False
+
+
+class ImportReport(msgspec.Struct):
+    """The result, or the dry-run result, of an import or of one batch. ``entities`` omits unchanged entities.
+
+    If ``batches`` is not 0, the file is valid but not applied yet: request batches 1 to ``batches`` of import ``id``.
+    ``skipped_count`` counts the bad rows that were skipped, and ``skipped`` has the errors of the first 100. For CSV,
+    ``columns`` lists the columns, and ``host_column`` is the column with the host names.
+    """
+
+    id: str
+    dry_run: bool
+    batches: int
+    counts: dict[str, int]
+    entities: list[EntityOutcome]
+    warnings: list[str]
+    skipped_count: int = 0
+    skipped: list[str] = []
+    columns: list[str] = []
+    host_column: str = ""
+
+
+class UploadedPart(msgspec.Struct):
+    """An uploaded part of a file, which is kept for an hour. ``size`` is in bytes."""
+
+    number: int
+    size: int
+
+
+class _Batch(msgspec.Struct):
+    origin: Origin
+    dry_run: bool
+    edits: list[Edit]
+
+
+prepare(_Batch)
+
+
+@dataclass
+class _BadRows:
+    """Counts the invalid or duplicate rows of an import, and keeps the first few errors."""
+
+    count: int = 0
+    errors: list[InputError] = field(default_factory=list)
+
+    def add(self, error: InputError) -> None:
+        self.count += 1
+        if len(self.errors) < plans.MAX_MESSAGES:
+            self.errors.append(error)
+
+
+class _Batches:
+    """Splits entity edits into batches. They are staged in the database only if there is more than one batch."""
+
+    def __init__(self, call: Call, origin: Origin) -> None:
+        self._call = call
+        self._size = 0
+        self.series = Series("batch", call.backend.new_id(), call.user)
+        self.last = _Batch(origin, call.query.dry_run, [])
+        self.stored = 0
+
+    def add(self, edit: Edit) -> None:
+        if len(self.last.edits) == BATCH or self._size > _BATCH_BYTES:
+            self.store()
+        self.last.edits.append(edit)
+        self._size += len(msgspec.msgpack.encode(edit))
+
+    def store(self) -> None:
+        self.stored += 1
+        self._call.weigh(len(self.last.edits) * _ROW_BYTES)
+        self._call.ask(staging.put, self.series, self.stored, msgspec.msgpack.encode(self.last), self._call.now)
+        self.last.edits, self._size = [], 0
+
+
+@resource.post(
+    "/entity-imports",
+    "Import entities from CSV or JSON, or parents from Nagios or Icinga, or show what that would change.",
+    query=ImportQuery,
+    body=Body(_FILE, (ANY,), optional=True, limit=MAX_BODY),
+    answer=ImportReport,
+    answers={
+        200: "Done.",
+        202: "The file is good but large, and nothing is done yet: send its `batches`.",
+        400: "Nothing is imported; `errors` names the first bad rows, and `columns` the columns of a sheet.",
+    },
+    **_ROUTE_OPTIONS,
+)
+def import_entities(call: Call) -> Response:
+    """Validate an import file. Apply it at once if it fits in one batch, otherwise stage its batches."""
+    plan = Plan(call.scope, _origin(call.query))
+    batches = _Batches(call, plan.origin)
+    call.weigh(2 * PART_BYTES)
+    host_column = HostColumn(requested=call.query.host_column)
+    try:
+        bad_rows = _read(call, plan=plan, batches=batches, host_column=host_column)
+    except InputError as error:
+        if not host_column.available:
+            raise
+        raise request_error_of(
+            error, str(error), columns=host_column.available, host_column=host_column.chosen
+        ) from error
+    dependent = call.ask(plans.complete, plan)
+    if plan.errors:
+        can_skip = not call.query.skip_bad_rows and bool(plan.places) and bad_rows.count == plan.error_count
+        raise _import_error(plan, host_column, can_skip=can_skip)
+    call.ask(plans.warn_of_case_conflicts, plan)
+    for edit in dependent:
+        batches.add(edit)
+
+    if batches.stored:
+        batches.store()
+        call.changes["after"] = _audit_options(batches.last) | {"id": batches.series.name, "batches": batches.stored}
+        report = ImportReport(batches.series.name, call.query.dry_run, batches.stored, _counts([]), [], plan.warnings)
+    else:
+        report = _apply_batch(call, batches.series.name, batches.last, plan.warnings)
+    report.skipped_count, report.skipped = bad_rows.count, list(map(str, bad_rows.errors))
+    report.columns, report.host_column = host_column.available, host_column.chosen
+    return one(report, 202 if report.batches else 200)
+
+
+@resource.post(
+    "/entity-imports/<import_id>/batches/<number>",
+    "Apply one batch of a large import, or show what it would change.",
+    segments={"import_id": "The id that the import returned.", "number": "Number of the batch, from 1."},
+    answer=ImportReport,
+    answers={404: "There is no such batch; an import is kept for an hour."},
+    **_ROUTE_OPTIONS,
+)
+def import_batch(call: Call) -> Response:
+    name, number = call.path["import_id"], _number(call, 2 * MAX_ROWS)
+    data = call.ask(staging.get, Series("batch", name, call.user), number)
+    if data is None:
+        detail = f"you have no batch {number} of an import {name}; imports are kept for an hour: import the file again"
+        raise RequestError(404, detail, {"field": "import_id", "value": name})
+    call.weigh(2 * len(data))
+    return one(_apply_batch(call, name, msgspec.msgpack.decode(data, type=_Batch), []))
+
+
+@resource.put(
+    "/entity-uploads/<upload>/<number>",
+    "Upload one part of a large file, which may be split at any byte.",
+    segments={"upload": "A name of your choice for the file.", "number": "Number of the part, from 1."},
+    body=Body({"type": "string"}, (ANY,), limit=PART_BYTES),
+    answer=UploadedPart,
+    audited=False,
+    **_ROUTE_OPTIONS,
+)
+def upload_part(call: Call) -> Response:
+    series, number = Series("part", _validate_name("upload", call.path["upload"]), call.user), _number(call, MAX_PARTS)
+    call.ask(staging.put, series, number, call.content.data, call.now)
+    return one(UploadedPart(number, len(call.content.data)))
+
+
+def _origin(query: ImportQuery) -> Origin:
+    if query.whole and not query.origin:
+        raise InputError("origin", "", "a name such as cmdb: a whole import deletes only what its origin brought")
+    return Origin(query.origin and _validate_name("origin", query.origin), query.whole)
+
+
+def _validate_name(name: str, value: str) -> str:
+    if not re.fullmatch(WORD, value):
+        raise InputError(name, value, WORDS)
+    return value
+
+
+def _number(call: Call, maximum: int) -> int:
+    given = call.path["number"]
+    if not re.fullmatch("[1-9][0-9]{0,8}", given) or int(given) > maximum:
+        raise InputError("number", given, f"1 to {maximum}")
+    return int(given)
+
+
+def _read(call: Call, *, plan: Plan, batches: _Batches, host_column: HostColumn) -> _BadRows:
+    """Parse the import file into the plan and the batches, and return the bad rows. Raises InputError."""
+    skips_bad_rows = call.query.skip_bad_rows
+    bad_rows = _BadRows()
+
+    def reject(error: InputError) -> None:
+        bad_rows.add(error)
+        if not skips_bad_rows:
+            plan.refuse(error)
+
+    for count, found in enumerate(files.read(_parts(call), host_column)):
+        if count == MAX_ROWS:
+            raise InputError(
+                "file", f"more than {MAX_ROWS} rows", "at most that many: split it, with one origin per file"
+            )
+        if isinstance(found, str):
+            plan.warn(found)
+        elif isinstance(found, InputError):
+            plan.is_complete = False
+            reject(found)
+        elif duplicate := plan.duplicate_error(found):
+            reject(duplicate)
+        else:
+            plan.add(found)
+            if not plan.errors:
+                batches.add(found)
+
+    if host_column.requested and not host_column.chosen:
+        raise InputError("host_column", host_column.requested, "none, because the file is not CSV")
+    if skips_bad_rows and not plan.places:
+        # If no row is valid, the user probably chose the wrong file or the wrong host column.
+        plan.errors, plan.error_count = bad_rows.errors, bad_rows.count
+    # An empty or truncated file must not delete every entity that was imported from this origin.
+    if plan.origin.whole and not plan.places and not plan.errors:
+        raise InputError("file", "no entities", "at least one in a whole import")
+    if plan.origin.whole and not plan.is_complete:
+        plan.warnings.insert(0, "entities that the file no longer lists are kept, because a skipped row may be theirs")
+    return bad_rows
+
+
+def _parts(call: Call) -> Iterator[bytes]:
+    query: ImportQuery = call.query
+    if bool(query.upload) == bool(call.content.data):
+        raise InputError("body", f"{len(call.content.data)} bytes", "the file, or nothing if upload names its parts")
+    if not query.upload:
+        yield call.content.data
+        return
+    series = Series("part", _validate_name("upload", query.upload), call.user)
+    for number in range(1, query.parts + 1):
+        data = call.ask(staging.get, series, number)
+        if data is None:
+            raise InputError("upload", query.upload, f"a file whose part {number} you sent within the last hour")
+        yield data
+
+
+def _import_error(plan: Plan, host_column: HostColumn, *, can_skip: bool) -> RequestError:
+    first = plan.errors[0]
+    more = f" (and {plan.error_count - 1} more)" if plan.error_count > 1 else ""
+    return request_error_of(
+        first,
+        f"nothing is imported: {first}{more}",
+        errors=list(map(str, plan.errors)),
+        error_count=plan.error_count,
+        can_skip=can_skip,
+        columns=host_column.available,
+        host_column=host_column.chosen,
+    )
+
+
+def _apply_batch(call: Call, name: str, batch: _Batch, warnings: list[str]) -> ImportReport:
+    outcomes = call.ask(edits.apply, batch.edits, EditOptions(call.now, batch.origin, batch.dry_run), call.weigh)
+    shown = [each for each in outcomes if each.outcome != "unchanged"]
+    report = ImportReport(name, batch.dry_run, 0, _counts(outcomes), shown, warnings)
+    call.changes["after"] = _audit_options(batch) | {"counts": report.counts}
+    if not batch.dry_run:
+        done = [each for each in shown if each.outcome != "refused"]
+        call.changes["before"] = {each.id: {c.fact: c.before for c in each.changes} for each in done if _existed(each)}
+        call.changes["after"]["entities"] = {each.id: _after(each) for each in done}
+    return report
+
+
+def _existed(outcome: EntityOutcome) -> bool:
+    return outcome.outcome != "made"
+
+
+def _after(outcome: EntityOutcome) -> dict[str, Any] | None:
+    return None if outcome.outcome == "deleted" else {each.fact: each.after for each in outcome.changes}
+
+
+def _audit_options(batch: _Batch) -> dict[str, Any]:
+    return {"origin": batch.origin.name, "whole": batch.origin.whole, "dry_run": batch.dry_run}
+
+
+def _counts(outcomes: list[EntityOutcome]) -> dict[str, int]:
+    return dict.fromkeys(_OUTCOMES, 0) | Counter(each.outcome for each in outcomes)

@@ -1,0 +1,12 @@
+"""Routes for silence rules."""
+
+from __future__ import annotations
+
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.rules.crud import crud_of
+from canopsis.core.entities.silence_rule import KIND
+
+resource = Resource("silence_rules", service="silence_rules")
+
+RULES = crud_of(KIND)
+RULES.declare(resource)

@@ -1,0 +1,1 @@
+"""Routes for the rules of the event filter."""

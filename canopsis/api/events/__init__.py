@@ -1,0 +1,1 @@
+"""Routes that receive events, and that read stored events, metrics and dead letters."""

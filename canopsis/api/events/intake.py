@@ -1,0 +1,233 @@
+"""Validate events sent over HTTP, publish the valid ones and return a result for each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Annotated, Any, NamedTuple, cast
+from urllib.parse import unquote_to_bytes
+
+import msgspec
+
+from canopsis.api.auth import Identity
+from canopsis.api.auth.permissions import NOTHING
+from canopsis.api.backend.interfaces import Backend, Publication
+from canopsis.api.http.call import Call
+from canopsis.api.http.error_responses import members_of, unconfirmed
+from canopsis.core.entities.scope import Scope
+from canopsis.core.event_types import SENT_BY_SOURCES
+from canopsis.core.event_types.downtime import Downtime
+from canopsis.core.events import json_body
+from canopsis.core.events.event import Event, event_type, routing_key
+from canopsis.core.events.normalise import elements_of, normalise
+from canopsis.core.parameters import flag, scale
+from canopsis.errors import InputError, InvalidEvent, RequestError, TransportError
+from canopsis.transport.codec import pack
+from canopsis.transport.topology import EVENTS
+
+MAX_EVENTS = 20_000
+
+MAX_DETAILED_ERRORS = 1000
+"""Maximum number of rejected events that a response explains. Further ones get only a status."""
+
+_MIXED_SEGMENT = "_"
+
+
+class ValidEvent(NamedTuple):
+    """A validated event, with its id and the raw JSON to publish (id and timestamp filled in)."""
+
+    event: Event
+    event_id: str
+    raw: dict[str, Any]
+
+
+@dataclass(slots=True)
+class ValidatedBatch:
+    """The outcome of validating a request's events: those to publish, and one result per event in request order.
+
+    A result is ``{index, event_id, status, warnings?}``, or ``{index, status, detail, field, value, allowed}``.
+    """
+
+    taken: list[ValidEvent] = field(default_factory=list)
+    results: list[dict[str, object]] = field(default_factory=list)
+    refused: int = 0
+
+
+class IntakeOptions(msgspec.Struct, frozen=True):
+    """Query parameters of a request that sends events."""
+
+    atomic: Annotated[bool, flag("All events or none: nothing is published when one is refused.")] = False
+    state_scale: Annotated[str | None, scale("Meaning of states 0 to 3 in events that have no `state_scale`.")] = None
+
+
+class SenderPermissions(NamedTuple):
+    """The entities for which a client may send events and schedule downtimes. None means all entities."""
+
+    events: Scope | None
+    downtimes: Scope | None
+
+    def demand_allowed(self, event: Event) -> None:
+        """Raise InvalidEvent if the event is outside this client's permissions."""
+        if self.events is not None and not self.events.holds(event.entity_id):
+            raise InvalidEvent("component", event.entity_id, "entities in the sender's scope")
+        if type(event) is Downtime and self.downtimes is not None and not self.downtimes.holds(event.entity_id):
+            allowed = f"other types; a downtime needs the rights {' and '.join(_DOWNTIME_RIGHTS)} for {event.entity_id}"
+            raise InvalidEvent("event_type", "downtime", allowed)
+
+
+def sender_of(call: Call) -> SenderPermissions:
+    """Return the current user's permissions for sending events and downtimes. Raises StoreError."""
+    return SenderPermissions(call.scope, call.site.roles.reach(cast(Identity, call.identity), *_DOWNTIME_RIGHTS))
+
+
+_DOWNTIME_RIGHTS = ("maintenance_windows:create", "maintenance_windows:update")
+_INTERNAL_SENDER = SenderPermissions(None, NOTHING)
+_DEFAULT_OPTIONS = IntakeOptions()
+
+BodyValidator = Callable[[bytes], ValidatedBatch]
+VALIDATOR_KEY = "canopsis.examiner"
+"""WSGI environ key for the function that validated this request's body.
+
+The server's fast path reuses that function for later requests with identical headers.
+"""
+
+
+def send(validated: ValidatedBatch, backend: Backend, options: IntakeOptions = _DEFAULT_OPTIONS) -> ValidatedBatch:
+    """Publish validated events and wait for the broker's confirmation.
+
+    Raises RequestError (400), and publishes nothing, if all events are invalid, or any is and the request is atomic.
+    Raises RequestError (503), listing the event ids, if the broker does not confirm. They may or may not be queued.
+    """
+    if validated.refused and (options.atomic or not validated.taken):
+        raise _rejection_error(validated)
+    try:
+        backend.broker.publish(list(messages(validated.taken)))
+    except TransportError as error:
+        raise unconfirmed_error(error, validated) from error
+    return validated
+
+
+def unconfirmed_error(error: TransportError, validated: ValidatedBatch) -> RequestError:
+    """Return the 503 error for events that the broker did not confirm. Their status becomes "unknown"."""
+    return unconfirmed(error, list(map(_unconfirmed_result, validated.results)))
+
+
+def publish(raws: Sequence[dict[str, Any]], backend: Backend) -> list[ValidEvent]:
+    """Validate and publish raw events, all or none, and wait for confirmation. Raises RequestError (400, 503)."""
+    return send(validate_events(elements_of(list(raws)), backend), backend, IntakeOptions(atomic=True)).taken
+
+
+def validate_events(
+    raws: Sequence[dict[str, Any] | InvalidEvent],
+    backend: Backend,
+    options: IntakeOptions = _DEFAULT_OPTIONS,
+    sender: SenderPermissions = _INTERNAL_SENDER,
+) -> ValidatedBatch:
+    """Validate raw events and check the sender's permissions. Raises InvalidEvent if there are too many events.
+
+    An element of ``raws`` may be an InvalidEvent from an earlier parsing step. It is reported as rejected.
+    """
+    if len(raws) > MAX_EVENTS:
+        raise InvalidEvent("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
+    now = backend.now()
+    validated = ValidatedBatch()
+    ids: dict[str, dict[str, Any]] = {}
+    for index, raw in enumerate(raws):
+        try:
+            if isinstance(raw, InvalidEvent):
+                raise raw
+            found = _validate_event(raw, now, backend, options)
+            sender.demand_allowed(found.event)
+            if _is_new(found, raw, ids):
+                validated.taken.append(found)
+            validated.results.append(_accepted_result(index, found))
+        except InputError as error:
+            validated.results.append(_rejected_result(index, error, validated.refused < MAX_DETAILED_ERRORS))
+            validated.refused += 1
+    return validated
+
+
+def _is_new(found: ValidEvent, raw: dict[str, Any], ids: dict[str, dict[str, Any]]) -> bool:
+    """Return False for a duplicate within the request. Raises InvalidEvent if a different event has the same id."""
+    before = ids.setdefault(found.event_id, raw)
+    if before is not raw and before != raw:
+        raise InvalidEvent("event_id", found.event_id, "an id that no other event of this request has")
+    return before is raw
+
+
+def _accepted_result(index: int, found: ValidEvent) -> dict[str, object]:
+    result: dict[str, object] = {"index": index, "event_id": found.event_id, "status": "accepted"}
+    return result | {"warnings": found.event.warnings} if found.event.warnings else result
+
+
+def _unconfirmed_result(result: Mapping[str, object]) -> Mapping[str, object]:
+    return result if result["status"] == "refused" else {**result, "status": "unknown"}
+
+
+def _rejected_result(index: int, error: InputError, with_details: bool) -> dict[str, object]:
+    result: dict[str, object] = {"index": index, "status": "refused"}
+    return result | {"detail": str(error), **members_of(error)} if with_details else result
+
+
+def messages(taken: Sequence[ValidEvent]) -> Iterator[Publication]:
+    """Yield AMQP messages for the events. Several events are packed into JSON arrays of about 1 MiB."""
+    if len(taken) == 1:
+        yield Publication(EVENTS, routing_key(taken[0].event), json_body.encode(taken[0].raw))
+        return
+    key = common_key([each.event for each in taken])
+    for packed in pack(json_body.encode(each.raw) for each in taken):
+        yield Publication(EVENTS, key, packed)
+
+
+def common_key(events: Iterable[Event]) -> str:
+    """Return the routing key for a batch of events, with ``_`` in each segment where the events differ."""
+    columns = zip(*map(_routing_segments, events), strict=True)
+    common = [column[0] if len(set(column)) == 1 else _MIXED_SEGMENT for column in columns]
+    return ".".join(common if common[-1] else common[:-1])
+
+
+def _routing_segments(event: Event) -> tuple[str, ...]:
+    kind, resource = event_type(event), event.resource or ""
+    return event.connector, event.connector_name, kind, event.source_type, event.component, resource
+
+
+def form_event(data: bytes) -> bytes:
+    """Return the value of the ``event`` field of a URL-encoded form. Raises InputError."""
+    for pair in data.split(b"&"):
+        name, _, value = pair.partition(b"=")
+        if unquote_to_bytes(name) == b"event":
+            return unquote_to_bytes(value.replace(b"+", b" "))
+    raise InputError("event", None, "a form with the field event: a JSON object, or an array of them")
+
+
+def unwrap(found: object) -> object:
+    return found["event"] if isinstance(found, dict) and found.keys() == {"event"} else found
+
+
+def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: IntakeOptions) -> ValidEvent:
+    if options.state_scale is not None and raw.get("state_scale") is None:
+        raw = raw | {"state_scale": options.state_scale}
+    event = normalise(raw, now)
+    if event_type(event) not in SENT_BY_SOURCES:
+        raise InvalidEvent("event_type", event_type(event), f"{', '.join(SENT_BY_SOURCES)}: other types are internal")
+    event_id = event.event_id or backend.new_id()
+    return ValidEvent(event, event_id, raw | _receipt_fields(raw, event_id, now))
+
+
+def _receipt_fields(raw: Mapping[str, Any], event_id: str, now: float) -> dict[str, Any]:
+    """Return the id and timestamp fields to set before publishing, so that a redelivered event is identical."""
+    fields: dict[str, Any] = {"event_id": event_id}
+    if raw.get("timestamp") is None or raw["timestamp"] == "":
+        fields["timestamp"] = now
+    given = raw.get("event_id")
+    if given is not None and given != "" and str(given) != event_id:
+        fields["sent_event_id"] = given
+    return fields
+
+
+def _rejection_error(validated: ValidatedBatch) -> RequestError:
+    errors = [each for each in validated.results if each["status"] == "refused"][:MAX_DETAILED_ERRORS]
+    first, total = errors[0], len(validated.results)
+    detail = f"{validated.refused} of {total} events are refused, nothing is published; the first: {first['detail']}"
+    members = {name: first[name] for name in ("index", "field", "value", "allowed")}
+    return RequestError(400, detail, members | {"refused": validated.refused, "errors": errors})

@@ -1,0 +1,144 @@
+"""Webhook routes for other monitoring tools. Each tool has a module that converts its payloads to events."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from itertools import islice
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.events import intake as event_intake
+from canopsis.api.events.intake import ValidatedBatch
+from canopsis.api.events.routes import INTAKE_RESPONSES, EventResult, intake_response
+from canopsis.api.http.body import FORM, JSON, MAX_BODY, TEXT, Body
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import many
+from canopsis.core.event_types.check import Check
+from canopsis.core.parameters import text
+from canopsis.core.rules.rule_set import RuleSet
+from canopsis.errors import InvalidEvent, RequestError, bounded
+from canopsis.sources.webhook import RuleOutput, Source, WebhookRequest, sources
+from canopsis.store.rules import Counts, RuleCount
+
+_LOG = logging.getLogger(__name__)
+
+resource = Resource("sources", service="sources")
+
+
+class SourceInfo(msgspec.Struct):
+    """A supported kind of event source, and the URL path to send its payloads to."""
+
+    kind: str
+    summary: str
+    path: str
+
+
+class SourceQuery(msgspec.Struct, frozen=True):
+    """Query parameters that control how alert labels are mapped to a host and a service."""
+
+    labels: Annotated[
+        str | None, text("Comma-separated labels that distinguish alerts with the same name; added to the resource.")
+    ] = None
+    component: Annotated[
+        str | None, text("Comma-separated labels that may name the component; the first one present is used unchanged.")
+    ] = None
+
+
+_SEGMENTS = {"kind": "Kind of source.", "name": "Name of the source: the `connector_name` of its events."}
+
+
+@resource.get("/sources", "List the supported kinds of sources.", answer=SourceInfo, bounded=True)
+def list_source_kinds(_call: Call) -> Response:
+    return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all_sources()])
+
+
+for _name, _why in sources().broken.items():
+    _LOG.error("the source %s is disabled because it cannot be loaded: %s", _name, _why)
+
+
+def _all_sources() -> list[Source]:
+    return list(sources().things.values())
+
+
+def _receive_payload(call: Call) -> Response:
+    found = sources().things.get(call.path["kind"])
+    if found is None:
+        detail = f"there is no source {call.path['kind']}; available: {', '.join(sorted(sources().things))}"
+        raise RequestError(404, detail, {"field": "kind", "value": call.path["kind"]})
+    name = call.path["name"]
+    labels, component = _split_names(call.query.labels), _split_names(call.query.component)
+    rules = call.rules(found.rules) if found.rules is not None else RuleSet()
+    mapped = found.map(found.decode(call.content.data), WebhookRequest(call.now, labels, name, rules, component))
+    connector_fields: dict[str, Any] = {"connector": found.kind, "connector_name": name}
+    # Stop just past the limit, because a short payload can expand to more events than fit in memory.
+    items = [
+        each if isinstance(each, RuleOutput) else RuleOutput("", each)
+        for each in islice(mapped, event_intake.MAX_EVENTS + 1)
+    ]
+    raws = [each.found if isinstance(each.found, InvalidEvent) else each.found | connector_fields for each in items]
+    if not raws:
+        return many([], status=202)
+    validated = event_intake.validate_events(raws, call.backend, sender=event_intake.sender_of(call))
+    _warn_about_merged_alerts(validated)
+    if found.rules is not None:
+        call.count(_counts(found.rules.name, items, validated, call.now))
+    return intake_response(event_intake.send(validated, call.backend))
+
+
+def _split_names(given: str | None) -> tuple[str, ...]:
+    return tuple(each.strip() for each in (given or "").split(",") if each.strip())
+
+
+def _warn_about_merged_alerts(validated: ValidatedBatch) -> None:
+    """Add a warning to each result whose entity has several alerts in the payload, as they merge into one alarm."""
+    alerts: dict[str, set[str]] = {}
+    checks = [each.event for each in validated.taken if isinstance(each.event, Check) and each.event.alert_fingerprint]
+    for check in checks:
+        alerts.setdefault(check.entity_id, set()).add(check.alert_fingerprint)
+    entities = {each.event_id: each.event.entity_id for each in validated.taken}
+    for result in validated.results:
+        entity = entities.get(str(result.get("event_id")), "")
+        if len(alerts.get(entity, ())) > 1:
+            warning = f"{len(alerts[entity])} alerts are about {entity}: they form one alarm with the worst state"
+            known = result.get("warnings")
+            result["warnings"] = [*(known if isinstance(known, list) else ()), warning]
+
+
+def _counts(kind: str, items: Sequence[RuleOutput], validated: ValidatedBatch, now: float) -> Counts:
+    """Count, for each mapping rule, the events that it produced and how many of them were rejected."""
+    counts: Counts = {}
+    for item, result in zip(items, validated.results, strict=True):
+        if item.rule:
+            refused, reason = result["status"] == "refused", bounded(str(result.get("detail", "")))
+            counts.setdefault((kind, item.rule), RuleCount()).add(RuleCount(1, 0, int(refused), reason, "", now))
+    return counts
+
+
+def _declare(suffix: str) -> None:
+    def take(call: Call) -> Response:
+        return _receive_payload(call)
+
+    take.__name__ = f"take{suffix.replace('/', '_')}"
+    resource.post(
+        f"/sources/<kind>/<name>{suffix}",
+        "Send a payload in the tool's own format."
+        if not suffix
+        else "Send a payload, for tools that append this path to the URL.",
+        role="operator",
+        audited=False,
+        query=SourceQuery,
+        segments=_SEGMENTS,
+        answer=EventResult,
+        bounded=True,
+        takes_events=True,
+        body=Body({}, (JSON, TEXT, FORM), limit=MAX_BODY),
+        answers=INTAKE_RESPONSES | {404: "There is no such kind of source."},
+    )(take)
+
+
+for _suffix in ("", *sorted({suffix for each in _all_sources() for suffix in each.suffixes})):
+    _declare(_suffix)

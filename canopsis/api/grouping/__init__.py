@@ -1,0 +1,1 @@
+"""Routes and helpers for grouping alarms by cause."""

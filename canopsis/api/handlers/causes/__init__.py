@@ -1,1 +1,0 @@
-"""Support for actions on alarm groups: a root cause and the alarms grouped under it (its followers)."""

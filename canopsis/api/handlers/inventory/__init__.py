@@ -1,1 +1,0 @@
-"""Routes to edit, comment on, import and export entities (hosts and services)."""

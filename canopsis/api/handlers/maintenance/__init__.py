@@ -1,1 +1,0 @@
-"""Request handling for maintenance windows, including their Alertmanager and Canopsis 4 equivalents."""

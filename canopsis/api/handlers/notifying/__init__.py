@@ -1,1 +1,0 @@
-"""Code shared by the routes for notification rules, receivers, contacts and on-call rotas."""

@@ -1,0 +1,91 @@
+"""Shows what a maintenance window would cover, and when, before it is saved."""
+
+from __future__ import annotations
+
+from heapq import nsmallest
+from itertools import islice
+from typing import Annotated, cast
+
+import msgspec
+from flask import Response
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.body import object_in
+from canopsis.api.http.call import Call
+from canopsis.api.http.responses import one
+from canopsis.api.maintenance.windows import WINDOWS, find
+from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.entity import id_of
+from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
+from canopsis.core.maintenance.periods import Span, schedule_of, span_of
+from canopsis.core.rules.rule import document_of
+from canopsis.store.maintenance import coverage
+from canopsis.store.maintenance.coverage import MAX_ALARMS_SHOWN
+
+MAX_PERIODS = 10
+TIME_LIMIT = 4.0
+"""Time limit of the search for covered entities and alarms, in seconds."""
+
+
+class NameSample(msgspec.Struct):
+    """A total count, and the first 100 names."""
+
+    total: int
+    names: list[str]
+
+
+class CoveredAlarm(msgspec.Struct, kw_only=True):
+    """An open alarm that the maintenance window would cover."""
+
+    id: str = msgspec.field(name="_id")
+    component: str
+    resource: str | None = None
+    state: int
+    output: str = ""
+
+
+class CoveredAlarms(msgspec.Struct):
+    """The number of open alarms that the maintenance window would cover, and the 100 most severe."""
+
+    total: int
+    critical: int
+    items: list[CoveredAlarm]
+
+
+class Preview(msgspec.Struct):
+    """What a maintenance window would cover if it were active now, and its next ten periods."""
+
+    periods: list[Span]
+    hosts: NameSample
+    entities: int
+    alarms: CoveredAlarms
+    unknown: Annotated[NameSample, msgspec.Meta(description="The listed hosts and entities that do not exist.")]
+    exact: Annotated[bool, msgspec.Meta(description="False if the search ran out of time: there may be more.")]
+
+
+def preview(call: Call) -> Response:
+    """Preview the maintenance window in the request body. Raises InputError, RequestError (403), StoreError."""
+    sent = object_in(call.content)
+    window = WINDOWS.read(call, sent, find(call, str(sent.get("id") or "")))
+    WINDOWS.allow(call, window, None)
+    # Permission to read windows must not reveal alarms that the user may not read.
+    visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
+    found = call.ask(coverage.covered, window.selector(), TIME_LIMIT, visible)
+    hosts, worst = found.hosts(), msgspec.convert(found.worst, list[CoveredAlarm])
+    periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
+    return one(
+        Preview(
+            [span_of(each) for each in periods],
+            NameSample(len(hosts), nsmallest(MAX_ALARMS_SHOWN, hosts)),
+            len(found.entities),
+            CoveredAlarms(found.states.total(), found.states[STATES.index("critical")], worst),
+            _unknown(call, window),
+            found.exact,
+        )
+    )
+
+
+def _unknown(call: Call, window: MaintenanceWindow) -> NameSample:
+    listed = {id_of(each): each for each in window.hosts} | {each: each for each in window.entities}
+    missing = call.ask(coverage.missing, list(listed))
+    return NameSample(len(missing), [listed[each] for each in missing[:MAX_ALARMS_SHOWN]])

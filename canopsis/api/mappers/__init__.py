@@ -1,0 +1,1 @@
+"""Routes for the mappers that convert JSON payloads to events."""

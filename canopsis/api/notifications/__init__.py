@@ -1,0 +1,1 @@
+"""Routes for notifications, their rules, receivers and mail servers."""

@@ -1,0 +1,158 @@
+"""Routes to manage notification rules, try them on alarms and send a test message."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import many
+from canopsis.api.notifications.notifier_settings import crud_with_settings, demand_complete, demand_settings
+from canopsis.api.notifications.references import demand_known, directory
+from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
+from canopsis.api.rules.dry_runs import MAX_DRY_RUN_ITEMS, DryRunRequest, DryRunRoute
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.notifications.rule import KIND, CompiledRule, NotificationRule
+from canopsis.core.notifications.why.dry_run import DryRunInput, RuleDryRun, dry_run_rules, problem_started_at
+from canopsis.core.notifications.why.forecast import without_expired_mutes
+from canopsis.core.rules.rule import Time, parse
+from canopsis.core.rules.rule_set import RuleSet
+from canopsis.core.schedules.durations import MAX_DURATION_SECONDS
+from canopsis.errors import InputError, RequestError
+from canopsis.notifiers.notifier import notifiers
+from canopsis.store import alarms
+from canopsis.store.mongo.operations import Document
+
+_LOG = logging.getLogger(__name__)
+
+resource = Resource("notification_rules", service="notification_rules")
+
+
+class NotifierInfo(msgspec.Struct):
+    """A kind of notifier, with the JSON schema of its settings."""
+
+    kind: str
+    summary: str
+    settings: dict[str, Any]
+
+
+for _name, _why in notifiers().broken.items():
+    _LOG.error("the notifier %s cannot be loaded and sends nothing: %s", _name, _why)
+
+
+def _allow(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
+    """Raise InputError if an enabled rule refers to a missing recipient or mail server. Disabling always works."""
+    if rule is None or not rule.enabled:
+        return
+    demand_complete(call, rule)
+    demand_known(call, rule.to, "to")
+    for place, step in enumerate(rule.escalate):
+        demand_known(call, step.to, f"escalate[{place}].to")
+
+
+RULES = replace(crud_with_settings(KIND), allow=_allow)
+RULES.declare(resource)
+
+
+@resource.get("/notifiers", "List the kinds of notifiers, and their settings.", answer=NotifierInfo, bounded=True)
+def list_notifier_kinds(_call: Call) -> Response:
+    found = notifiers().things.values()
+    return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])
+
+
+class NotificationDryRun(DryRunRequest, kw_only=True):
+    """Notification rules, and the alarms to use in a dry run of them."""
+
+    alarm_ids: Annotated[
+        list[str],
+        msgspec.Meta(
+            max_length=MAX_DRY_RUN_ITEMS, description="Ids of open or resolved alarms; empty: only validate the rules."
+        ),
+    ] = msgspec.field(default_factory=list)
+    at: Annotated[
+        Time | None, msgspec.Meta(description="Try the alarms, as they are now, at this time; empty: now.")
+    ] = None
+
+
+def _dry_run(call: Call, found: RuleSet[NotificationRule, CompiledRule]) -> list[RuleDryRun]:
+    body: NotificationDryRun = call.body
+    for rule in body.rules:
+        demand_settings(parse(NotificationRule, rule))
+    return [
+        result
+        for case in _dry_run_cases(call, body)
+        for result in dry_run_rules([*found.matching_ever(snapshot_alert(case.alarm))], case)
+    ]
+
+
+DryRunRoute(KIND, NotificationDryRun, RuleDryRun, _dry_run).declare(
+    resource,
+    "Show how alarms pass the stages of the rules that match them, and who would be notified; nothing is sent.",
+)
+
+
+def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[DryRunInput]:
+    now = call.now
+    at = now if body.at is None else body.at.timestamp()
+    if body.at is not None and abs(at - now) > MAX_DURATION_SECONDS:
+        raise InputError("at", body.at.isoformat(), "a time within a year of now")
+    if not body.alarm_ids:
+        return
+    named, people = _alarms(call, body.alarm_ids), directory(call)
+    wanted = sorted({each.cause.alarm_id for each in named if each.cause is not None})
+    causes = {each.id: each for each in call.ask(alarms.by_ids, wanted)} if wanted else {}
+    for alarm in named:
+        cause = None if alarm.cause is None else causes.get(alarm.cause.alarm_id)
+        # For a time in the past, shift the start back so that the alarm has the same age as it has now.
+        since = problem_started_at(alarm) + min(0.0, at - now)
+        if body.at is None:
+            yield DryRunInput(alarm, cause, people, since, at)
+        else:
+            yield DryRunInput(_alarm_at(call, alarm, at), cause and _alarm_at(call, cause, at), people, since, at)
+
+
+def _alarm_at(call: Call, alarm: Alarm, at: float) -> Alarm:
+    mark = maintenance_window.find_covering_window(call.rules(maintenance_window.KIND), alarm, at)
+    return msgspec.structs.replace(without_expired_mutes(alarm, at), maintenance=mark)
+
+
+def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
+    found = {alarm.id: alarm for alarm in call.ask(alarms.by_ids, alarm_ids)}
+    for name in alarm_ids:
+        if name not in found:
+            raise InputError("alarm_ids", name, "ids of alarms; GET /api/v1/alarms lists them")
+    return [found[name] for name in alarm_ids]
+
+
+@resource.post(
+    "/notification-rules/<rule_id>/test",
+    "Send a test message with a stored rule, to all of its current recipients.",
+    role="admin",
+    verb="update",
+    segments=RULES.thing.segments,
+    answer=QueuedTestMessage,
+    answers={
+        202: "A message is queued for each receiver; its notification shows the result.",
+        404: RULES.thing.none,
+        409: "The rule's `to` currently resolves to no recipient.",
+    },
+)
+def test(call: Call) -> Response:
+    """Queue a test message about a dummy alarm for each current recipient of the rule."""
+    rule = RULES.thing.find(call)
+    if not rule.get("to"):
+        return many(queue_test(call, rule["id"]), status=202)
+    audience = directory(call).audience(rule["to"], (), call.now)
+    if not audience.destinations:
+        why = "; ".join(each.text for each in audience.missing) or "its contacts only name each other"
+        detail = f"the rule {rule['id']} reaches nobody now: {why}. Change its to, or test a receiver by itself"
+        raise RequestError(409, detail, {"field": "to", "value": ", ".join(rule["to"])})
+    return many(queue_test(call, rule["id"], [*audience.destinations]), status=202)

@@ -1,0 +1,81 @@
+"""CRUD routes for receivers and notification rules, whose notifier validates the settings and masks the secrets."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any, TypeVar
+
+from msgspec import structs
+
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Crud
+from canopsis.api.rules.crud import MaskedRuleStore, crud_of, parse_submitted_rule, stored_rule
+from canopsis.core.config_as_code.items import without_defaults
+from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.rule import NotificationRule
+from canopsis.core.rules.rule import ConfigKind, parse
+from canopsis.errors import InputError, InvalidRule
+from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
+from canopsis.store.mongo.operations import Document
+from canopsis.store.rules import RuleQuery
+
+N = TypeVar("N", NotificationRule, Receiver)
+
+
+def crud_with_settings(kind: ConfigKind[N]) -> Crud[N, RuleQuery]:
+    return replace(
+        crud_of(kind, MaskedRuleStore(kind.name, shown, _restored)), parse=partial(_parsed, kind), normal=_normal
+    )
+
+
+def shown(item: Document) -> Document:
+    """Return a stored receiver or notification rule with the secrets in its settings masked."""
+    if "notifier" not in item:
+        return item
+    settings = item.get("settings", {})
+    known = notifiers().things.get(item["notifier"])
+    return item | {"settings": known.shown(settings) if known else dict.fromkeys(settings, MASK)}
+
+
+def demand_settings(item: NotificationRule | Receiver) -> None:
+    """Raise InvalidRule if the item's settings are not valid for its notifier."""
+    try:
+        if item.notifier or isinstance(item, Receiver):
+            notifier_of(item.notifier).read(item.settings, masked=True)
+    except InputError as error:
+        raise InvalidRule.of(item.id, error) from None
+
+
+def demand_complete(call: Call, item: NotificationRule | Receiver) -> None:
+    """Raise InputError if the item's settings rely on something that is not configured, such as a mail server."""
+    if item.notifier:
+        notifier_of(item.notifier).read(item.settings, masked=True).completed(partial(stored_rule, call))
+
+
+def _parsed(kind: ConfigKind[N], sent: Mapping[str, Any]) -> N:
+    # Let the notifier validate first, because its error messages never contain secrets.
+    demand_settings(parse(kind.struct, sent))
+    item = parse_submitted_rule(kind, sent)
+    # The console sends every checkbox. In a rolling upgrade, an older sender would reject a setting that it lacks.
+    if item.settings.get("use_proxy") is True:
+        settings = {name: value for name, value in item.settings.items() if name != "use_proxy"}
+        return structs.replace(item, settings=settings)
+    return item
+
+
+def _restored(item: N, before: Document) -> N:
+    if not item.notifier:
+        return item
+    kept = before.get("settings", {}) if before.get("notifier") == item.notifier else {}
+    notifier = notifier_of(item.notifier)
+    settings = notifier.restored(item.settings, kept)
+    notifier.read(settings)
+    return structs.replace(item, settings=settings)
+
+
+def _normal(item: N) -> N:
+    if not item.notifier:
+        return item
+    return structs.replace(item, settings=without_defaults(item.settings, notifier_of(item.notifier).settings))

@@ -1,0 +1,122 @@
+"""Referential integrity checks for receivers, contacts, on-call rotas and mail servers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+
+from canopsis.api.http.call import Call
+from canopsis.api.rules.crud import stored_rule, stored_rules
+from canopsis.core.config_as_code.items import MUTUALLY_REFERRING_KINDS
+from canopsis.core.notifications import mail_server, notification_settings, receiver
+from canopsis.core.notifications.addresses import address_of
+from canopsis.core.notifications.directory import KINDS, Directory
+from canopsis.core.on_call import contact, rota
+from canopsis.core.rules import notification
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError, bounded
+from canopsis.notifiers import mail
+from canopsis.store.live_rules import LiveDeclared
+from canopsis.store.mongo.operations import Document
+from canopsis.store.rules import without_metadata
+
+Reference = tuple[str, str]
+"""The kind and the id of a referenced item."""
+
+
+def demand_known(call: Call, addresses: Sequence[str], field: str) -> None:
+    """Raise InputError for the first address that refers to an item that does not exist. Raises StoreError."""
+    for place, text in enumerate(addresses):
+        if named := _reference_of(text, f"{field}[{place}]"):
+            demand_stored(call, named, f"{field}[{place}]", text)
+
+
+def demand_stored(call: Call, named: Reference, field: str, text: str) -> None:
+    """Raise InputError, quoting ``field`` and ``text``, if the referenced item does not exist. Raises StoreError."""
+    if stored_rule(call, *named) is not None:
+        return
+    kind, name = named
+    allowed = f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
+    if kind == mail_server.KIND.name:
+        allowed = f"a mail address only if a mail server is configured: make it first (kind: {kind}, id: {name})"
+    raise InputError(field, text, allowed)
+
+
+def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> None:
+    """Raise InputError if an address creates a reference cycle among contacts and rotas. Raises StoreError."""
+    finders, seen = _reference_finders(call), set()
+    paths = [[origin, named] for named in [_reference_of(address, field)] if named]
+    while paths:
+        *_, last = path = paths.pop()
+        if last == origin:
+            cycle = bounded(" > ".join(map(":".join, path)))
+            raise InputError(field, address, f"an address that does not refer back to this item: {cycle} is a circle")
+        if last[0] in MUTUALLY_REFERRING_KINDS and last not in seen and (found := stored_rule(call, *last)):
+            seen.add(last)
+            paths += [[*path, each] for each in finders[last[0]](found)]
+
+
+def demand_unused(call: Call, kind: str, item_id: str) -> None:
+    """Raise InputError if another item still refers to the item that is being deleted. Raises StoreError."""
+    finders = _reference_finders(call)
+    using = [
+        f"{_noun(other)} {item['id']}"
+        for other, items in stored_rules(call, *finders).items()
+        for item in items
+        if (other, item["id"]) != (kind, item_id) and (kind, item_id) in finders[other](item)
+    ]
+    if using:
+        allowed = f"a {_noun(kind)} that nothing uses; first change {bounded(', '.join(sorted(using)))}"
+        raise InputError("id", item_id, allowed)
+
+
+def directory(call: Call) -> Directory:
+    """Load the current directory of receivers, contacts and rotas, which resolves addresses. Raises StoreError."""
+    return Directory.of(LiveDeclared(KINDS).current(call))
+
+
+def _noun(kind: str) -> str:
+    return kind.replace("-", " ")
+
+
+def _reference_of(text: str, field: str = "to") -> Reference | None:
+    """Return the item that a recipient address depends on, or None if the address comes from the alarm."""
+    address = address_of(text, field)
+    if address.kind == "mail":
+        return mail_server.KIND.name, mail_server.DEFAULT
+    return None if address.kind == "alarm" else (address.kind, address.name)
+
+
+def _to_references(item: Document) -> Iterator[Reference]:
+    return filter(None, map(_reference_of, item.get("to", ())))
+
+
+def _fallback_references(item: Document) -> Iterator[Reference]:
+    return filter(None, map(_reference_of, item.get("fallback", ())))
+
+
+def _settings_references(item: Document) -> Iterator[Reference]:
+    settings = item.get("settings", {})
+    if item.get("notifier") == mail.NOTIFIER.kind and not settings.get("host"):
+        yield mail_server.KIND.name, settings.get("server") or mail_server.DEFAULT
+
+
+def _rule_references(rule: Document) -> Iterator[Reference]:
+    yield from _settings_references(rule)
+    for stage in (rule, *rule.get("escalate", ())):
+        yield from _to_references(stage)
+
+
+def _rota_references(now: float, item: Document) -> Iterator[Reference]:
+    return ((contact.KIND.name, each) for each in parse(rota.Rota, without_metadata(item)).contacts(now))
+
+
+def _reference_finders(call: Call) -> dict[str, Callable[[Document], Iterator[Reference]]]:
+    """Return, for each item kind, a function that yields the references in a stored item of that kind."""
+    return {
+        notification.KIND.name: _rule_references,
+        receiver.KIND.name: _settings_references,
+        contact.KIND.name: _to_references,
+        rota.KIND.name: partial(_rota_references, call.now),
+        notification_settings.KIND.name: _fallback_references,
+    }

@@ -1,0 +1,142 @@
+"""Implements ``GET /alarms/ID/why``, which explains an alarm's notifications using only indexed, existing data."""
+
+from __future__ import annotations
+
+from typing import Literal, cast
+
+import msgspec
+from flask import Response
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.responses import one
+from canopsis.api.notifications.references import directory
+from canopsis.core.alarms import delay_rule, flapping_rule
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.notifications.notice import Phase
+from canopsis.core.notifications.rule import BY_HAND, KIND
+from canopsis.core.notifications.why import applied_rules
+from canopsis.core.notifications.why.explanation import AlarmExplanation, Delivery, EventTrail
+from canopsis.core.notifications.why.findings import Finding, log_of
+from canopsis.core.notifications.why.forecast import Scenario, forecast
+from canopsis.core.notifications.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
+from canopsis.core.notifications.wording import name_of
+from canopsis.store import alarms, notifications
+from canopsis.store.history import event_log
+from canopsis.store.notifications import about_alarm, notices
+
+MAX_UNMATCHED_RULES = 50
+
+_ALARM = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
+
+
+def declare(resource: Resource) -> None:
+    """Add the route to the notifications resource, so that it requires the permission to read notifications."""
+    summary = "Show who was notified of an alarm, who was not and why, who is next, and which rules matched."
+    facts = {"segments": _ALARM.segments, "bounded": True, "answer": AlarmExplanation, "answers": {404: _ALARM.none}}
+    resource.get("/alarms/<alarm_id>/why", summary, **facts)(why)
+
+
+def why(call: Call) -> Response:
+    return one(_AlarmExplainer(call, msgspec.convert(_ALARM.find(call), Alarm)).answer())
+
+
+class _AlarmExplainer:
+    """Loads the data that explains one alarm's notifications.
+
+    The root cause's notifications are included if the caller may see it, for the rules that grouped the alarm under it.
+    """
+
+    def __init__(self, call: Call, alarm: Alarm) -> None:
+        self._call, self._alarm, self._now = call, alarm, call.now
+        # Reload the rules, because a notification may come from a rule that is newer than the cache.
+        self._rules = call.site.rules.current(KIND, call, fresh=True)
+        causes = [] if alarm.cause is None else call.ask(alarms.by_ids, [alarm.cause.alarm_id])
+        self._causes = [each for each in causes if call.reaches(each.entity_id)]
+        self._cause_name = "" if alarm.cause is None else alarm.cause.name
+        self._is_cause_hidden = len(self._causes) < len(causes)
+        found = call.ask(notices.of_alarms, [alarm.id, *(each.id for each in self._causes)])
+        self._alarm_notices = [each for each in found if each.alarm_id == alarm.id]
+        self._grouping_rule_ids = {*rules_that_grouped(self._alarm_notices)}
+        self._cause_notices = [each for each in found if each.alarm_id != alarm.id]
+
+    def answer(self) -> AlarmExplanation:
+        alarm, alerts = self._alarm, applied_rules.alerts_of(self._alarm)
+        matched_rules = {each.rule.id: each for alert in alerts for each in self._rules.matching_ever(alert)}
+        (messages, is_truncated), events = self._messages(), self._events()
+        own = {each.rule: each for each in self._alarm_notices}
+        record = NotificationSummary(alarm, self._now, matched_rules, own, events, messages, self._forecast())
+        matching, withheld = {*record.matching()} - {BY_HAND}, self._withheld()
+        others = [] if "rules" in withheld else [each for each in self._rules.rules if each.rule.id not in matching]
+        return AlarmExplanation(
+            alarm_id=alarm.id,
+            display_name=alarm.display_name,
+            name=name_of(alerts[0]),
+            state=alarm.state,
+            open=alarm.open,
+            created=alarm.created,
+            told=record.told(),
+            held=record.held(),
+            next=record.next(),
+            matching=sorted(matching),
+            unmatched=[applied_rules.explain_mismatch(each.rule, alerts[-1]) for each in others[:MAX_UNMATCHED_RULES]],
+            unmatched_total=len(others),
+            timing=applied_rules.timing_of(alarm, self._timing_rules(), self._now),
+            cause=alarm.cause,
+            followers=alarm.followers,
+            unnotified=alarm.unnotified,
+            events=[] if "events" in withheld else events,
+            log=self._log(),
+            messages=messages,
+            incomplete=is_truncated or alarm.created < self._now - notifications.KEPT,
+            withheld=withheld,
+        )
+
+    def _timing_rules(self) -> TimingRules:
+        return TimingRules(flapping=self._call.rules(flapping_rule.KIND), delays=self._call.rules(delay_rule.KIND))
+
+    def _events(self) -> list[EventTrail]:
+        events = applied_rules.events_of(self._alarm)
+        named = [(each.event_id, each.t) for each in events]
+        return applied_rules.with_trails(events, self._call.ask(event_log.trails, self._alarm.entity_id, named))
+
+    def _messages(self) -> tuple[list[Delivery], bool]:
+        found, is_truncated = self._call.ask(about_alarm.deliveries, self._alarm.id)
+        for cause in self._causes:
+            more, is_cause_truncated = self._call.ask(about_alarm.deliveries, cause.id, self._grouping_rule_ids)
+            found += label_cause_messages(more, self._alarm)
+            is_truncated |= is_cause_truncated
+        return sorted(found, key=lambda each: each.created), is_truncated
+
+    def _log(self) -> list[Finding]:
+        own = [found for each in self._alarm_notices for found in log_of(each)]
+        cause_notices = [each for each in self._cause_notices if each.rule in self._grouping_rule_ids]
+        more = [found for each in cause_notices for found in log_of(each, self._cause_name)]
+        return sorted([*own, *more], key=lambda each: each.t)
+
+    def _forecast(self) -> list[Finding]:
+        call, alarm = self._call, self._alarm
+        waiting = [each for each in self._alarm_notices if each.phase is not Phase.CLOSED]
+        if not waiting:
+            return []
+        known = [*waiting, *self._cause_notices]
+        scenario = Scenario(
+            rules={each.rule.id: each for each in self._rules.rules},
+            directory=directory(call),
+            alarms=[alarm, *self._causes],
+            notices=known,
+            followers=call.ask(notices.followers, [each.id for each in known]),
+        )
+        return forecast(scenario, alarm, self._now)
+
+    def _withheld(self) -> list[Literal["cause", "events", "rules"]]:
+        roles, identity = self._call.site.roles, cast(Identity, self._call.identity)
+        events = roles.reach(identity, "events:read")
+        hidden: dict[Literal["cause", "events", "rules"], bool] = {
+            "cause": self._is_cause_hidden,
+            "events": events is not None and not events.holds(self._alarm.entity_id),
+            "rules": roles.reach(identity, "notification_rules:read") is not None,
+        }
+        return [name for name, is_hidden in hidden.items() if is_hidden]

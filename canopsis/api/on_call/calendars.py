@@ -1,0 +1,83 @@
+"""Exports and imports on-call shifts as iCalendar files."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+from flask import Response
+from msgspec import Meta
+
+from canopsis.api.http.call import Call
+from canopsis.api.http.responses import calendar, many, partial_success
+from canopsis.api.notifications.references import demand_stored
+from canopsis.api.on_call.rotas import change_overrides, demand_contact, find, names_of, rota_of
+from canopsis.api.rules.crud import stored_rule, stored_rules
+from canopsis.core.on_call import calendar_export, calendar_import, contact, overrides, rota
+from canopsis.core.on_call.names import ContactMatcher
+from canopsis.core.on_call.rota import OnCallPosition
+from canopsis.core.parameters import text
+from canopsis.core.rules.rule import parse
+from canopsis.core.schedules.schedule import Period
+from canopsis.core.schedules.zones import zone_of
+from canopsis.errors import InputError, RequestError
+
+
+class ShiftExportQuery(msgspec.Struct, frozen=True):
+    """Selects the shifts to export. Give either ``rota`` or ``contact``."""
+
+    rota: Annotated[str | None, text("The primary on-call shifts and gaps of this rota.", 64)] = None
+    contact: Annotated[str | None, text("The times in which this contact is first or second on call.", 64)] = None
+
+
+class ShiftImport(msgspec.Struct, forbid_unknown_fields=True):
+    """An iCalendar file whose events are imported as overrides of an on-call rota."""
+
+    rota: Annotated[str, Meta(description="The id of the rota.", max_length=64)]
+    content: Annotated[str, Meta(description="The text of the iCalendar file.")]
+    place: OnCallPosition = 1
+    names: Annotated[
+        dict[str, str], Meta(description="Maps calendar names to contacts, as in Al: alice.", max_length=1000)
+    ] = {}
+    days: Annotated[int, Meta(description="How many days of shifts to import, from now.", ge=1, le=731)] = 366
+    timezone: Annotated[str, Meta(description="For times in the file that name no zone; empty: the rota's.")] = ""
+    dry_run: Annotated[bool, Meta(description="Only show what would happen.")] = False
+
+
+def export(call: Call) -> Response:
+    """Return the shifts of a rota or a contact as iCalendar. Raises InputError, RequestError (404), StoreError."""
+    query: ShiftExportQuery = call.query
+    if query.rota and not query.contact:
+        found = rota_of(find(call, query.rota))
+        return calendar(calendar_export.of_rota(found, names_of(call, found.contacts()), call.now), query.rota)
+    if query.rota or not query.contact:
+        raise InputError("rota", query.rota, "either rota=ID or contact=ID")
+    if stored_rule(call, contact.KIND.name, query.contact) is None:
+        raise RequestError(404, f"there is no contact {query.contact}", {"field": "contact", "value": query.contact})
+    rotas = map(rota_of, stored_rules(call, rota.KIND.name)[rota.KIND.name])
+    own = [each for each in rotas if query.contact in each.contacts()]
+    return calendar(calendar_export.of_contact(query.contact, own, call.now), query.contact)
+
+
+def import_shifts(call: Call) -> Response:
+    """Import calendar events as rota overrides, skipping invalid events. Raises InputError, RequestError."""
+    sent: ShiftImport = call.body
+    found, now = rota_of(find(call, sent.rota)), call.now
+    period, zone = Period(now, now + sent.days * 86_400), zone_of(sent.timezone or found.timezone)
+    wanted = calendar_import.ImportOptions(period, zone.key, _names(call, sent), sent.place, call.user)
+    new, results = calendar_import.read(sent.content, wanted)
+    for name in {each.contact for each in new}:
+        demand_contact(call, found.id, name, "content")
+    if sent.dry_run:
+        overrides.prune_overrides(overrides.replace_imported(found.overrides, new, now), now)
+    else:
+        change_overrides(call, found.id, lambda before: overrides.replace_imported(before, new, now))
+    refused = sum(each.outcome == "refused" for each in results)
+    return partial_success(results, refused) if refused else many(results)
+
+
+def _names(call: Call, sent: ShiftImport) -> ContactMatcher:
+    for name, contact_id in sent.names.items():
+        demand_stored(call, (contact.KIND.name, contact_id), f"names.{name}", contact_id)
+    stored = stored_rules(call, contact.KIND.name)[contact.KIND.name]
+    return ContactMatcher((parse(contact.Contact, each) for each in stored), sent.names)

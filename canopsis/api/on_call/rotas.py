@@ -1,0 +1,106 @@
+"""Saves on-call rotas and their overrides. Replacing a rota keeps the overrides that users added."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from msgspec import structs
+
+from canopsis.api.http.call import Call
+from canopsis.api.notifications.references import demand_no_cycle, demand_stored, demand_unused
+from canopsis.api.rules.crud import crud_of
+from canopsis.core.on_call import contact
+from canopsis.core.on_call.overrides import prune_overrides
+from canopsis.core.on_call.rota import KIND, Override, Rota
+from canopsis.core.on_call.turns import counting_of
+from canopsis.core.rules.rule import parse
+from canopsis.errors import RequestError
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+
+_MAX_ATTEMPTS = 5
+
+
+def _fill(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+    return _with_turns(_with_overrides(sent, found), found)
+
+
+def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+    """Fill in a missing ``turns`` setting. A stored rota keeps its value, so saving cannot change who is on call."""
+    if sent.get("turns") or not sent.get("hours"):
+        return sent
+    if found is not None and found.get("hours"):
+        return {**sent, "turns": found.get("turns")}
+    return {**sent, "turns": "covered"}
+
+
+def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+    """Merge stored overrides into a submitted rota: all if it has no such field, else only those users added."""
+    stored = found.get("overrides", []) if found else []
+    given = sent.get("overrides", stored)
+    if found is None or not isinstance(given, list):
+        return sent
+    declared = [each for each in given if not (isinstance(each, dict) and each.get("by"))]
+    return {**sent, "overrides": [*declared, *(each for each in stored if each.get("by"))]}
+
+
+def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
+    if sent is not None:
+        for name, field in sent.contacts(call.now).items():
+            demand_contact(call, sent.id, name, field)
+    elif found is not None:
+        demand_unused(call, KIND.name, found["id"])
+
+
+def _normalize_for_export(rota: Rota) -> Rota:
+    """Normalize a rota for export: drop user-added overrides, and make ``turns`` explicit so that it is portable."""
+    overrides = [each for each in rota.overrides if not each.by]
+    return structs.replace(rota, overrides=overrides, turns=counting_of(rota) if rota.hours else None)
+
+
+def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
+    return rules.get_all(db, KIND.name, ids)
+
+
+ROTAS = replace(crud_of(KIND), allow=_allow, fill=_fill, get_all=_get_all, normal=_normalize_for_export)
+
+
+def demand_contact(call: Call, rota_id: str, name: str, field: str) -> None:
+    """Raise InputError if a rota's contact does not exist or refers back to the rota. Raises StoreError."""
+    demand_stored(call, (contact.KIND.name, name), field, name)
+    demand_no_cycle(call, (KIND.name, rota_id), f"contact:{name}", field)
+
+
+def rota_of(stored: Document) -> Rota:
+    return parse(Rota, rules.without_metadata(stored))
+
+
+def find(call: Call, rota_id: str) -> Document:
+    """Return a stored rota. Raises RequestError (404), StoreError."""
+    return ROTAS.thing.find(replace(call, path={ROTAS.thing.segment: rota_id}))
+
+
+def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:
+    """Return display names by contact id, omitting contacts without a name. Raises StoreError."""
+    found = call.ask(rules.get_all, contact.KIND.name, set(ids))
+    return {key: each["name"] for key, each in found.items() if each.get("name")}
+
+
+def change_overrides(call: Call, rota_id: str, change: Callable[[list[Override]], list[Override]]) -> None:
+    """Apply ``change`` to a rota's overrides, drop expired ones, and save, retrying on a concurrent update.
+
+    Raises RequestError, InputError, StoreError.
+    """
+    for _ in range(_MAX_ATTEMPTS):
+        found = find(call, rota_id)
+        rota = rota_of(found)
+        changed = structs.replace(rota, overrides=prune_overrides(change(rota.overrides), call.now))
+        if changed == rota:
+            return
+        if stored := call.ask(ROTAS.put, changed, call.user, found["rev"]):
+            call.changes.update(before=found, after=stored)
+            return
+    raise RequestError(409, f"other requests changed the rota {rota_id} at the same time: retry")

@@ -1,0 +1,189 @@
+"""Routes for day-to-day use of on-call rotas: who is on call, shifts, overrides and calendar files."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from itertools import islice
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+from msgspec import Meta
+
+from canopsis.api.http.body import body_of
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Deleted
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import CALENDAR, many, one, page_of
+from canopsis.api.on_call import calendars
+from canopsis.api.on_call.rotas import ROTAS, change_overrides, demand_contact, names_of, rota_of
+from canopsis.api.rules.crud import MAX_RULE_BYTES
+from canopsis.core.on_call import overrides, shifts
+from canopsis.core.on_call.calendar_import import EventImportResult
+from canopsis.core.on_call.duty import Duty, duty_of
+from canopsis.core.on_call.rota import OnCallPosition, Override
+from canopsis.core.parameters import integer, moment
+from canopsis.core.rules.rule import Time
+from canopsis.core.schedules.schedule import YEARS
+from canopsis.errors import InputError, RequestError
+from canopsis.store.mongo.query import Page
+from canopsis.store.rules import RuleQuery
+
+resource = Resource("on_call", service="on_call")
+
+_DAY = 86_400
+_MAX_TIMESTAMP = datetime(YEARS[-1], 1, 1, tzinfo=UTC).timestamp()
+_PATH = f"{ROTAS.path}/<{ROTAS.thing.segment}>"
+_NOT_FOUND = {404: ROTAS.thing.none}
+_CONFLICT = {409: "Other requests changed the rota at the same time: retry."}
+_OF_ROTA: dict[str, Any] = {"segments": ROTAS.thing.segments, "answers": _NOT_FOUND}
+
+
+class DutyQuery(RuleQuery, frozen=True):
+    """Selects the rotas and the time for which to show who is on call."""
+
+    at: Annotated[float | None, moment("Who is on call at this time; default: now.")] = None
+
+
+class ShiftQuery(msgspec.Struct, frozen=True):
+    """Selects the time range and the maximum number of shifts to list."""
+
+    since: Annotated[float | None, moment("From this time; default: now.")] = msgspec.field(name="from", default=None)
+    until: Annotated[float | None, moment("To this time, at most 366 days later; default: 28 days later.")] = (
+        msgspec.field(name="to", default=None)
+    )
+    limit: Annotated[int, integer("Maximum number of shifts; `exact` is false if there are more.", 1, 10_000)] = 1000
+
+
+class NamedShift(shifts.Shift, frozen=True):
+    """An on-call shift, or a gap in which nobody is on call. Times are seconds since the epoch."""
+
+    names: Annotated[list[str], Meta(description="The names of `contacts`.")]
+
+
+class NewOverride(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """An override to add: a contact who takes over on-call duty for a period."""
+
+    contact: Annotated[
+        str, Meta(description="The contact who stands in; empty: the one with your user name.", max_length=64)
+    ] = ""
+    start: Annotated[Time | None, Meta(description="The override begins at this time; empty: now.")] = None
+    stop: Annotated[Time, Meta(description="The override ends at this time.")]
+    place: OnCallPosition = 1
+
+
+class ShownOverride(Override, kw_only=True, frozen=True):
+    """An on-call override, with the id that is needed to remove it."""
+
+    id: str
+
+
+@resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty)
+def list_on_call(call: Call) -> Response:
+    at = _time(call, call.query.at, "at")
+    page = call.ask(ROTAS.listing, call.query)
+    rotas = [rota_of(each) for each in page.data if "unusable" not in each]
+    names = names_of(call, (name for each in rotas for name in each.contacts(at)))
+    return page_of(page, [duty_of(each, at, names) for each in rotas])
+
+
+@resource.get(f"{_PATH}/shifts", "List the shifts and gaps of a rota.", query=ShiftQuery, answer=NamedShift, **_OF_ROTA)
+def list_shifts(call: Call) -> Response:
+    query: ShiftQuery = call.query
+    since = _time(call, query.since, "from")
+    until = since + 28 * _DAY if query.until is None else query.until
+    if not since <= until <= since + 366 * _DAY:
+        raise InputError("to", until, "a time after from, at most 366 days later")
+    rota = rota_of(ROTAS.thing.find(call))
+    found, names = list(islice(shifts.between(rota, since, until), query.limit + 1)), names_of(call, rota.contacts())
+    data = [
+        NamedShift(each.start, each.stop, each.contacts, each.reason, [names.get(one, one) for one in each.contacts])
+        for each in found[: query.limit]
+    ]
+    return page_of(Page(len(data), [], exact=len(found) == len(data)), data)
+
+
+@resource.get(
+    f"{_PATH}/overrides", "List the overrides of a rota that have not ended.", answer=ShownOverride, **_OF_ROTA
+)
+def list_overrides(call: Call) -> Response:
+    found = overrides.not_ended(rota_of(ROTAS.thing.find(call)).overrides, call.now)
+    return many([_shown(each) for each in sorted(found, key=lambda each: each.start)])
+
+
+@resource.post(
+    f"{_PATH}/overrides",
+    "Let a contact stand in for a time.",
+    role="operator",
+    segments=ROTAS.thing.segments,
+    body=body_of(NewOverride),
+    answer=ShownOverride,
+    answers={201: "Added."} | _NOT_FOUND | _CONFLICT,
+)
+def add_override(call: Call) -> Response:
+    """Add an on-call override. Where overrides overlap, the newest takes precedence."""
+    sent: NewOverride = call.body
+    rota_id = ROTAS.thing.find(call)["id"]
+    start, stop = (
+        each.replace(microsecond=0) for each in (sent.start or datetime.fromtimestamp(call.now, UTC), sent.stop)
+    )
+    new = Override(contact=sent.contact or call.user, start=start, stop=stop, place=sent.place, by=call.user)
+    demand_contact(call, rota_id, new.contact, "contact")
+    new.check()
+    if stop.timestamp() <= call.now:
+        raise InputError("stop", stop.isoformat(), "a time in the future")
+    change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
+    return one(_shown(new), status=201)
+
+
+@resource.delete(
+    f"{_PATH}/overrides/<override_id>",
+    "Remove an override; one that is running ends now.",
+    role="operator",
+    segments={**ROTAS.thing.segments, "override_id": f"Id of the override; `{overrides.IMPORTED}` for all imported."},
+    answer=Deleted,
+    answers={404: "There is no such rota or override."} | _CONFLICT,
+)
+def remove_override(call: Call) -> Response:
+    rota_id, name = call.path[ROTAS.thing.segment], call.path["override_id"]
+
+    def without(before: list[Override]) -> list[Override]:
+        if to_remove := overrides.find_overrides(before, name, call.now):
+            return overrides.remove_overrides(before, to_remove, call.now)
+        detail = f"the rota {rota_id} has no override {name}, or it has ended"
+        raise RequestError(404, detail, {"field": "override_id", "value": name})
+
+    change_overrides(call, rota_id, without)
+    return one(Deleted(name))
+
+
+resource.get(
+    "/on-call-calendar",
+    "Export the shifts of a rota or of a contact as an iCalendar file.",
+    query=calendars.ShiftExportQuery,
+    answer=str,
+    media=CALENDAR,
+    answers={404: "There is no such rota or contact."},
+)(calendars.export)
+
+resource.post(
+    "/on-call-calendar",
+    "Replace the imported overrides of a rota with the shifts of an iCalendar file.",
+    role="operator",
+    verb="update",
+    body=body_of(calendars.ShiftImport, limit=MAX_RULE_BYTES),
+    answer=EventImportResult,
+    answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."}
+    | _NOT_FOUND
+    | _CONFLICT,
+)(calendars.import_shifts)
+
+
+def _time(call: Call, given: float | None, field: str) -> float:
+    if given is not None and given >= _MAX_TIMESTAMP:
+        raise InputError(field, given, f"a time before {YEARS[-1]}")
+    return call.now if given is None else given
+
+
+def _shown(override: Override) -> ShownOverride:
+    return ShownOverride(id=overrides.id_of(override), **msgspec.structs.asdict(override))

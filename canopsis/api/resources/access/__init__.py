@@ -1,1 +1,0 @@
-"""Routes for users, roles, sessions and the audit trail."""

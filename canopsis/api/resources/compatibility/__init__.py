@@ -1,1 +1,0 @@
-"""APIs for clients of Alertmanager, Canopsis 4 and Canopsis 2015."""

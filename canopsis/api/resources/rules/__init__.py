@@ -1,1 +1,0 @@
-"""One web service for each kind of rule."""

@@ -1,0 +1,1 @@
+"""Routes that report Canopsis's own health and metrics."""

@@ -1,1 +1,0 @@
-"""Commands for users, keys, roles and the audit trail."""

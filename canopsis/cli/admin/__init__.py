@@ -1,1 +1,0 @@
-"""Commands that run and inspect a Canopsis installation."""

@@ -1,0 +1,79 @@
+"""``canopsis availability``: report how long hosts and services were in each state, excluding maintenance."""
+
+from __future__ import annotations
+
+import argparse
+import time
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from canopsis.cli.alarms import states
+from canopsis.cli.common import DONE, command, parser, print_line, print_progress, show_json, table
+from canopsis.cli.maintenance import times
+from canopsis.core.alarms.status import STATES
+from canopsis.core.entities.entity import id_of
+from canopsis.core.schedules.durations import has_unit, read_duration, text_of
+from canopsis.core.schedules.zones import earliest, local
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis availability web1 web1/http                          the last 30 days
+canopsis availability web1/http --from 7d --down critical     warning and unknown count as available
+canopsis availability web1/http --from 2026-03-01 --until 2026-04-01
+"""
+
+_HEADER = ("WHAT", "AVAILABLE", *(each.upper() for each in STATES), "MAINTENANCE", "MEASURED")
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    args = _parse(argv)
+    api, zone, now = Api(client(Prefix.find())), times.zone_named(args.zone), time.time()
+    query = {
+        "from": args.start and _moment(args.start, "--from", zone, now),
+        "to": args.until and _moment(args.until, "--until", zone, now),
+        "down": args.down and states(args.down),
+    }
+    ids = [id_of(host, service or None) for host, _, service in (each.partition("/") for each in args.names)]
+    found = [api.data("GET", f"{PREFIX}/availability", query=query | {"entity_id": each})[0] for each in ids]
+    if args.json:
+        show_json(found)
+    else:
+        print_line(table(_HEADER, [(name, *_cells(each, zone)) for name, each in zip(args.names, found, strict=True)]))
+    if not all(each["exact"] for each in found):
+        print_progress("warning: there is too much history, so a shorter time is measured; ask for the rest separately")
+    return DONE
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    parse = parser("canopsis availability", "Show how long hosts and services were in each state.", EXAMPLES)
+    parse.add_argument("names", nargs="+", metavar="HOST[/SERVICE]", help="a host alone means its own checks")
+    parse.add_argument(
+        "--from", dest="start", metavar="TIME", help="2026-03-01, monday 08:00, or 7d for 7 days ago (30d)"
+    )
+    parse.add_argument("--until", metavar="TIME", help="the end (now)")
+    parse.add_argument("--down", metavar="STATES", help="the states that count as down, comma-separated (all but ok)")
+    parse.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    return parse.parse_args(argv)
+
+
+def _moment(text: str, field: str, zone: ZoneInfo, now: float) -> str:
+    """Parse a past time into a Unix time string. A weekday or time of day means its most recent occurrence."""
+    if has_unit(text):
+        return str(int(now - read_duration(text, field)))
+    wall = local(now, zone)
+    found: datetime = times.read(text, field, wall, wall - timedelta(days=7 if text[:1].isalpha() else 1))
+    return str(int(found.timestamp() if found.tzinfo else earliest(found, zone)))
+
+
+def _cells(found: Mapping[str, Any], zone: ZoneInfo) -> list[str]:
+    share = found["availability"]
+    # Round down, so that a short outage does not show as 100 %.
+    available = "no data" if share is None else f"{int(round(share * 100_000, 6)) / 1000:.3f} %"
+    spent = [text_of(found["seconds"][name]) for name in (*STATES, "maintenance")]
+    return [available, *spent, times.shown(found["from"], found["to"], zone)]

@@ -1,0 +1,114 @@
+"""``canopsis config export``, ``plan`` and ``apply``: manage rules, time windows, roles and views as files."""
+
+from __future__ import annotations
+
+import argparse
+import os
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from canopsis.cli.common import DONE, NOT_DONE, print_error, print_line, print_progress, show_json, write_export
+from canopsis.core.config_as_code.items import kind_names
+from canopsis.errors import InputError, SiteError
+from canopsis.formats.config_as_code import SUFFIXES, items_in, with_secrets
+from canopsis.ops.client import config
+from canopsis.ops.prefix import Prefix
+
+DRIFT = 3
+"""The exit code of ``plan --exit-code`` when the live configuration differs from the files."""
+
+
+def add_verbs(add: Callable[..., argparse.ArgumentParser]) -> None:
+    """Register the export, plan and apply subcommands. ``add`` is argparse's ``add_parser``."""
+    export = add("export", help="write rules, windows, roles and shared views as YAML")
+    export.add_argument("to", nargs="?", default="-", metavar="FILE|FOLDER", help="default: standard output")
+    export.add_argument("--secrets", action="store_true", help="include secrets (administrators only; audited)")
+    export.add_argument("--ended", action="store_true", help="include the windows that have ended")
+    plan = add("plan", help="show what applying files would change")
+    plan.add_argument("--exit-code", action="store_true", help=f"exit with {DRIFT} if anything would change")
+    apply = add("apply", help="make the site match files; one invalid item cancels all changes")
+    apply.add_argument("--expect", default="", metavar="FINGERPRINT", help="apply only the plan with this fingerprint")
+    for verb in (plan, apply):
+        verb.add_argument("files", nargs="+", metavar="FILE", help="a YAML, JSON or CSV file, a folder of them, or -")
+        verb.add_argument("--prune", action="store_true", help="delete the other items of the kinds in the files")
+        verb.add_argument("--prune-windows", action="store_true", help="with --prune: also windows that others made")
+        verb.add_argument("--ended", action="store_true", help="with --prune: also windows that have ended")
+    for verb, run in ((export, _export), (plan, _plan_or_apply), (apply, _plan_or_apply)):
+        verb.set_defaults(run=run)
+        kind_help = f"only this kind, may be repeated: {', '.join(kind_names())}"
+        verb.add_argument("--kind", action="append", default=[], choices=kind_names(), metavar="KIND", help=kind_help)
+        verb.add_argument("--json", action="store_true", help="print JSON")
+
+
+def _export(args: argparse.Namespace) -> int:
+    path = Path(args.to)
+    is_folder = args.to != "-" and (path.is_dir() or args.to.endswith("/") or not (path.suffix or path.exists()))
+    is_json = args.json or (not is_folder and path.suffix.lower() == ".json")
+    if is_folder and is_json:
+        raise InputError("--json", args.to, "a file or the standard output; a folder gets YAML")
+    query = {"kind": args.kind or None, "ended": str(args.ended).lower(), "format": "json" if is_json else "yaml"}
+    found = config.export(config.connect(Prefix.find()), query, secrets=args.secrets)
+    for each in found:
+        if "left_out" in each:
+            print_progress(f"{each['kind']} is left out: {each['left_out']}")
+    kinds = [each for each in found if "left_out" not in each]
+    if args.to == "-":
+        # Write bytes: YAML must be UTF-8 regardless of the terminal's encoding.
+        write_export(_join_exports(kinds, is_json).encode())
+        return DONE
+    _save(_by_file(path, kinds) if is_folder else {path: _join_exports(kinds, is_json)}, private=args.secrets)
+    print_line(f"{sum(each['count'] for each in kinds)} items written to {args.to}")
+    return DONE
+
+
+def _join_exports(kinds: Sequence[Mapping[str, Any]], is_json: bool) -> str:
+    if is_json:
+        return (
+            msgspec.json.format(msgspec.json.encode([item for each in kinds for item in each["items"]])).decode() + "\n"
+        )
+    return "".join(each["content"] for each in kinds)
+
+
+def _by_file(folder: Path, kinds: Sequence[Mapping[str, Any]]) -> dict[Path, str]:
+    """Map each export file's path to its content. Empty exports are skipped, unless they replace an old file."""
+    return {
+        folder / each["name"]: each["content"] for each in kinds if each["count"] or (folder / each["name"]).exists()
+    }
+
+
+def _save(files: Mapping[Path, str], *, private: bool) -> None:
+    """Write the files, with mode 0600 if ``private`` is set. Raises SiteError."""
+    for path, text in files.items():
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            with open(path, "wb", opener=lambda name, flags: os.open(name, flags, 0o600 if private else 0o666)) as file:
+                if private and path.is_file():
+                    path.chmod(0o600)
+                file.write(text.encode())
+        except OSError as error:
+            raise SiteError(f"{path} cannot be written: {error.strerror or error}") from None
+
+
+def _plan_or_apply(args: argparse.Namespace) -> int:
+    for flag, given in (("--prune-windows", args.prune_windows), ("--ended", args.ended)):
+        if given and not args.prune:
+            raise InputError(flag, given, "", f"{flag} needs --prune")
+    found = [each for each in items_in(args.files) if not args.kind or each.item.kind in args.kind]
+    if not found and not (args.kind and args.prune):
+        raise InputError("FILE", " ".join(args.files), f"files with at least one item ({', '.join(SUFFIXES)})")
+    options = {name: getattr(args, name, "") for name in ("prune", "prune_windows", "ended", "expect")}
+    plan = config.send(config.connect(Prefix.find()), args.verb, with_secrets(found), options | {"kinds": args.kind})
+    if args.json:
+        show_json(msgspec.to_builtins(plan))
+    elif plan.fingerprint:
+        footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
+        print_line("\n".join([*plan.lines(), plan.summary(), *footer]))
+    for line in config.refusals(plan, found):
+        print_error(line)
+    if plan.refused:
+        print_progress("nothing was written")
+        return NOT_DONE
+    return DRIFT if plan.changes and getattr(args, "exit_code", False) else DONE

@@ -1,1 +1,0 @@
-"""The CLI commands for daily operations: alarms, entities, rules, maintenance and on-call."""

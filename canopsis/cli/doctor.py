@@ -1,0 +1,86 @@
+"""``canopsis doctor``: list the installation's problems, most important first, with a fix for each."""
+
+from __future__ import annotations
+
+import socket
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from canopsis.cli import status
+from canopsis.cli.common import command, own_prefix, parser, print_line, show_json
+from canopsis.core.health import Problem, worst
+from canopsis.errors import ConfigError, SiteError
+from canopsis.ops import free_disk
+from canopsis.ops.health import EXIT_CODES, HealthReport
+from canopsis.ops.host import advisories
+from canopsis.ops.prefix import Prefix
+from canopsis.ops.support import checks, deliveries, diagnosis
+
+EXAMPLES = """
+canopsis doctor           exit code 0: the site works, maybe with warnings; 1: something is wrong or still starting;
+                          3: events are not accepted or not processed; 2: wrong usage
+canopsis doctor --json
+"""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis doctor", "List the site's problems and how to fix them. Changes nothing.", EXAMPLES)
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    found, _ = examine(own_prefix())
+    if args.json:
+        show_json(found)
+    else:
+        print_line(render(found))
+    return EXIT_CODES[found["state"]]
+
+
+def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
+    """Run all checks, even if components are down. Return the diagnosis as a dict, and the status report."""
+    first, host = [*free_disk.problems(prefix), *checks.check_configuration(prefix)], socket.gethostname()
+    report = _status(prefix)
+    others = [*checks.check_supervisord(prefix), *(each for each in report.problems if not _is_duplicate(each, first))]
+    servers = checks.check_servers(prefix)
+    if report.api is None:
+        # List unreachable servers first, because they explain why the API failed.
+        others = [*servers.unreachable, *others]
+    if not servers.affect("mongodb") and not servers.unfinished_restore:
+        others += deliveries.problems(prefix, time.time())
+        others += advisories.problems(prefix, checks.account(prefix)) if checks.account(prefix) else []
+    others += [*report.ahead, *checks.check_forecasts(prefix, time.time())]
+    findings = diagnosis.ordered(first=first, servers=servers, others=others, states=report.programs, host=host)
+    state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])
+    return {"host": host, "state": state, "findings": [each.facts() for each in findings]}, report
+
+
+def _status(prefix: Prefix) -> HealthReport:
+    try:
+        return status.collect_report(prefix)
+    except (ConfigError, SiteError) as error:
+        return HealthReport((), None, [Problem("degraded", "the status", f"is unknown: {error}")])
+
+
+def _is_duplicate(problem: Problem, first: Sequence[Problem]) -> bool:
+    """Return whether ``problem`` duplicates a full-disk or configuration fault that is already listed."""
+    return any(
+        each.is_fault and (each.where == problem.where or f"{each.where}: {each.what}" in problem.what)
+        for each in first
+    )
+
+
+def render(found: Mapping[str, Any]) -> str:
+    if not found["findings"]:
+        return "all is well"
+    parts = ("\n".join(_lines(number, each)) for number, each in enumerate(found["findings"], 1))
+    return "\n\n".join((status.STATE_HEADINGS[found["state"]], *parts))
+
+
+def _lines(number: int, finding: Mapping[str, Any]) -> Iterator[str]:
+    yield f"{number}. [{finding['severity']}] {finding['where']}: {finding['what']}"
+    yield from (f"   so: {each}" for each in finding["effects"])
+    if finding["advice"]:
+        yield f"   {finding['advice']}"
+    if finding["command"]:
+        yield f"   do: {finding['command']}"

@@ -1,0 +1,55 @@
+"""``canopsis engine``: run an event-processing worker under supervisord, or deregister a removed host."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from canopsis.cli.common import DONE, command, own_prefix, parser, print_line
+from canopsis.cli.migrate import background_migration
+from canopsis.engines import registry
+from canopsis.errors import ConfigError, InputError
+from canopsis.ops import settings
+from canopsis.ops.config_files.ini import suggest_names
+from canopsis.ops.prefix import Prefix
+from canopsis.outbound_proxy import set_site_proxy
+from canopsis.runtime import process
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import client
+
+EXAMPLES = """
+canopsis engine run worker
+canopsis engine run worker --instance 2
+canopsis engine forget host3     stop reporting the engines of a removed host as missing
+"""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis engine", "Run the engines of one process until SIGTERM, or forget a host.", EXAMPLES)
+    parse.add_argument("verb", choices=("run", "forget"), metavar="run|forget")
+    parse.add_argument("name", metavar="PROCESS|HOST", help="run: a process= of etc/amqp2engines.conf; forget: a host")
+    parse.add_argument(
+        "--instance", type=int, default=1, metavar="N", help="instance number on this host (%(default)s)"
+    )
+    args = parse.parse_args(argv)
+    if args.verb == "forget":
+        return _forget(own_prefix(), args.name)
+    process_settings = settings.process(own_prefix(), args.name, args.instance)
+    known = process_settings.chain.processes()
+    if args.name not in known:
+        hint = suggest_names(args.name, known, what="processes")
+        raise ConfigError(f"etc/amqp2engines.conf: no engine has process={args.name}; {hint}")
+    set_site_proxy(settings.proxy(own_prefix()))
+    found = registry.discover_engines()
+    with background_migration(own_prefix()):
+        return process.main(process_settings, found.things, found.broken)
+
+
+def _forget(prefix: Prefix, host: str) -> int:
+    with client.opened(settings.storage(prefix, "engines")) as db:
+        known = sorted({str(found["host"]) for found in leases.all_instances(db)})
+        count = leases.forget_host(db, host)
+    if not count:
+        raise InputError("HOST", host, suggest_names(host, known, what="hosts of engine processes"))
+    print_line(f"{host}: {count} engine processes forgotten; any that still run will register again")
+    return DONE

@@ -1,0 +1,110 @@
+"""Formats maintenance windows and their previews for the terminal."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from canopsis.cli.alarms import cut
+from canopsis.cli.common import table
+from canopsis.cli.maintenance.times import shown
+from canopsis.core.alarms.status import STATES
+from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE
+
+Found = Mapping[str, Any]
+
+_MAX_NAMES = 10
+_MAX_PERIODS = 5
+_WIDTH = 110
+
+
+def listing(windows: Sequence[Found], zone: ZoneInfo) -> str:
+    rows = [
+        (
+            each["id"],
+            _status(each),
+            each.get("type", DEFAULT_TYPE),
+            _when(each, zone),
+            cut(_covers(each), 40),
+            _why(each),
+        )
+        for each in windows
+    ]
+    return table(("ID", "STATUS", "TYPE", "WHEN", "COVERS", "REASON"), rows)
+
+
+def _status(window: Found) -> str:
+    if not window.get("enabled", True):
+        return "off"
+    return "ACTIVE" if window["active"] else "upcoming" if window["next"] else "ended"
+
+
+def _when(window: Found, zone: ZoneInfo) -> str:
+    start, stop = (window.get(name) and datetime.fromisoformat(window[name]).timestamp() for name in ("start", "stop"))
+    period = window["next"] or {"start": start, "stop": stop}
+    return shown(period["start"], period["stop"], zone) + (", repeats" if window.get("rrule") else "")
+
+
+def _covers(window: Found) -> str:
+    names = [*window.get("hosts", ()), *(each.partition(":")[2] for each in window.get("entities", ()))]
+    pattern = [json.dumps(window["pattern"], ensure_ascii=False)] if window.get("pattern") else []
+    return ", ".join([*([_abbreviated(names, len(names))] if names else []), *pattern])
+
+
+def _why(window: Found) -> str:
+    return " ".join((window.get("reason") or window.get("description", "")).split())
+
+
+def _abbreviated(names: Sequence[str], total: int) -> str:
+    more = f" and {total - _MAX_NAMES} more" if total > _MAX_NAMES else ""
+    return ", ".join(names[:_MAX_NAMES]) + more
+
+
+def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
+    """Yield the output lines that describe a saved maintenance window."""
+    repeats = f"{window['rrule']} in {window.get('timezone', 'UTC')}" if window.get("rrule") else ""
+    lines = {
+        "Window": f"{window['id']} ({window.get('type', DEFAULT_TYPE)}, {_status(window)})",
+        "Reason": _why(window),
+        "By": window.get("requested_by"),
+        "Covers": _covers(window),
+        "Repeats": repeats,
+        "Except": ", ".join(window.get("exceptions", ())),
+        "Period": "" if window["next"] else _when(window, zone),
+    }
+    yield from (_line(name, text) for name, text in lines.items() if text)
+    for each in window.get("comments", ()):
+        yield _line(
+            "Comment", f"{datetime.fromtimestamp(each['t'], zone):%Y-%m-%d %H:%M} {each['author']}: {each['message']}"
+        )
+
+
+def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
+    """Yield the output lines of a maintenance window's preview: its next periods, hosts and open alarms."""
+    periods = [shown(each["start"], each["stop"], zone) for each in found["periods"]] or ["never again"]
+    for place, text in enumerate(periods[:_MAX_PERIODS] + ["…"] * (len(periods) > _MAX_PERIODS)):
+        yield _line("" if place else "When", text)
+    least = "" if found["exact"] else "at least "
+    hosts, alarms = found["hosts"], found["alarms"]
+    yield _line("Hosts", f"{least}{hosts['total']}: {_abbreviated(hosts['names'], hosts['total'])}".removesuffix(": "))
+    yield _line("Entities", f"{least}{found['entities']}")
+    yield _line("Alarms", f"{least}{alarms['total']} open now, {alarms['critical']} critical")
+    for each in alarms["items"][:_MAX_NAMES]:
+        what = "/".join(filter(None, (each["component"], each["resource"])))
+        yield cut(_line("", f"{STATES[each['state']].upper():<9}{what}  {' '.join(each['output'].split())}"), _WIDTH)
+
+
+def warnings(found: Found) -> Iterator[str]:
+    """Yield warnings about likely mistakes in a maintenance window's preview, such as unknown hosts."""
+    unknown = found["unknown"]
+    if unknown["total"]:
+        yield f"warning: not known to Canopsis, check the spelling: {_abbreviated(unknown['names'], unknown['total'])}"
+    elif found["exact"] and not found["entities"]:
+        yield "warning: the window covers nothing at present"
+
+
+def _line(name: str, text: str) -> str:
+    return f"{name:<10}{text}"

@@ -1,0 +1,204 @@
+"""``canopsis maintenance``: plan, preview, list and end maintenance windows, or import and export iCalendar."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+from urllib.parse import quote
+
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    command,
+    parser,
+    print_error,
+    print_line,
+    print_progress,
+    read_text,
+    show_json,
+    table,
+    write_export,
+)
+from canopsis.cli.maintenance import planning, reports
+from canopsis.cli.maintenance.times import zone_named
+from canopsis.core.rules.rule import SERVER_FIELDS
+from canopsis.errors import InputError, SiteError
+from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis maintenance add web1 --for 2h --reason reboot
+canopsis maintenance add web1 web2 --from 'sunday 22:00' --until 02:00 --repeat weekly --reason patches
+canopsis maintenance add --where 'infos.site:paris team:network' --until 06:00 --dry-run
+canopsis maintenance add db1/backup --type pause --reason 'until the new disk arrives'
+canopsis maintenance list
+canopsis maintenance end mw-k7qx-27ab
+canopsis maintenance import changes.ics web1 web2
+canopsis maintenance export > maintenance.ics
+"""
+
+_WINDOWS = f"{PREFIX}/maintenance-windows"
+_CALENDAR = f"{PREFIX}/maintenance-calendar"
+
+Verb = Callable[[Api, argparse.Namespace], int]
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    args = _parse(argv)
+    verb: Verb = args.run
+    return verb(Api(client(Prefix.find())), args)
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    parse = parser("canopsis maintenance", "Schedule maintenance windows, which suppress notifications.", EXAMPLES)
+    verbs = parse.add_subparsers(required=True, metavar="VERB")
+    parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
+    planning.add_options(parsers["add"])
+    planning.add_options(parsers["preview"])
+    parsers["preview"].set_defaults(dry_run=True)
+    parsers["list"].add_argument("words", nargs="*", metavar="WORD", help="words to find in ids, reasons and hosts")
+    parsers["list"].add_argument("--when", choices=("current", "active", "upcoming", "ended"), default="current")
+    parsers["list"].add_argument("--limit", type=int, default=100, help="maximum number (%(default)s)")
+    for name, number in (("show", 1), ("comment", 1), ("end", "+"), ("delete", "+")):
+        parsers[name].add_argument("ids", nargs=number, metavar="ID")
+    parsers["comment"].add_argument("message", nargs="+", metavar="TEXT")
+    parsers["export"].add_argument("id", nargs="?", metavar="ID", help="only this window")
+    parsers["import"].add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
+    planning.add_coverage(parsers["import"])
+    for name, verb in parsers.items():
+        _add_common(name, verb)
+    return parse.parse_args(argv)
+
+
+def _add_common(name: str, verb: argparse.ArgumentParser) -> None:
+    verb.set_defaults(run=_VERBS[name][0])
+    if name in ("add", "import"):
+        verb.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
+    if name in ("add", "preview", "list", "show", "import"):
+        verb.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+        verb.add_argument("--json", action="store_true", help="print JSON")
+
+
+def _add(api: Api, args: argparse.Namespace) -> int:
+    zone = zone_named(args.zone)
+    window = planning.window_of(args, zone, time.time())
+    found = _one(_post(api, f"{_WINDOWS}/preview", window))
+    for line in () if args.json else reports.preview(found, zone):
+        print_line(line)
+    for line in reports.warnings(found):
+        print_progress(line)
+    if not found["periods"] and not args.dry_run:
+        raise InputError("--until", window["stop"], "an end in the future: this window is over already")
+    saved = None if args.dry_run else _one(_post(api, _WINDOWS, window))
+    if args.json:
+        show_json({"window": saved or window, "preview": found})
+    else:
+        print_line("nothing is saved" if saved is None else f"saved as {saved['id']}{', active now' * saved['active']}")
+    return DONE
+
+
+def _list(api: Api, args: argparse.Namespace) -> int:
+    query = {"when": args.when, "limit": args.limit, "search": " ".join(args.words) or None}
+    page = _checked(api.call("GET", _WINDOWS, query=query)).json()
+    if args.json:
+        show_json(page["data"])
+    elif not page["data"]:
+        print_line(f"no {args.when} maintenance windows")
+    else:
+        print_line(reports.listing(page["data"], zone_named(args.zone)))
+        if page["total"] > len(page["data"]):
+            print_line(f"{len(page['data'])} of {page['total']} windows; use --limit or give words to find")
+    return DONE
+
+
+def _show(api: Api, args: argparse.Namespace) -> int:
+    window = _one(api.call("GET", _path(args.ids[0])))
+    written = {name: value for name, value in window.items() if name not in SERVER_FIELDS}
+    found = _one(_post(api, f"{_WINDOWS}/preview", written)) if window["next"] else None
+    if args.json:
+        show_json({"window": window, "preview": found})
+        return DONE
+    zone = zone_named(args.zone)
+    print_line("\n".join([*reports.details(window, zone), *(reports.preview(found, zone) if found else ())]))
+    return DONE
+
+
+def _end(api: Api, args: argparse.Namespace) -> int:
+    return _each(args.ids, "ended", lambda path: api.call("POST", f"{path}/end"))
+
+
+def _delete(api: Api, args: argparse.Namespace) -> int:
+    return _each(args.ids, "deleted", lambda path: api.call("DELETE", path))
+
+
+def _comment(api: Api, args: argparse.Namespace) -> int:
+    return _each(
+        args.ids, "commented", lambda path: _post(api, f"{path}/comments", {"message": " ".join(args.message)})
+    )
+
+
+def _each(ids: Sequence[str], done: str, call: Callable[[str], ApiResponse]) -> int:
+    code = DONE
+    for name in ids:
+        response = call(_path(name))
+        if response.good:
+            print_line(f"{name}: {done}")
+        else:
+            print_error(response.problem())
+            code = NOT_DONE
+    return code
+
+
+def _import(api: Api, args: argparse.Namespace) -> int:
+    body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
+    found = _checked(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
+    if args.json:
+        show_json(found)
+    else:
+        rows = [
+            [" ".join(each.get(name, "").split()) for name in ("id", "outcome", "summary", "reason")] for each in found
+        ]
+        print_line(table(("ID", "OUTCOME", "EVENT", "NOTE"), rows) + "\nnothing is saved" * args.dry_run)
+    return NOT_DONE if any(each["outcome"] == "refused" for each in found) else DONE
+
+
+def _export(api: Api, args: argparse.Namespace) -> int:
+    write_export(_checked(api.call("GET", _CALENDAR, query={"id": args.id})).content)
+    return DONE
+
+
+def _path(name: str) -> str:
+    return f"{_WINDOWS}/{quote(name, safe='')}"
+
+
+def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
+    return api.call("POST", path, json.dumps(body).encode())
+
+
+def _checked(response: ApiResponse) -> ApiResponse:
+    if not response.good:
+        raise SiteError(response.problem())
+    return response
+
+
+def _one(response: ApiResponse) -> dict[str, Any]:
+    found: dict[str, Any] = _checked(response).json()["data"][0]
+    return found
+
+
+_VERBS: dict[str, tuple[Verb, str]] = {
+    "add": (_add, "plan a window, and show what it covers"),
+    "preview": (_add, "show what a window would cover, and when; nothing is saved"),
+    "list": (_list, "list the windows that have not ended"),
+    "show": (_show, "show a window, its comments and what it covers now"),
+    "end": (_end, "end the running period now; later periods stay"),
+    "delete": (_delete, "delete windows, with their past periods"),
+    "comment": (_comment, "add a note to a window"),
+    "import": (_import, "create or replace windows from an iCalendar file"),
+    "export": (_export, "print the current windows as an iCalendar file"),
+}

@@ -1,0 +1,231 @@
+"""``canopsis on-call``: show who is on call, manage overrides, and import or export shifts as iCalendar."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
+from typing import Any
+from urllib.parse import quote
+from zoneinfo import ZoneInfo
+
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, read_text, show_json, table, write_export
+from canopsis.cli.maintenance import times
+from canopsis.core.schedules.zones import earliest, latest, local
+from canopsis.errors import InputError, SiteError
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis on-call
+canopsis on-call now --at 'saturday 03:00'
+canopsis on-call shifts ops --for 8w
+canopsis on-call override ops bob --from 18:00 --until 09:00
+canopsis on-call overrides ops
+canopsis on-call remove ops 5c1e07a2
+canopsis on-call import ops pagerduty.ics --name 'Al=alice' --dry-run
+canopsis on-call export --contact alice > alice.ics
+"""
+
+_CALENDAR = f"{PREFIX}/on-call-calendar"
+_NOBODY = "NOBODY"
+_PAGE = 100
+
+Found = Mapping[str, Any]
+Verb = Callable[[Api, argparse.Namespace, ZoneInfo], int]
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    given = list(sys.argv[1:] if argv is None else argv)
+    has_verb = given and (not given[0].startswith("-") or given[0] in ("-h", "--help"))
+    args = _parse(given if has_verb else ["now", *given])
+    return _VERBS[args.verb][0](Api(client(Prefix.find())), args, times.zone_named(args.zone))
+
+
+def _parse(argv: Sequence[str]) -> argparse.Namespace:
+    parse = parser("canopsis on-call", "Show who is on call, and manage overrides.", EXAMPLES)
+    parse.set_defaults(zone="UTC")
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
+    parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
+    for name in ("shifts", "override", "overrides", "remove", "import"):
+        parsers[name].add_argument("rota", metavar="ROTA")
+    for name in ("now", "shifts", "override", "overrides", "import"):
+        parsers[name].add_argument("--zone", help="the zone of times, such as Europe/Paris (default: this machine's)")
+        parsers[name].add_argument("--json", action="store_true", help="print JSON")
+    for name in ("override", "import"):
+        parsers[name].add_argument("--place", type=int, default=1, help="1 for the first on call, 2 for the second")
+    _add_period(parsers["shifts"], required=False)
+    _add_period(parsers["override"], required=True)
+    _add_exchange(parsers["import"], parsers["export"])
+    parsers["now"].add_argument("--at", metavar="TIME", help="03:00, sunday 22:00, 2026-05-01 22:00 (now)")
+    parsers["override"].add_argument("contact", metavar="CONTACT", help="who stands in")
+    parsers["remove"].add_argument("id", metavar="ID", help="the id of an override, or imported for all imported ones")
+    return parse.parse_args(argv)
+
+
+def _add_period(verb: argparse.ArgumentParser, *, required: bool) -> None:
+    verb.add_argument("--from", dest="start", metavar="TIME", help="22:00, sunday 22:00, 2026-05-01 22:00 (now)")
+    end = verb.add_mutually_exclusive_group(required=required)
+    end.add_argument("--until", metavar="TIME", help="the end; 09:00 is the first 09:00 after the start")
+    end.add_argument("--for", dest="length", metavar="DURATION", help="the length, such as 12h, 2d or 4w")
+
+
+def _add_exchange(importing: argparse.ArgumentParser, exporting: argparse.ArgumentParser) -> None:
+    importing.add_argument("file", metavar="FILE", help="an iCalendar file, or - for standard input")
+    importing.add_argument(
+        "--name", action="append", default=[], metavar="NAME=CONTACT", help="map a name to a contact"
+    )
+    importing.add_argument("--days", type=int, default=366, help="take the shifts of this many days (%(default)s)")
+    importing.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
+    target = exporting.add_mutually_exclusive_group(required=True)
+    target.add_argument("rota", nargs="?", metavar="ROTA")
+    target.add_argument("--contact", help="this contact's shifts in all rotas")
+
+
+def _now(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    query = {"at": args.at and _start(args.at, "--at", zone), "limit": _PAGE}
+    page = _request(api, "GET", f"{PREFIX}/on-call", query=query)
+    found = page["data"]
+    for start in range(_PAGE, page["total"], _PAGE):
+        found += _request(api, "GET", f"{PREFIX}/on-call", query=query | {"start": start})["data"]
+    rows = [_duty(each, zone) for each in found]
+    return _show(args, found, ("ROTA", "FIRST", "SECOND", "UNTIL", "THEN", "NEXT GAP"), rows, "there is no rota")
+
+
+def _duty(duty: Found, zone: ZoneInfo) -> list[str]:
+    first, second, following = (duty[name] and duty[name]["name"] for name in ("first", "second", "next"))
+    until = f"{datetime.fromtimestamp(duty['until'], zone):%a %Y-%m-%d %H:%M %Z}" if duty["until"] else ""
+    gap = duty["gap"] and f"{datetime.fromtimestamp(duty['gap']['start'], zone):%a %Y-%m-%d %H:%M}"
+    then = until and (following or _NOBODY)
+    return [duty["rota"], first or _NOBODY, second or "-", until or "-", then or "-", (gap or "-") if first else "now"]
+
+
+def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    start, stop = _period(args, zone)
+    found = _request(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
+    rows = [
+        (
+            times.shown(each["start"], each["stop"], zone),
+            next(iter(each["names"]), _NOBODY),
+            next(iter(each["names"][1:]), "-"),
+            each["reason"],
+        )
+        for each in found
+    ]
+    return _show(args, found, ("WHEN", "FIRST", "SECOND", "REASON"), rows, "no shifts in this period")
+
+
+def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
+    body = {"contact": args.contact, "start": start, "stop": stop, "place": args.place}
+    return _show_overrides(args, _request(api, "POST", _path(args, "overrides"), body)["data"], zone)
+
+
+def _overrides(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    return _show_overrides(args, _request(api, "GET", _path(args, "overrides"))["data"], zone)
+
+
+def _show_overrides(args: argparse.Namespace, found: Sequence[Found], zone: ZoneInfo) -> int:
+    def row(each: Found) -> tuple[object, ...]:
+        start, stop = (datetime.fromisoformat(each[name]).timestamp() for name in ("start", "stop"))
+        by = each.get("by", "") + " (imported)" * each.get("imported", False)
+        return each["id"], each["contact"], each.get("place", 1), times.shown(start, stop, zone), by
+
+    header = ("ID", "CONTACT", "PLACE", "WHEN", "BY")
+    return _show(args, found, header, list(map(row, found)), f"{args.rota} has no overrides")
+
+
+def _remove(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
+    _request(api, "DELETE", _path(args, f"overrides/{quote(args.id, safe='')}"))
+    print_line(f"{args.id}: removed")
+    return DONE
+
+
+def _import(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
+    body = {name: getattr(args, name) for name in ("rota", "place", "days", "dry_run")}
+    body |= {"names": dict(map(_alias, args.name)), "content": read_text(args.file), "timezone": args.zone or ""}
+    found = _request(api, "POST", _CALENDAR, body)["data"]
+    fields = ("summary", "outcome", "contact", "shifts", "reason")
+    rows = [[each.get(name, "") for name in fields] for each in found]
+    _show(args, found, ("EVENT", "OUTCOME", "CONTACT", "SHIFTS", "NOTE"), rows, "the file has no shifts")
+    shifts = sum(each.get("shifts", 0) for each in found)
+    if not args.json:
+        print_line(f"shifts saved: {shifts}" if shifts and not args.dry_run else "nothing is saved")
+    return DONE if shifts and all(each["outcome"] != "refused" for each in found) else NOT_DONE
+
+
+def _alias(text: str) -> tuple[str, str]:
+    name, _, contact = (each.strip() for each in text.rpartition("="))
+    if not name or not contact:
+        raise InputError("--name", text, "NAME=CONTACT, such as 'Al=alice'")
+    return name, contact
+
+
+def _export(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
+    response = api.call("GET", _CALENDAR, query={"rota": args.rota, "contact": args.contact})
+    if not response.good:
+        raise SiteError(response.problem())
+    write_export(response.content)
+    return DONE
+
+
+def _start(text: str | None, field: str, zone: ZoneInfo) -> int:
+    start = times.start_of(text, field, zone, time.time())
+    return int(start.timestamp() if start.tzinfo else earliest(start, zone))
+
+
+def _period(args: argparse.Namespace, zone: ZoneInfo) -> tuple[int, int | None]:
+    """Return the period of ``--from`` and ``--until`` or ``--for`` as Unix times. Raises InputError.
+
+    A length in full days keeps the local time of day across a DST change, as on-call handovers do.
+    """
+    start = _start(args.start, "--from", zone)
+    if args.until is not None:
+        stop = times.read(args.until, "--until", local(time.time(), zone), local(start, zone))
+    elif args.length is None:
+        return start, None
+    elif (length := times.length_of(args.length)).seconds:
+        return start, start + int(length.total_seconds())
+    else:
+        stop = local(start, zone) + length
+    return start, int(stop.timestamp() if stop.tzinfo else latest(stop, zone))
+
+
+def _show(
+    args: argparse.Namespace, found: object, header: Sequence[str], rows: Sequence[Sequence[object]], empty: str
+) -> int:
+    if args.json:
+        show_json(found)
+    else:
+        # Names and titles are untrusted, so remove terminal control characters.
+        plain = [["".join(each if each.isprintable() else " " for each in str(cell)) for cell in row] for row in rows]
+        print_line(table(header, plain) if rows else empty)
+    return DONE
+
+
+def _path(args: argparse.Namespace, below: str) -> str:
+    return f"{PREFIX}/rotas/{quote(args.rota, safe='')}/{below}"
+
+
+def _request(api: Api, method: str, path: str, body: Found | None = None, query: Found | None = None) -> dict[str, Any]:
+    response = api.call(method, path, None if body is None else json.dumps(body).encode(), query=query)
+    if not response.good:
+        raise SiteError(response.problem())
+    found: dict[str, Any] = response.json()
+    return found
+
+
+_VERBS: dict[str, tuple[Verb, str]] = {
+    "now": (_now, "show who is on call in every rota (the default)"),
+    "shifts": (_shifts, "list the shifts and gaps of a rota, by default for four weeks"),
+    "override": (_override, "let a contact stand in for a time"),
+    "overrides": (_overrides, "list the overrides that have not ended"),
+    "remove": (_remove, "remove an override; one that is running ends now"),
+    "import": (_import, "replace the imported overrides with the shifts of an iCalendar file"),
+    "export": (_export, "print the shifts of a rota or a contact as an iCalendar file"),
+}

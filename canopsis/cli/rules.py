@@ -1,0 +1,302 @@
+"""``canopsis rules``: list rules, apply them from files, and try them before saving."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import datetime
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+
+from canopsis.cli.alarms import cut
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
+from canopsis.cli.maintenance import times
+from canopsis.cli.why.command import ALARM, alarm_named
+from canopsis.cli.why.texts import ExplanationFormatter
+from canopsis.core.config_as_code.items import DEFAULT_KIND, item_of, kind_names
+from canopsis.core.config_as_code.yaml_text import yaml_of
+from canopsis.core.notifications.why.dry_run import RuleDryRun
+from canopsis.core.rules import notification
+from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
+from canopsis.formats.config_as_code import Located, documents_in, items_in, listed, with_secrets
+from canopsis.ops.client import config
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.client.pagination import pages
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis rules list                      every rule of the event filter, with its counts
+canopsis rules show owners               one rule as YAML, with its counts and last failure
+canopsis rules apply rules.yml more/     create or replace rules (YAML or JSON; - for standard input)
+canopsis rules try rules.yml --event event.json        dry run, together with the saved rules
+canopsis rules try rules.yml --stored EVENT_ID --alone the same for a stored event, without the saved rules
+canopsis rules try ops.yml --alarm web1/disk --at "sunday 03:00"   who would be notified, and when
+canopsis rules delete owners
+canopsis rules list --kind table         lookup tables
+canopsis rules list --kind notification-rule           notification rules
+canopsis rules list --kind mail-server                 the servers that send their mail
+canopsis rules show default --kind notification-settings   the address in links, and the fallback recipients
+canopsis rules try mapper.yml --payload payload.json   dry run of a mapper on a tool's payload
+"""
+
+KINDS = kinds()
+DEFAULT_RULE_KIND = DEFAULT_KIND
+"""The kind that is assumed for a rule that does not specify one."""
+
+_DONE = {"create": "made", "change": "replaced"}
+_PAGE = 200
+_PART_BYTES = 1 << 20
+_WIDTH = 140
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    return run("canopsis rules", "List, test and apply rules.", EXAMPLES, DEFAULT_RULE_KIND, argv)
+
+
+def run(prog: str, description: str, examples: str, first: str, argv: Sequence[str] | None) -> int:
+    """Run a command that manages rules, with ``first`` as their default kind. Return the exit code."""
+    return run_verb(_parse(parser(prog, description, examples), first, argv))
+
+
+def run_verb(args: argparse.Namespace) -> int:
+    """Run the subcommand selected in the parsed arguments, and return its exit code."""
+    verb: Callable[[Api, argparse.Namespace], int] = args.run
+    return verb(Api(client(Prefix.find())), args)
+
+
+def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParsersAction[argparse.ArgumentParser]:
+    """Add the list, show, apply and delete subcommands. Return the subparsers, so that the caller can add more."""
+    noun = "rule" if first == DEFAULT_RULE_KIND else first
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
+    listing = verbs.add_parser("list", help=f"list {noun}s")
+    show = verbs.add_parser("show", help=f"print one {noun} as YAML")
+    show.add_argument("id", metavar="ID")
+    apply = verbs.add_parser("apply", help=f"create or replace {noun}s from files")
+    apply.add_argument("files", nargs="+", metavar="FILE", help=f"a file of {noun}s, a folder of them, or -")
+    delete = verbs.add_parser("delete", help=f"delete {noun}s")
+    delete.add_argument("ids", nargs="+", metavar="ID")
+    for verb, run in ((listing, _list), (show, _show), (apply, _apply), (delete, _delete)):
+        verb.set_defaults(run=run, kind=first)
+        verb.add_argument("--json", action="store_true", help="print JSON")
+    kinds_help = "kind of rule (%(default)s)" if first == DEFAULT_RULE_KIND else argparse.SUPPRESS
+    for verb in (listing, show, delete):
+        verb.add_argument("--kind", choices=KINDS, default=first, help=kinds_help)
+    return verbs
+
+
+def _parse(parse: argparse.ArgumentParser, first: str, argv: Sequence[str] | None) -> argparse.Namespace:
+    verbs = add_verbs(parse, first)
+    if first == DEFAULT_RULE_KIND:
+        _add_try(
+            verbs.add_parser("try", help="show what rules would do to events or alarms, without changing anything")
+        )
+    else:
+        # Scripts may still call it as "canopsis role try". Without a help text it is not listed.
+        _add_try(verbs.add_parser("try"))
+    args = parse.parse_args(argv)
+    if args.verb == "try" and len(_kinds_to_try(args)) != 1:
+        ways = [f"--{kind.tried_on} FILE" for kind in KINDS.values() if kind.tried_on]
+        parse.error(f"give the input for the dry run: {', '.join(ways)}, --stored EVENT_ID or --alarm ALARM")
+    if args.verb == "try" and args.at and not args.alarm:
+        parse.error("--at is for notification rules: give it together with --alarm")
+    return args
+
+
+def _add_try(attempt: argparse.ArgumentParser) -> None:
+    attempt.set_defaults(run=_try)
+    attempt.add_argument("files", nargs="*", metavar="FILE", help="unsaved rules to try")
+    for kind in KINDS.values():
+        if kind.tried_on:
+            told = f"{kind.tried_on}s to try each {kind.noun or kind.name} on"
+            attempt.add_argument(f"--{kind.tried_on}", action="append", default=[], metavar="FILE", help=told)
+    attempt.add_argument("--stored", action="append", default=[], metavar="EVENT_ID", help="try it on a stored event")
+    attempt.add_argument("--alarm", action="append", default=[], help=f"try notification rules on {ALARM}")
+    attempt.add_argument("--at", metavar="TIME", help="with --alarm: at this time, such as 22:00 or 'sunday 03:00'")
+    attempt.add_argument("--alone", action="store_true", help="ignore the saved rules")
+    attempt.add_argument("--json", action="store_true", help="print JSON")
+
+
+def _list(api: Api, args: argparse.Namespace) -> int:
+    found = list(pages(api, _path(args.kind), {}, _PAGE))
+    if args.json:
+        show_json(found)
+    elif not found:
+        print_line(f"no {KINDS[args.kind].noun or args.kind}")
+    else:
+        rows = [_row(KINDS[args.kind], each) for each in found]
+        lines = table([*rows[0]], [[*row.values()] for row in rows]).splitlines()
+        print_line("\n".join(cut(line, _WIDTH) for line in lines))
+        for each in found:
+            if "unusable" in each:
+                print_line(f"{each['id']} cannot be used: {each['unusable']}")
+            if "ambiguous" in each:
+                print_line(f"{each['id']} stays in force, but check {each['ambiguous']}")
+    return DONE
+
+
+def _row(kind: ConfigKind[Any], rule: Mapping[str, Any]) -> dict[str, str]:
+    """Return a rule's row in ``rules list``, keyed by column heading."""
+    own = {name: _cell(rule.get(name)) for name in kind.columns}
+    shown = {"id": rule["id"]} | own
+    if issubclass(kind.struct, Rule):
+        told = {name: str(rule["counts"][name]) for name in ("matched", "dropped", "failed")}
+        enabled = ("UNUSABLE" if "unusable" in rule else "yes") if rule.get("enabled", True) else "no"
+        shown = {"priority": str(rule.get("priority", 100))} | shown | {"enabled": enabled} | told
+    return {name.upper(): text for name, text in (shown | {"description": rule.get("description", "")}).items()}
+
+
+def _cell(value: object) -> str:
+    """Format a value for a table cell. Lists of strings are joined; other lists and dicts show their length."""
+    if isinstance(value, list) and all(isinstance(each, str) for each in value):
+        return ",".join(value)
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    return str(len(value)) if isinstance(value, (dict, list)) else str(value or "")
+
+
+def _show(api: Api, args: argparse.Namespace) -> int:
+    found = api.data("GET", _path(args.kind, args.id))
+    (rule,) = found if isinstance(found, list) else [found]
+    if args.json:
+        show_json(rule)
+        return DONE
+    print_line(yaml_of([item_of(rule, args.id, args.kind).document]).removeprefix("---\n").removesuffix("\n"))
+    facts = {name: rule[name] for name in SERVER_FIELDS if name in rule and name != "counts"} | rule["counts"]
+    for name, value in facts.items():
+        print_line(f"# {name}: {_failure(value) if name == 'failure' else value}")
+    return DONE
+
+
+def _failure(failure: Mapping[str, Any]) -> str:
+    on = f" (event {failure['event_id']})" if failure["event_id"] else ""
+    return f"{failure['reason']}{on}"
+
+
+def _apply(api: Api, args: argparse.Namespace) -> int:
+    # Read all files first, so that an unreadable file changes nothing. If two rules share an id, the last one wins.
+    wanted = {(each.item.kind, each.item.id): each for each in with_secrets(items_in(args.files, args.kind))}
+    order = kind_names()
+    results: dict[str, tuple[bool, str]] = {}
+    for part in _parts(sorted(wanted.values(), key=lambda each: order.index(each.item.kind))):
+        results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
+        for change in config.send(api, "apply", part, {"partial": True}).changes:
+            results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
+    return _print_results(args, results)
+
+
+def _parts(items: Sequence[Located]) -> Iterator[list[Located]]:
+    """Split ``items`` into batches that each fit in one API request."""
+    part: list[Located] = []
+    size = 0
+    for each in items:
+        weight = len(_json(each.item.fields))
+        if part and size + weight > _PART_BYTES:
+            yield part
+            part, size = [], 0
+        part.append(each)
+        size += weight
+    if part:
+        yield part
+
+
+def _delete(api: Api, args: argparse.Namespace) -> int:
+    results = {}
+    for name in args.ids:
+        response = api.call("DELETE", _path(args.kind, name))
+        results[f"{args.kind} {name}"] = (response.good, "deleted" if response.good else response.problem())
+    return _print_results(args, results)
+
+
+def _print_results(args: argparse.Namespace, results: Mapping[str, tuple[bool, str]]) -> int:
+    if args.json:
+        show_json([{"rule": name, "done": good, "result": text} for name, (good, text) in results.items()])
+    for name, (good, text) in results.items() if not args.json else ():
+        (print_line if good else print_error)(f"{name}: {text}")
+    return DONE if all(good for good, _ in results.values()) else NOT_DONE
+
+
+def _kinds_to_try(args: argparse.Namespace) -> set[str]:
+    """Return the kinds of rules that ``rules try`` should test, inferred from the input options."""
+    given = {kind.name for kind in KINDS.values() if kind.tried_on and getattr(args, kind.tried_on)}
+    return given | {
+        name for name, ids in ((DEFAULT_RULE_KIND, args.stored), (notification.KIND.name, args.alarm)) if ids
+    }
+
+
+def _try_on_alarms(api: Api, args: argparse.Namespace) -> int:
+    name, now = notification.KIND.name, time.time()
+    rules = [document for file in args.files for kind, document in rules_in(file, name) if kind == name]
+    named = {alarm_named(api, each): each for each in args.alarm}
+    body = {"rules": rules, "alarm_ids": [*named], "alone": args.alone}
+    if args.at:
+        local = datetime.fromtimestamp(now)
+        body["at"] = times.read(args.at, "--at", local, local).astimezone()
+    found = api.data("POST", f"{_path(name)}/try", _json(body))
+    if args.json:
+        show_json(found)
+        return DONE
+    told = msgspec.convert(found, list[RuleDryRun])
+    for alarm_id, given in named.items():
+        print_line(ExplanationFormatter(now).trial(given, [each for each in told if each.alarm_id == alarm_id]))
+    return DONE
+
+
+def _try(api: Api, args: argparse.Namespace) -> int:
+    if args.alarm:
+        return _try_on_alarms(api, args)
+    (tried,) = map(KINDS.__getitem__, _kinds_to_try(args))
+    given = [pair for name in args.files for pair in rules_in(name)]
+    files = getattr(args, tried.tried_on)
+    body = {
+        "rules": [document for kind, document in given if kind == tried.name],
+        "tables": [document for kind, document in given if kind == "table"],
+        f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in listed(document)],
+        "event_ids": args.stored,
+        "alone": args.alone,
+    }
+    found = api.data("POST", f"{_path(tried.name)}/try", _json({name: value for name, value in body.items() if value}))
+    if args.json:
+        show_json(found)
+        return DONE
+    for each in found:
+        print_line("\n".join(_dry_run_lines(each)))
+    return DONE
+
+
+def _dry_run_lines(found: Mapping[str, Any]) -> Iterator[str]:
+    event = found["event"]
+    reason = f": {found['reason']}" if found.get("reason") else ""
+    yield f"{event.get('entity_id', '')}  {found['outcome']}{reason}"
+    if not found["trail"]:
+        yield "  no rule matches"
+    for step in found["trail"]:
+        failure = f"  failed: {step['failure']}" if step.get("failure") else ""
+        yield f"  {step['rule']} ({step['type']}): {step['outcome']}{failure}"
+        for name, change in step.get("changes", {}).items():
+            before, after = (json.dumps(change[side], ensure_ascii=False) for side in ("from", "to"))
+            yield f"    {name}: {before} → {after}"
+
+
+def rules_in(name: str, first: str = DEFAULT_RULE_KIND) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield (kind, document) for each rule in a file or folder. Raises InputError, SiteError.
+
+    ``first`` is the kind for rules that do not specify one.
+    """
+    yield from (each.item for each in with_secrets(items_in([name], first)))
+
+
+def _json(document: object) -> bytes:
+    """Encode parsed YAML as JSON. Timestamps become RFC 3339 strings."""
+    return msgspec.json.encode(document)
+
+
+def _path(kind: str, name: str = "") -> str:
+    path = f"{PREFIX}/{KINDS[kind].path}"
+    return f"{path}/{quote(name, safe='')}" if name else path

@@ -1,0 +1,166 @@
+"""``canopsis status``: show running services and problems."""
+
+from __future__ import annotations
+
+import re
+import socket
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from canopsis.cli.common import command, own_prefix, parser, print_line, show_json, table
+from canopsis.core.health import Problem
+from canopsis.errors import CanopsisError, KeyRejectedError, SiteError
+from canopsis.ops import free_disk, health
+from canopsis.ops.backup import record
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import backup, client
+from canopsis.ops.forecasts import watch
+from canopsis.ops.health import Facts, HealthReport
+from canopsis.ops.host import daemon, hypcontrol, programs, services
+from canopsis.ops.prefix import Prefix
+from canopsis.ops.rabbitmqctl import list_queues
+
+EXAMPLES = """
+canopsis status           exit code 0: all is well; 1: something is wrong or still starting;
+                          3: events are not accepted or not processed; 2: wrong usage or configuration
+canopsis status --json
+"""
+
+_ROUTINE_LOG_LINE = re.compile(r'^\S+ \S+ (INFO|DEBUG|\[info\]|\[debug\]) |"s":"[ID]\d?"')
+"""An informational line in the log format of Canopsis, RabbitMQ or MongoDB."""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis status", "Show the services of this host, the state of the site, and problems.", EXAMPLES)
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    report = collect_report(own_prefix())
+    if args.json:
+        show_json(report.facts())
+    else:
+        print_line(render(report))
+    return report.exit_code
+
+
+def collect_report(prefix: Prefix) -> HealthReport:
+    """Collect the site's health as seen from this host. Raises ConfigError if hypcontrol.conf is invalid."""
+    wanted = [service for _, names in hypcontrol.sections_of_host(prefix) for service in names]
+    found = services.status(prefix)
+    problems = [*free_disk.problems(prefix), *_keeper_problems(prefix), *health.program_problems(found, wanted)]
+    status, api_problems = _fetch_api_status(prefix)
+    problems += api_problems
+    if status is not None:
+        problems += health.site_problems(status)
+    if any(each.program == "rabbitmq-server" and each.ok for each in found):
+        problems += _stuck_queues(prefix)
+    if any(each.is_fault for each in problems):
+        problems += _log_problems(prefix, found, status)
+    last = record.read(prefix)
+    problems += last.problems(backup(prefix).every, time.time())
+    return HealthReport(found, status, problems, last, watch.current_forecasts(prefix, status, time.time()))
+
+
+def _fetch_api_status(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
+    """Return the API's status and a problem for each unreachable web server. Skipped without client.conf."""
+    if not prefix.etc("client.conf").exists():
+        return None, []
+    try:
+        api = Api(client(prefix))
+        (status,) = api.data("GET", f"{PREFIX}/status")
+        silent = api.silent()
+    except KeyRejectedError as error:
+        return None, _rejected_key_problems(prefix, error)
+    except (CanopsisError, ValueError) as error:
+        return None, [Problem("down", "the API", str(error))]
+    todo = "on that host, run: service webserver status"
+    return status, [Problem("degraded", f"web server {url}", why, todo) for url, why in silent.items()]
+
+
+def _rejected_key_problems(prefix: Prefix, error: KeyRejectedError) -> list[Problem]:
+    """Report the rejected API key, and use an unauthenticated endpoint to check whether the site is also down."""
+    remedy = (
+        "set authkey in that file to a valid key (canopsis key make admin --name commands prints a new one), "
+        "or deploy again to restore the site's key"
+    )
+    problems = [Problem("degraded", "etc/client.conf", f"commands on this host cannot use the API: {error}", remedy)]
+    try:
+        Api(client(prefix)).data("GET", f"{PREFIX}/readyz")
+    except SiteError as not_ready:
+        problems.append(Problem("down", "the API", str(not_ready)))
+    return problems
+
+
+def _keeper_problems(prefix: Prefix) -> Iterator[Problem]:
+    if daemon.answers(prefix) and not daemon.keepers(prefix):
+        what = "the keeper is not running: nothing will restart supervisord if it is killed"
+        yield Problem("degraded", "this host", what, "do: hypcontrol start")
+
+
+def _stuck_queues(prefix: Prefix) -> list[Problem]:
+    try:
+        return list(health.stuck_queue_problems(list_queues(prefix)))
+    except SiteError as error:
+        return [Problem("degraded", "rabbitmq-server", str(error))]
+
+
+def _log_problems(prefix: Prefix, found: Sequence[services.ProgramState], status: Facts | None) -> Iterator[Problem]:
+    """Yield the last log line of each failing program, which often names the cause. Skip INFO and DEBUG lines."""
+    files = programs.read_all(prefix)
+    for name in health.failing_programs(found, status, socket.gethostname()):
+        log = Path(files[name].log) if name in files and files[name].log else None
+        lines = services.tail(log, 1) if log is not None and log.is_file() else []
+        if lines and not _ROUTINE_LOG_LINE.search(lines[-1]):
+            yield Problem("degraded", name, f"its log ends with: {lines[-1].strip()}", f"see {log}")
+
+
+STATE_HEADINGS = {
+    "well": "it works, with warnings:",
+    "starting": "the site is starting:",
+    "degraded": "what is wrong:",
+    "down": "the site is down:",
+}
+
+
+def render(report: HealthReport) -> str:
+    parts = [table(("PROGRAM", "STATE", ""), ((p.program, p.state, p.description) for p in report.programs))]
+    if report.api is not None:
+        parts.append(_render_site(report.api))
+    if report.backup.archive:
+        parts.append(f"last backup: {report.backup.age(time.time())} ago, {report.backup.archive}")
+    if report.ahead:
+        parts.append("\n".join(("limits ahead:", *(f"  {each.text()}" for each in report.ahead))))
+    parts.append(
+        "\n".join((STATE_HEADINGS[report.state], *(f"  {problem.text()}" for problem in report.problems)))
+        if report.problems
+        else "all is well"
+    )
+    return "\n\n".join(parts)
+
+
+def _render_site(status: Facts) -> str:
+    servers = (
+        (s["name"], _server_state(s), s.get("version", ""), ", ".join(map(str, s["hosts"]))) for s in status["servers"]
+    )
+    engines = (
+        (
+            e["_id"].removeprefix("instance:"),
+            "alive" if e["alive"] else "GONE",
+            str(len(e.get("partitions", ()))),
+            e.get("state", ""),
+        )
+        for e in status["engines"]
+    )
+    queues = ((q["name"], "?" if q["messages"] is None else str(q["messages"])) for q in status["queues"])
+    waiting = [row for row in queues if row[1] != "0"]
+    text = table(("SERVER", "STATE", "VERSION", "HOSTS"), servers)
+    text += "\n\n" + table(("ENGINES", "STATE", "PARTITIONS", ""), engines)
+    return text + ("\n\n" + table(("QUEUE", "WAITING"), waiting) if waiting else "")
+
+
+def _server_state(server: Facts) -> str:
+    if not server["reachable"]:
+        return "AWAY"
+    return "BLOCKED" if server.get("blocked") else "answers"

@@ -1,0 +1,193 @@
+"""``canopsis user``: list and change users."""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+import time
+from collections.abc import Sequence
+from datetime import datetime
+from pathlib import Path
+
+import msgspec
+
+from canopsis.api.auth.passwords import hash_password, verify
+from canopsis.api.auth.providers.authkey import digest
+from canopsis.cli.accounts import Accounts, report_change, run_account_command
+from canopsis.cli.common import command, parser, print_line, show_json, table
+from canopsis.cli.key import DEFAULT_KEY_NAME, make_key, revoke_key
+from canopsis.errors import InputError
+from canopsis.store.access import users
+from canopsis.store.access.accounts import facts_of
+from canopsis.store.access.users import MAX_USER_NAME_LENGTH, NAME, NAMES, AuthKey, User
+
+EXAMPLES = """
+canopsis user list
+canopsis user ensure alice --role operator --password-file alice.pw     - reads standard input
+canopsis user ensure bob --role reader --role web-team      several roles; see canopsis role
+canopsis user ensure nagios --role operator --authkey-file nagios.key
+canopsis user logout alice                    end her sessions in every browser
+canopsis user disable alice
+canopsis user delete alice
+canopsis key make alice                       create an API key
+"""
+
+MIN_KEY, MAX_KEY = 16, 256
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    return run_account_command(_parse(argv))
+
+
+def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
+    parse = parser("canopsis user", "List or change the users of the API.", EXAMPLES)
+    verbs = parse.add_subparsers(dest="verb", required=True, metavar="VERB")
+    listing = verbs.add_parser("list", help="list users")
+    ensure = verbs.add_parser("ensure", help="create or change a user")
+    ensure.add_argument("--role", dest="roles", action="append", help="a role; may be repeated (new users: reader)")
+    ensure.add_argument("--full-name", metavar="TEXT", help="the person's name, or the account's purpose")
+    ensure.add_argument("--mail", metavar="ADDRESS", help="the mail address")
+    ensure.add_argument("--password-file", metavar="FILE", help="a file whose first line is the password")
+    ensure.add_argument("--authkey-file", metavar="FILE", help="a file whose first line is the key")
+    ensure.add_argument("--name", dest="key_name", default=DEFAULT_KEY_NAME, help="name of the key (%(default)s)")
+    enable = verbs.add_parser("enable", help="allow a user to log in again")
+    disable = verbs.add_parser("disable", help="stop a user from logging in")
+    logout = verbs.add_parser("logout", help="end all sessions of a user")
+    delete = verbs.add_parser("delete", help="delete a user")
+    make = verbs.add_parser("key", help="same as canopsis key make; with --revoke, canopsis key revoke")
+    make.add_argument("--name", default=DEFAULT_KEY_NAME, help="name of the key (%(default)s)")
+    make.add_argument("--revoke", action="store_true", help="revoke the key")
+    make.set_defaults(role=None, lasts=None, state_scale=None)
+    changes = (
+        (ensure, _ensure),
+        (enable, _enable),
+        (disable, _disable),
+        (logout, _logout),
+        (delete, _delete),
+        (make, _key),
+    )
+    for verb, run in ((listing, _list), *changes):
+        verb.set_defaults(run=run)
+        if verb is not listing:
+            verb.add_argument("user", metavar="NAME")
+        verb.add_argument("--json", action="store_true", help="print JSON")
+    return parse.parse_args(argv)
+
+
+def _list(site: Accounts, args: argparse.Namespace) -> None:
+    found = users.listing(site.db)
+    if args.json:
+        show_json([_shown(user) for user in found])
+        return
+    print_line(table(("NAME", "ROLES", "ENABLED", "PASSWORD", "KEYS"), map(_row, found)))
+
+
+def _row(user: User) -> tuple[str, ...]:
+    keys = ", ".join(map(_limits, user.authkeys))
+    return user.name, ", ".join(user.roles), _yes(user.enabled), _yes(user.password), keys
+
+
+def _shown(user: User) -> dict[str, object]:
+    shown = [{"name": key.id, "role": key.role, "until": key.until} for key in user.authkeys]
+    facts = facts_of(user)
+    return (
+        {"name": facts.pop("id"), "role": next(iter(user.roles), "")}
+        | facts
+        | {"keys": shown, "password": bool(user.password)}
+    )
+
+
+def _key(site: Accounts, args: argparse.Namespace) -> None:
+    (revoke_key if args.revoke else make_key)(site, args)
+
+
+def _limits(key: AuthKey) -> str:
+    """Format an API key's name with its restrictions: its role and its expiry time."""
+    found: list[str] = [key.role] if key.role else []
+    if key.until is not None:
+        ended = "ended" if key.until <= time.time() else "until"
+        found.append(f"{ended} {datetime.fromtimestamp(key.until).astimezone():%Y-%m-%d %H:%M}")
+    return f"{key.id} ({', '.join(found)})" if found else key.id
+
+
+def _ensure(site: Accounts, args: argparse.Namespace) -> None:
+    old = users.get(site.db, _name(args.user))
+    if args.roles:
+        site.require_roles(args.roles)
+    user = wanted(
+        old or User(name=args.user),
+        roles=args.roles,
+        password=_secret(args.password_file, "--password-file"),
+        key=_secret(args.authkey_file, "--authkey-file"),
+        key_name=args.key_name,
+    )
+    profile = {"full_name": args.full_name, "mail": args.mail}
+    user = msgspec.structs.replace(user, **{name: value for name, value in profile.items() if value is not None})
+    report_change(args, user.name, changed=site.change(user.name, lambda _old: user))
+
+
+def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key: str | None, key_name: str) -> User:
+    """Return ``user`` with the given roles, password and key; None keeps a value. Raises InputError for weak ones."""
+    if roles is not None:
+        user = msgspec.structs.replace(user, roles=list(roles))
+    if password is not None and not verify(user.password, password):
+        user = msgspec.structs.replace(user, password=hash_password(password))
+    return user if key is None else with_key(user, key_name, key)
+
+
+def with_key(user: User, name: str, key: str) -> User:
+    """Return ``user`` with the API key ``name`` added or replaced. Raises InputError for a short or invalid key."""
+    if not MIN_KEY <= len(key) <= MAX_KEY or not key.isascii() or not key.isprintable() or " " in key:
+        raise InputError(
+            "authkey", f"{len(key)} characters", f"{MIN_KEY} to {MAX_KEY} ASCII letters, digits and punctuation marks"
+        )
+    already_set = any(each.id == name and each.sha256 == digest(key) for each in user.authkeys)
+    return user if already_set else user.with_key(AuthKey(name, digest(key), created=time.time()))
+
+
+def _enable(site: Accounts, args: argparse.Namespace) -> None:
+    _switch(site, args, enabled=True)
+
+
+def _disable(site: Accounts, args: argparse.Namespace) -> None:
+    _switch(site, args, enabled=False)
+
+
+def _switch(site: Accounts, args: argparse.Namespace, *, enabled: bool) -> None:
+    name = site.existing(args.user).name
+    changed = site.change(name, lambda old: old and msgspec.structs.replace(old, enabled=enabled))
+    report_change(args, name, changed=changed)
+
+
+def _logout(site: Accounts, args: argparse.Namespace) -> None:
+    report_change(args, args.user, changed=site.logout(site.existing(args.user).name))
+
+
+def _delete(site: Accounts, args: argparse.Namespace) -> None:
+    report_change(args, args.user, changed=site.change(args.user, lambda _old: None))
+
+
+def _name(name: str) -> str:
+    if len(name) > MAX_USER_NAME_LENGTH or not re.search(NAME, name):
+        raise InputError("NAME", name, NAMES)
+    return name
+
+
+def _secret(path: str | None, option: str) -> str | None:
+    """Return the first line of a file. Raises InputError when it cannot be read or is empty."""
+    if path is None:
+        return None
+    try:
+        text = sys.stdin.read() if path == "-" else Path(path).read_text(encoding="utf-8")
+    except (OSError, UnicodeDecodeError) as error:
+        raise InputError(option, path, f"a readable text file ({error})") from error
+    line = text.split("\n", 1)[0].strip("\r")
+    if not line:
+        raise InputError(option, path, "a file whose first line is not empty")
+    return line
+
+
+def _yes(value: object) -> str:
+    return "yes" if value else "no"

@@ -1,0 +1,175 @@
+"""Formats the output of ``canopsis why`` and of notification rule dry runs: the summary first, then details."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from canopsis.cli.alarms import LINKS
+from canopsis.core.alarms.status import STATES
+from canopsis.core.events.envelope import Decision
+from canopsis.core.notifications.rule import BY_HAND
+from canopsis.core.notifications.why.dry_run import RuleDryRun, StageResult
+from canopsis.core.notifications.why.explanation import AlarmExplanation, AppliedRule, Delivery, EventTrail
+from canopsis.core.notifications.why.findings import Finding
+from canopsis.core.notifications.why.summary import ENGINE
+from canopsis.core.notifications.wording import counted
+from canopsis.core.schedules.durations import text_of
+
+NO_RULE = "No notification rule matches this alarm."
+
+_EFFECTS = {"marks": "applies", "ended": "has ended", "matches": "matches"}
+_DECIDED = {"told": "told of", "met": "matched on", "held": "held back:"}
+_WITHHELD = {"cause": "the messages about its cause", "events": "its events", "rules": "the rules that do not match"}
+
+
+@dataclass(frozen=True, slots=True)
+class ExplanationFormatter:
+    """Formats notification explanations as text. Times are local, and omit the date if it is the day of ``now``."""
+
+    now: float
+
+    def why(self, found: AlarmExplanation) -> str:
+        """Return the output of ``canopsis why`` for one alarm."""
+        state = STATES[found.state].upper() if found.open else "RESOLVED"
+        lines = [f"{state} {found.name} ({found.display_name}), opened {self._time(found.created, zone=True)}", ""]
+        lines += _headlines(found)
+        lines += _section("Messages", map(self._delivery, found.told))
+        lines += _section("Held back", (f"{self._finding(each)}{_by(each.rule)}" for each in found.held))
+        lines += _section("Next, unless somebody acknowledges", map(self._coming, found.next))
+        lines += _section("Group", _group(found))
+        lines += _section("Windows and timing rules", map(self._timing, found.timing))
+        lines += _section("Events", (line for each in found.events for line in self._event(each)))
+        lines += _section("Decisions", (f"{self._timed(each)}{_by(each.rule)}" for each in found.log))
+        lines += _section("All messages", map(self._delivery, found.messages if found.messages != found.told else ()))
+        lines += _section("Notification rules that do not match", _unmatched(found))
+        lines += _section("Not shown", _left_out(found))
+        return _printable(lines)
+
+    def trial(self, given: str, found: Sequence[RuleDryRun]) -> str:
+        """Return the output of a dry run of notification rules. ``given`` is the alarm as the user named it."""
+        lines = [] if found else [f"{given}: {NO_RULE}"]
+        for each in found:
+            lines += [f"{given}, rule {each.rule}", *(f"  {self._stage(result)}" for result in each.stages)]
+            plan = [f"    {self._timed(step)}" for step in each.plan]
+            lines += ["  if nobody acknowledges:", *plan] if plan else ["  nobody would be notified"]
+            details = {"subject": each.subject, "the template fails": each.failure}
+            lines += (f"  {name}: {text}" for name, text in details.items() if text)
+        return _printable(lines)
+
+    def _stage(self, result: StageResult) -> str:
+        details = "; ".join(map(self._finding, result.verdicts))
+        word = "passed" if result.passed else "HELD" if details else "-"
+        return f"{result.stage:<12}{word:<8}{details}"
+
+    def _time(self, t: float, *, zone: bool = False) -> str:
+        moment, today = (datetime.fromtimestamp(each).astimezone() for each in (t, self.now))
+        day = "" if moment.date() == today.date() else "%a %Y-%m-%d "
+        return moment.strftime(f"{day}%H:%M:%S{' %Z' if zone else ''}")
+
+    def _until(self, until: float | None) -> str:
+        return "" if until is None else f", until {self._time(until)}"
+
+    def _finding(self, found: Finding) -> str:
+        people = f" (for {', '.join(found.people)})" if found.people else ""
+        details = f"{', '.join(found.happened)} to {found.detail}{people}" if found.happened else found.text
+        return f"{_through(found.through)}{details}{self._until(found.until)}"
+
+    def _timed(self, found: Finding) -> str:
+        return f"{self._time(found.t)}  {self._finding(found)}"
+
+    def _coming(self, found: Finding) -> str:
+        wait = f"in {text_of(found.t - self.now)}" if found.t > self.now else "due"
+        return f"{self._time(found.t)} ({wait})  {self._finding(found)}{_by(found.rule)}"
+
+    def _delivery(self, found: Delivery) -> str:
+        what = f"{_through(found.through)}{', '.join(found.happened)}{found.receiver and f' to {found.receiver}'}"
+        answer = f"{found.digest and ' in a digest'}{found.answer and f': {found.answer}'}"
+        return f"{self._time(found.t)}  {what}{_by(found.rule)}  {self._outcome(found)}{answer}"
+
+    def _outcome(self, found: Delivery) -> str:
+        if found.state == "failed":
+            return f"FAILED after {counted(found.attempts, 'attempt')}"
+        if found.state != "waiting":
+            return "delivered"
+        is_later = found.next_attempt is not None and found.next_attempt > self.now
+        return f"NOT YET DELIVERED, next attempt {self._time(found.next_attempt or 0)}" if is_later else "WAITING"
+
+    def _timing(self, found: AppliedRule) -> str:
+        return f"{found.kind.replace('-', ' ')} {found.rule} {_EFFECTS[found.effect]}{self._until(found.until)}"
+
+    def _event(self, found: EventTrail) -> Iterator[str]:
+        where = "not in the event log" if found.trail is None else f"event {found.event_id}"
+        yield f"{self._time(found.t)}  {', '.join(found.steps)} ({where})"
+        yield from (f"  {_decision(each)}" for each in found.trail or ())
+
+
+def _headlines(found: AlarmExplanation) -> Iterator[str]:
+    messages = [each for each in found.messages if not each.earlier]
+    states = {each.state for each in messages}
+    about_cause = [each for each in found.messages if each.earlier and each.state == "sent"]
+    if not found.matching:
+        yield NO_RULE
+    if found.unnotified is not None:
+        yield f"NOBODY NOTIFIED: the rule {found.unnotified.rule} has not reached anybody who is responsible now."
+    if "sent" in states:
+        yield f"Delivered to: {_receivers(each for each in messages if each.state == 'sent')}."
+    elif states:
+        yield "No message has been delivered."
+    elif about_cause:
+        yield f"No message since this alarm opened. Its cause was reported earlier to: {_receivers(about_cause)}."
+    elif "cause" in found.withheld or found.incomplete:
+        yield "No message can be shown."
+    else:
+        yield "Nobody was told."
+    if "failed" in states:
+        yield f"Delivery FAILED to: {_receivers(each for each in messages if each.state == 'failed')}."
+
+
+def _receivers(messages: Iterable[Delivery]) -> str:
+    return ", ".join(dict.fromkeys(each.receiver or f"the notifier of the rule {each.rule}" for each in messages))
+
+
+def _section(title: str, lines: Iterable[str]) -> list[str]:
+    indented = [f"  {line}" for line in lines]
+    return ["", title, *indented] if indented else []
+
+
+def _by(rule: str) -> str:
+    return " [by hand]" if rule == BY_HAND else f" [rule {rule}]"
+
+
+def _through(cause: str) -> str:
+    return cause and f"about its cause {cause}: "
+
+
+def _group(found: AlarmExplanation) -> Iterator[str]:
+    if (cause := found.cause) is not None:
+        yield f"behind {cause.name}: {LINKS[cause.by].format(cause.detail)} (canopsis why {cause.alarm_id})"
+    if (group := found.followers) is not None:
+        yield f"the cause of {counted(group.alarms, 'alarm')}: {LINKS[group.by].format(group.detail)}"
+
+
+def _decision(found: Decision) -> str:
+    if found.engine == ENGINE:
+        return f"notification rule {found.rule}: {_DECIDED.get(found.what, found.what)} {found.reason}"
+    who = " ".join(filter(None, (found.engine.replace("-", " "), found.rule)))
+    return ": ".join(filter(None, (who, found.what, found.reason)))
+
+
+def _unmatched(found: AlarmExplanation) -> Iterator[str]:
+    yield from (f"{each.rule}: fails on {', '.join(each.fields)}" for each in found.unmatched)
+    if found.unmatched_total > len(found.unmatched):
+        yield f"and {found.unmatched_total - len(found.unmatched)} more"
+
+
+def _left_out(found: AlarmExplanation) -> Iterator[str]:
+    yield from (f"{_WITHHELD[each]}: beyond your rights or scope" for each in found.withheld)
+    if found.incomplete:
+        yield "messages older than 30 days, and the middle of a long series"
+
+
+def _printable(lines: Iterable[str]) -> str:
+    """Join lines, replacing control characters, because text from receivers and users is untrusted."""
+    return "\n".join("".join(each if each.isprintable() else " " for each in line).rstrip() for line in lines)

@@ -1,0 +1,133 @@
+"""Parses and formats the items of a configuration file: rules of every kind, and shared views."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from functools import cache
+from typing import Any, NamedTuple
+
+import msgspec
+
+from canopsis.core.config_as_code.differences import is_same
+from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.rule import SERVER_FIELDS, Rule
+from canopsis.core.schedules.schedule import with_zone
+from canopsis.core.schedules.zones import zone_of
+from canopsis.errors import InputError
+
+VIEW = "view"
+DEFAULT_KIND = "event-filter"
+
+_REFERRING_KINDS = ("receiver", "contact", "rota", "notification-settings")
+"""The kinds that are not rules but refer to other items. Each is listed after the kinds that it usually refers to."""
+
+MUTUALLY_REFERRING_KINDS = ("contact", "rota")
+"""These kinds can refer to each other, so no write order always works: a team contact names a rota of contacts."""
+
+_ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
+
+
+class Item(NamedTuple):
+    """One item of a configuration file, such as a rule or a view. ``fields`` includes the id but not the kind."""
+
+    kind: str
+    fields: dict[str, Any]
+
+    @property
+    def id(self) -> str:
+        """The item's id, which is unique within its kind."""
+        found: str = self.fields["id"]
+        return found
+
+    @property
+    def document(self) -> dict[str, Any]:
+        return {"kind": self.kind} | self.fields
+
+
+def kind_names() -> list[str]:
+    """Return all item kinds in the order in which to write them: items that rules refer to, rules, then views."""
+    return [*sorted(kinds(), key=_write_order), VIEW]
+
+
+def _write_order(kind: str) -> tuple[bool, int, str]:
+    return (
+        issubclass(kinds()[kind].struct, Rule),
+        _REFERRING_KINDS.index(kind) if kind in _REFERRING_KINDS else -1,
+        kind,
+    )
+
+
+def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
+    """Parse a document into a configuration item, without server-generated fields. Raises InputError."""
+    if not isinstance(document, dict):
+        raise InputError(where, document, _ITEMS)
+    if not isinstance(document.get("id"), str):
+        # Do not quote the whole document: it may hold a secret.
+        raise InputError(f"{where}: id", document.get("id"), _ITEMS)
+    kind = document.get("kind", default)
+    if kind != VIEW and not (isinstance(kind, str) and kind in kinds()):
+        raise InputError(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
+    # A null field counts as omitted.
+    given = {name: value for name, value in document.items() if value is not None}
+    return Item(kind, {name: value for name, value in given.items() if name != "kind" and name not in SERVER_FIELDS})
+
+
+@cache
+def defaults_of(struct: type[msgspec.Struct]) -> dict[str, Any]:
+    found = {
+        each.encode_name: each.default if each.default_factory is msgspec.NODEFAULT else each.default_factory()
+        for each in msgspec.structs.fields(struct)
+    }
+    return {name: value for name, value in found.items() if value is not msgspec.NODEFAULT}
+
+
+def without_defaults(fields: Mapping[str, Any], struct: type[msgspec.Struct]) -> dict[str, Any]:
+    defaults = defaults_of(struct)
+    return {name: value for name, value in fields.items() if name not in defaults or not is_same(value, defaults[name])}
+
+
+def canonical_form(parsed: msgspec.Struct) -> dict[str, Any]:
+    """Return the canonical JSON form of a configuration item: no default values, and times in its own time zone."""
+    return _fields(parsed, getattr(parsed, "timezone", "UTC"))
+
+
+def _fields(struct: msgspec.Struct, timezone: str) -> dict[str, Any]:
+    config = struct.__struct_config__
+    tag = {config.tag_field: config.tag} if config.tag_field else {}
+    # omit_defaults would not work: it compares by identity, so it keeps a default that the user typed.
+    values = dict(zip(struct.__struct_encode_fields__, msgspec.structs.astuple(struct), strict=True))
+    return tag | {name: _plain(value, name, timezone) for name, value in without_defaults(values, type(struct)).items()}
+
+
+def _plain(value: object, field: str, timezone: str) -> object:
+    if isinstance(value, datetime):
+        return _time(value, field, timezone)
+    if isinstance(value, msgspec.Struct):
+        return _fields(value, timezone)
+    if isinstance(value, list):
+        return [_plain(each, field, timezone) for each in value]
+    return value if isinstance(value, str) else as_json(value)
+
+
+def as_json(value: object) -> Any:  # noqa: ANN401 - JSON is anything
+    """Convert a value to plain JSON types, including MongoDB's own type for 64-bit integers."""
+    return msgspec.to_builtins(value, enc_hook=int)
+
+
+def _time(moment: datetime, field: str, timezone: str) -> str:
+    """Format a time in the given time zone. The UTC offset is added only if the local time alone is ambiguous."""
+    # The database keeps milliseconds.
+    moment = moment.replace(microsecond=moment.microsecond // 1000 * 1000)
+    precision = "milliseconds" if moment.microsecond else "seconds"
+    try:
+        zoned = moment.astimezone(zone_of(timezone))
+    except (OverflowError, InputError):
+        return moment.isoformat(timespec=precision)
+    if timezone == "UTC":
+        return zoned.isoformat(timespec=precision).replace("+00:00", "Z")
+    wall = zoned.replace(tzinfo=None).isoformat(
+        timespec=precision if moment.second or moment.microsecond else "minutes"
+    )
+    is_unambiguous = with_zone(wall, field, timezone, recurs=False) == zoned.isoformat()
+    return wall if is_unambiguous else zoned.isoformat(timespec=precision)

@@ -1,0 +1,44 @@
+"""Resolves references to secrets in configuration items: ``{$env: NAME}`` and ``{$file: PATH}``.
+
+They are resolved only in fields that are declared as secrets. Otherwise any user could put a reference in a shared
+view, and so obtain a local file of the person who applies the export.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from canopsis.core.config_as_code.items import Item
+from canopsis.core.rules.kinds import kinds
+from canopsis.errors import InputError
+
+ENV, FILE = "$env", "$file"
+
+Lookup = Callable[[str, str, str], str]
+"""A function that returns a secret, given the field, the source (``$env`` or ``$file``) and the name."""
+
+
+def resolved(item: Item, lookup: Lookup) -> Item:
+    """Return a configuration item with its references replaced by the secrets. Errors of ``lookup`` propagate."""
+    names = item.fields.keys() & (kinds()[item.kind].secrets if item.kind in kinds() else ())
+    return Item(item.kind, item.fields | {name: _resolved(item.fields[name], name, lookup) for name in names})
+
+
+def _resolved(value: object, field: str, lookup: Lookup) -> object:
+    # Secrets lie at most two levels down, as in settings.headers.Authorization.
+    if not isinstance(value, dict) or field.count(".") > 2:
+        return value
+    if value.keys() in ({ENV}, {FILE}):
+        ((source, name),) = value.items()
+        return lookup(field, source, str(name))
+    return {name: _resolved(inner, f"{field}.{name}", lookup) for name, inner in value.items()}
+
+
+def reject_references(item: Item) -> None:
+    """Raise InputError if an item has a secret reference. The server never reads its own files or variables for one."""
+    resolved(item, _refuse)
+
+
+def _refuse(field: str, source: str, name: str) -> str:
+    allowed = "the secret itself, or its mask to keep the stored one; only the command and Ansible read references"
+    raise InputError(field, {source: name}, allowed)

@@ -1,0 +1,1 @@
+"""The event filter: rules that drop, enrich or rename events."""

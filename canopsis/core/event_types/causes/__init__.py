@@ -1,1 +1,0 @@
-"""Event types for manual and automatic grouping of alarms."""

@@ -1,1 +1,0 @@
-"""Event types about who is in charge of an alarm."""

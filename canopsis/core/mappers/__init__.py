@@ -1,0 +1,1 @@
+"""Mappers: rules that convert other tools' JSON payloads to events."""

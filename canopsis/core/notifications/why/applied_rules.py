@@ -1,0 +1,89 @@
+"""Finds the rules that applied to an alarm, and the conditions that kept other rules from matching."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from canopsis.core.alarms import delay_rule, flapping_rule
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
+from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.alarms.muting import ENTER
+from canopsis.core.alarms.status import ONGOING
+from canopsis.core.entities import silence_rule
+from canopsis.core.events.envelope import Decision
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.matching import pattern
+from canopsis.core.notifications.why.explanation import AppliedRule, EventTrail, UnmatchedRule
+from canopsis.core.rules.rule import Rule
+
+MAX_EVENTS = 20
+
+
+def alerts_of(alarm: Alarm) -> list[dict[str, Any]]:
+    """Return an alarm as a dict for matching and, if it has cleared, a copy for each past state, oldest first."""
+    alert = snapshot_alert(alarm)
+    if alarm.open and alarm.state:
+        return [alert]
+    states = [
+        step.value
+        for step in alarm.steps
+        if step.type in (TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPES["state", False])
+    ]
+    problem_states = reversed(dict.fromkeys(filter(None, reversed(states))))
+    return [alert, *(alert | {"state": state, "status": ONGOING, "open": True} for state in problem_states)]
+
+
+def explain_mismatch(rule: Rule, alert: Mapping[str, Any]) -> UnmatchedRule:
+    """Return the fields of a rule's pattern that an alert does not match."""
+    failed = [name for name, condition in rule.selector().items() if not pattern.compile({name: condition})(alert)]
+    return UnmatchedRule(rule.id, failed)
+
+
+def events_of(alarm: Alarm) -> list[EventTrail]:
+    """Return the first and the most recent events that changed an alarm. Their processing trails are not loaded."""
+    found: dict[str, EventTrail] = {}
+    for step in alarm.steps:
+        if step.e:
+            found.setdefault(step.e, EventTrail(step.e, step.t, [], None)).steps.append(step.type)
+    events = [*found.values()]
+    return [*events[:1], *events[1:][1 - MAX_EVENTS :]]
+
+
+def with_trails(events: Sequence[EventTrail], trails: Mapping[str, list[Decision]]) -> list[EventTrail]:
+    """Attach to each event its processing trail from the event log, if there is one."""
+    return [EventTrail(each.event_id, each.t, each.steps, trails.get(each.event_id)) for each in events]
+
+
+def timing_of(alarm: Alarm, rules: TimingRules, now: float) -> list[AppliedRule]:
+    """Return the maintenance windows and the delay, flapping and silence rules that affect or affected an alarm."""
+    found: dict[tuple[str, str], AppliedRule] = {}
+    for each in (*_current_rules(alarm), *_past_and_matching_rules(alarm, rules, now)):
+        found.setdefault((each.kind, each.rule), each)
+    return [*found.values()]
+
+
+def _current_rules(alarm: Alarm) -> Iterator[AppliedRule]:
+    if alarm.maintenance is not None:
+        yield AppliedRule(maintenance_window.KIND.name, alarm.maintenance.window, "marks", alarm.maintenance.until)
+    if alarm.unstable is not None:
+        yield AppliedRule(flapping_rule.KIND.name, alarm.unstable.rule, "marks", alarm.unstable.until)
+    if alarm.silence is not None:
+        yield AppliedRule(silence_rule.KIND.name, alarm.silence.rule, "marks")
+
+
+def _past_and_matching_rules(alarm: Alarm, rules: TimingRules, now: float) -> Iterator[AppliedRule]:
+    for step in alarm.steps:
+        if step.type == ENTER:
+            yield AppliedRule(maintenance_window.KIND.name, step.message.partition(": ")[0], "ended")
+    # An alarm does not record which rule delays it. It is the first matching rule that has a problem delay.
+    until = alarm.pending_until
+    for each in rules.delays.matching(alarm, now):
+        delayed_until, until = (None, until) if each.act.problem is None else (until, None)
+        yield AppliedRule(
+            delay_rule.KIND.name, each.rule.id, "matches" if delayed_until is None else "marks", delayed_until
+        )
+    if (first := next(rules.flapping.matching(alarm, now), None)) is not None:
+        yield AppliedRule(flapping_rule.KIND.name, first.rule.id, "matches")

@@ -1,0 +1,186 @@
+"""Dry-runs notification rules on an alarm, to show the result of each stage and who would be notified when."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Annotated, Any
+
+import msgspec
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
+from canopsis.core.alarms.muting import OPENED
+from canopsis.core.event_types.regroup import JOIN, LEAVE
+from canopsis.core.notifications import holds
+from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.directory import Directory, owners_of
+from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED
+from canopsis.core.notifications.outgoing import OutgoingMessage
+from canopsis.core.notifications.rule import ActiveRule, Mode
+from canopsis.core.notifications.verdicts import Stage, Verdict
+from canopsis.core.notifications.why.findings import Finding, verdict_at
+from canopsis.core.notifications.why.forecast import Scenario, forecast
+from canopsis.errors import RuleFailure
+
+
+class StageResult(msgspec.Struct):
+    """Whether the alarm passes one notification stage, regardless of the others. ``outbox`` passes if it is sent."""
+
+    stage: Stage
+    passed: bool
+    verdicts: list[Finding]
+
+
+class RuleDryRun(msgspec.Struct, omit_defaults=True, kw_only=True):
+    """The result of a dry run of one notification rule: the message that it would send, or why rendering fails.
+
+    Both are empty if the rule is not active now.
+    """
+
+    alarm_id: str
+    rule: str
+    on: list[str]
+    subject: str = ""
+    body: str = ""
+    failure: str = ""
+    stages: list[StageResult]
+    plan: Annotated[list[Finding], msgspec.Meta(description="Who would be notified when, if nobody acknowledges.")]
+
+
+@dataclass(frozen=True, slots=True)
+class DryRunInput:
+    """The input for a dry run of notification rules. ``since`` is when the alarm's problem began."""
+
+    alarm: Alarm
+    cause: Alarm | None
+    directory: Directory
+    since: float
+    now: float
+
+
+def problem_started_at(alarm: Alarm) -> float:
+    """Return when an alarm last changed from OK to a problem, or its creation time if its steps show no such change."""
+    moves = [
+        step
+        for step in alarm.steps
+        if step.type in (TRANSITION_STEP_TYPES["state", True], TRANSITION_STEP_TYPES["state", False])
+    ]
+    return max((step.t for before, step in pairwise(moves) if not before.value), default=alarm.created)
+
+
+def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[RuleDryRun]:
+    """Dry-run each of the matching ``rules`` on an alarm, assuming that nobody has been notified yet."""
+    with_recipients = {each.rule.id: each for each in rules if each.rule.to}
+    alarms = [each for each in (inputs.alarm, inputs.cause) if each is not None]
+    scenario = Scenario(with_recipients, inputs.directory, alarms)
+    predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
+    alert = snapshot_alert(inputs.alarm)
+    for each in rules:
+        yield _DryRun(each, inputs, alert, [found for found in predicted if found.rule == each.rule.id]).run()
+
+
+def _is_forwarding(rule: ActiveRule) -> bool:
+    """Return whether a rule only forwards actions such as ``ack``. It sends them at once, even for a handled alarm."""
+    return rule.act.mode is Mode.FORWARDING
+
+
+def _forwards_single_actions(rule: ActiveRule) -> bool:
+    """Return whether a rule forwards an operator action on a single alarm, which grouping does not suppress."""
+    return _is_forwarding(rule) and not rule.act.on <= {RESOLVED, JOIN, LEAVE}
+
+
+def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> list[AlarmChange]:
+    """Simulate the changes that the dispatcher would receive: the start of the problem, and the actions just now."""
+    alarm, forwarding_rules = inputs.alarm, [each for each in rules if _is_forwarding(each)]
+    problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
+    changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), alarm.state, inputs.since)]
+    for event_id, alone in (("action", True), ("own", False)):
+        selected = [each.rule for each in forwarding_rules if _forwards_single_actions(each) == alone]
+        words = tuple(dict.fromkeys(word for each in selected for word in each.on))
+        names = tuple(each.id for each in selected)
+        changes.append(AlarmChange(alarm.id, event_id, words, names, (), alarm.state, inputs.now, alone))
+    return changes
+
+
+@dataclass(frozen=True, slots=True)
+class _DryRun:
+    """The dry run of one notification rule on one alarm. ``predicted`` holds the forecast of its decisions."""
+
+    ready: ActiveRule
+    inputs: DryRunInput
+    alert: Mapping[str, Any]
+    predicted: Sequence[Finding]
+
+    def run(self) -> RuleDryRun:
+        rule, now = self.ready.rule, self.inputs.now
+        results = [*self._hold_stages(), self._recipient_stage(), self._grouping_stage()]
+        plan = self._plan({each.stage for each in results if not each.passed})
+        sent_now = [each for each in plan if each.stage == "outbox" and each.t == now]
+        results.append(StageResult("outbox", bool(sent_now), sent_now))
+        found = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
+        try:
+            if self.ready.is_active(now):
+                message = self.ready.act.message("", self._first_alert(plan))
+                found.subject, found.body = message.subject, message.text
+        except RuleFailure as error:
+            found.failure = str(error)
+        return found
+
+    def _stage_result(self, stage: Stage, *verdicts: Verdict | None) -> StageResult:
+        found = [verdict_at(self.ready.rule.id, self.inputs.now, each) for each in verdicts if each is not None]
+        return StageResult(stage, not found, found)
+
+    def _hold_stages(self) -> Iterator[StageResult]:
+        alarm, alert, now = self.inputs.alarm, self.alert, self.inputs.now
+        compiled = self.ready.act
+        handled, lasts = None, holds.check_pending(alert)
+        if compiled.mode is Mode.PAGING:
+            handled = holds.check_handled(alert)
+            state = alarm.state if alarm.open else 0
+            due_at = self.inputs.since + compiled.after if state else None
+            lasts = lasts or holds.check_duration({"state": state}, due_at, now)
+        elif compiled.mode is Mode.EVERY_CHANGE:
+            handled = holds.check_handled(alert, ignore=("ack", "cancel"))
+            if alarm.muted is not None and alarm.muted.status:
+                lasts = lasts or Verdict("unstable")
+        yield self._stage_result("maintenance", holds.check_maintenance(alert))
+        yield self._stage_result("handled", handled)
+        yield self._stage_result("lasts", lasts)
+        yield self._stage_result("schedule", holds.check_schedule(self.ready, now))
+
+    def _recipient_stage(self) -> StageResult:
+        to = self.ready.rule.to
+        audience = self.inputs.directory.audience(to, owners_of(self.alert), self.inputs.now)
+        result = self._stage_result("who", *audience.missing)
+        result.passed = not to or bool(audience.destinations)
+        return result
+
+    def _grouping_stage(self) -> StageResult:
+        cause = self.inputs.alarm.cause if self.ready.rule.to and not _forwards_single_actions(self.ready) else None
+        if cause is not None:
+            return self._stage_result("folding", Verdict("folded", cause.name))
+        at_once = [each for each in self.predicted if each.t == self.inputs.now]
+        duplicates = [each for each in at_once if each.reason == "twice"]
+        return StageResult("folding", not duplicates or any(each.reason == "told" for each in at_once), duplicates)
+
+    def _plan(self, failed_stages: Collection[Stage]) -> list[Finding]:
+        rule = self.ready.rule
+        if not rule.to:
+            return [] if failed_stages else [verdict_at(rule.id, self.inputs.now, Verdict("told", rule.notifier))]
+        # Muted actions never reach the dispatcher.
+        if _is_forwarding(self.ready) and ("maintenance" in failed_stages or "lasts" in failed_stages):
+            return []
+        return [each for each in self.predicted if each.through or each.stage in ("who", "outbox")]
+
+    def _first_alert(self, plan: Sequence[Finding]) -> Mapping[str, Any]:
+        rule, inputs = self.ready.rule, self.inputs
+        if not rule.to or _is_forwarding(self.ready):
+            return {**self.alert, "steps": [{"type": word} for word in rule.on]}
+        people = next((each.people for each in plan if each.happened), ())
+        context = MessageContext(occasion="problem")
+        first = OutgoingMessage(id="", notice_id="", destination="", happened=(OPENED,), people=people, context=context)
+        return first.alert(inputs.cause or inputs.alarm, inputs.now)

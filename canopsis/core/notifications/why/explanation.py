@@ -1,0 +1,100 @@
+"""The response types of ``canopsis why``: who was notified of an alarm, who was not, and who is next."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.alarms.alarm import Cause, Followers, UnnotifiedMark
+from canopsis.core.events.envelope import Decision
+from canopsis.core.notifications.why.findings import Finding
+
+
+class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """The delivery status of one notification. Times are seconds since the epoch.
+
+    Attributes:
+        t: When the message entered its current ``state``.
+        receiver: Empty if the rule has its own notifier.
+        answer: The receiver's response, or the error of the last attempt.
+        digest: The digest that included the message. The status is then that of the digest.
+        through: The name of the alarm's cause, if the message is about the cause.
+        earlier: Whether that message about the cause was created before this alarm opened.
+    """
+
+    notification_id: str
+    rule: str
+    t: float
+    created: float
+    happened: list[str]
+    state: str
+    attempts: int
+    receiver: str = ""
+    subject: str = ""
+    answer: str = ""
+    next_attempt: float | None = None
+    digest: str = ""
+    through: str = ""
+    earlier: bool = False
+
+
+class EventTrail(msgspec.Struct):
+    """An event that changed the alarm, with the types of the steps that it added.
+
+    ``trail`` lists the decisions made while processing the event. It is null if the event is not in the log.
+    """
+
+    event_id: str
+    t: float
+    steps: list[str]
+    trail: list[Decision] | None
+
+
+class AppliedRule(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A maintenance window, or a delay, flapping or silence rule, that concerns the alarm.
+
+    ``effect`` is ``marks`` if it affects the alarm now, ``ended`` if it did earlier, and ``matches`` if it only
+    matches. ``until`` is when the effect ends, if that is known.
+    """
+
+    kind: str
+    rule: str
+    effect: Literal["marks", "ended", "matches"]
+    until: float | None = None
+
+
+class UnmatchedRule(msgspec.Struct):
+    """A notification rule that does not match the alarm, and the fields whose conditions fail."""
+
+    rule: str
+    fields: list[str]
+
+
+class AlarmExplanation(msgspec.Struct, kw_only=True):
+    """Explains the notifications about an alarm: who was notified, who was not and why, and who is next."""
+
+    alarm_id: str
+    display_name: str
+    name: str
+    state: int
+    open: bool
+    created: float
+    told: Annotated[list[Delivery], Meta(description="The first and the latest message to each receiver.")]
+    held: Annotated[list[Finding], Meta(description="Why a rule skipped a recipient, or stopped notifying.")]
+    next: Annotated[list[Finding], Meta(description="Who will be notified when, if nobody acknowledges.")]
+    matching: Annotated[list[str], Meta(description="The notification rules that match the alarm, or did.")]
+    unmatched: Annotated[list[UnmatchedRule], Meta(description="The first enabled rules that do not match.")]
+    unmatched_total: int
+    timing: list[AppliedRule]
+    cause: Cause | None
+    followers: Followers | None
+    unnotified: Annotated[UnnotifiedMark | None, Meta(description="Set while no rule has reached anybody.")] = None
+    events: Annotated[list[EventTrail], Meta(description="The first event that changed the alarm, and the newest.")]
+    log: Annotated[list[Finding], Meta(description="What the rules with `to` have decided, in order.")]
+    messages: list[Delivery]
+    incomplete: Annotated[bool, Meta(description="Messages may have expired, or are too many to show.")]
+    withheld: Annotated[
+        list[Literal["cause", "events", "rules"]], Meta(description="The parts that your rights or scope hide.")
+    ]

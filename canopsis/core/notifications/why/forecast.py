@@ -1,0 +1,148 @@
+"""Predicts who will be notified and when if an alarm stays as it is, by simulating the notification pipeline."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.directory import Directory
+from canopsis.core.notifications.happenings import REPEATED
+from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
+from canopsis.core.notifications.rounds import RoundResult, run_round
+from canopsis.core.notifications.rule import ActiveRule
+from canopsis.core.notifications.why.findings import Finding, finding
+
+MAX_ROUNDS = 100
+
+
+@dataclass(slots=True)
+class Scenario:
+    """The stored state from which a forecast of notifications starts.
+
+    Attributes:
+        directory: The receivers, contacts and rotas.
+        alarms: The alarm and its cause, if the user may see them.
+        notices: The notification state of these alarms.
+        followers: The alarms grouped under them, each as the id of the cause's notice and the alarm's problem.
+    """
+
+    rules: Mapping[str, ActiveRule]
+    directory: Directory
+    alarms: Sequence[Alarm]
+    notices: Sequence[Notice] = ()
+    followers: Sequence[tuple[str, Problem]] = ()
+
+
+@dataclass(slots=True)
+class _ForecastRecords:
+    """An in-memory store for the simulation. It assumes that mutes end on time and pending deliveries succeed."""
+
+    scenario: Scenario
+    now: float
+    stored: dict[str, Notice] = field(default_factory=dict)
+
+    def alarms(self, alarm_ids: Collection[str]) -> Iterable[Alarm]:
+        return [without_expired_mutes(alarm, self.now) for alarm in self.scenario.alarms if alarm.id in alarm_ids]
+
+    def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
+        return [notice.copy() for notice in self.stored.values() if notice.alarm_id in alarm_ids]
+
+    def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
+        simulated = {notice.alarm_id for notice in self.stored.values()}
+        others = [(under, problem) for under, problem in self.scenario.followers if problem.alarm_id not in simulated]
+        own = [(notice.under, notice.problem) for notice in self.stored.values() if notice.problem is not None]
+        return [(under, problem) for under, problem in (*others, *own) if under in notice_ids]
+
+    def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
+        pages = (each.page for notice in self.stored.values() for each in notice.recipients if each.page is not None)
+        failed = {page.notification_id for page in pages if page.result is DeliveryResult.FAILED}
+        return {name: DeliveryResult.DELIVERED for name in notification_ids if name not in failed}
+
+
+def _mute_ends(alarm: Alarm) -> dict[str, float | None]:
+    """Return the end times of an alarm's snooze, maintenance and delay, by field name."""
+    return {
+        "snooze": alarm.snooze.until if alarm.snooze else None,
+        "maintenance": alarm.maintenance.until if alarm.maintenance else None,
+        "pending_until": alarm.pending_until,
+    }
+
+
+def without_expired_mutes(alarm: Alarm, now: float) -> Alarm:
+    """Return an alarm without the snooze, maintenance and delay that have ended by ``now``."""
+    return structs.replace(alarm, **{name: None for name, end in _mute_ends(alarm).items() if end and end <= now})
+
+
+def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[AlarmChange] = ()) -> list[Finding]:
+    """Predict the notification decisions about an alarm and its cause from ``now`` on.
+
+    The first findings show what currently holds each rule back. Only the next reminder of each rule is included.
+    """
+    rules = dict(scenario.rules)
+    records = _ForecastRecords(
+        scenario, now, {notice.id: structs.replace(notice, log=[]) for notice in scenario.notices}
+    )
+    findings: list[Finding] = []
+    for _ in range(MAX_ROUNDS):
+        logged_before = {name: len(notice.log) for name, notice in records.stored.items()}
+        result = run_round(
+            records,
+            rules=rules,
+            directory=scenario.directory,
+            changes=changes,
+            woken=[each.id for each in scenario.alarms],
+            now=records.now,
+        )
+        records.stored |= result.notices
+        concerned = list(_notices_for(alarm, records.stored))
+        for notice in concerned:
+            new_findings = _new_findings(notice, logged_before.get(notice.id, 0), alarm, result)
+            findings += new_findings
+            if any(REPEATED in each.happened for each in new_findings):
+                rules[notice.rule] = replace(rules[notice.rule], act=replace(rules[notice.rule].act, repeat=None))
+        # The log has a size limit, so keep only its last entry. That is enough to detect a repeated verdict.
+        for notice in records.stored.values():
+            del notice.log[:-1]
+
+        times = [time for notice in concerned for time in _next_times(notice, rules) if time > records.now]
+        if not times:
+            break
+        # No timer on the way may be skipped, or its message would be predicted for a later time.
+        timers = [notice.wake_at for notice in records.stored.values()]
+        timers += [end for each in scenario.alarms for end in _mute_ends(each).values()]
+        times += [time for time in timers if time is not None and time > records.now]
+        records.now, changes = min(times), ()
+    return findings
+
+
+def _notices_for(alarm: Alarm, stored: Mapping[str, Notice]) -> Iterator[Notice]:
+    """Yield the alarm's own notices (its state per rule), and those of the cause that notifies on its behalf."""
+    for notice in stored.values():
+        if notice.alarm_id == alarm.id:
+            yield notice
+            if notice.under in stored:
+                yield stored[notice.under]
+
+
+def _new_findings(notice: Notice, skipped: int, alarm: Alarm, result: RoundResult) -> list[Finding]:
+    through = alarm.cause.name if alarm.cause is not None and notice.alarm_id != alarm.id else ""
+    people = {each.happened: each.people for each in result.messages if each.notice_id == notice.id}
+    return [finding(notice.rule, entry, people.get(entry.happened, ()), through) for entry in notice.log[skipped:]]
+
+
+def _next_times(notice: Notice, rules: Mapping[str, ActiveRule]) -> Iterator[float]:
+    """Yield when a rule may next act on the alarm. Handovers after the last escalation step are ignored."""
+    if notice.phase is not Phase.NOTIFYING:
+        if notice.log and notice.log[-1].verdict.until is not None:
+            yield notice.log[-1].verdict.until
+        return
+
+    rule = rules[notice.rule].act
+    has_steps_left = any(run.escalates and run.step + 1 < len(rule.steps) for run in notice.runs)
+    has_reached_nobody = not any(run.audience for run in notice.runs)
+    if notice.wake_at is not None and (has_steps_left or has_reached_nobody or rule.repeat is not None):
+        yield notice.wake_at

@@ -1,1 +1,0 @@
-"""The targets of notification rules: receivers, contacts and on-call rotas."""

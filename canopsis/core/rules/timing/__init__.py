@@ -1,1 +1,0 @@
-"""Rules about time: maintenance windows, silence, heartbeats, flapping and delays."""

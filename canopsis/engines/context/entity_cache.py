@@ -1,0 +1,105 @@
+"""An engine's cache of the entities in its partitions. An ``entityupdated`` event reloads the entity."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+import msgspec
+
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.entities.facts import UNKNOWN, KnownEntity, host_of, inherited
+from canopsis.core.entities.silence import SilenceTimeout, source_of_alarm
+from canopsis.core.event_types.entity_changes import INHERITED, EntityDeleted, EntityUpdated
+from canopsis.core.event_types.noevents import NoEvents
+from canopsis.core.events.event import Event
+from canopsis.runtime.contract import Context
+from canopsis.store import entities
+from canopsis.store.mongo.operations import Document
+
+MAX_CACHED_ENTITIES = 500_000
+"""The cache is cleared when it holds this many entities."""
+
+INVALIDATING_EVENTS = frozenset({EntityUpdated, EntityDeleted, NoEvents})
+"""The event types that invalidate the cache entry of their entity."""
+
+
+class KnownEntities:
+    """Caches entity metadata. Each attribute is keyed by entity id.
+
+    Attributes:
+        facts: The metadata, including what a service inherits from its host.
+        own: The metadata stored on the entity itself.
+        pinned: The names of the fields that events may not overwrite.
+        watched: The entity and its host if monitored for silence, each with the seconds between last-seen writes.
+    """
+
+    def __init__(self, partitions: int) -> None:
+        self._partitions = partitions
+        self.facts: dict[str, KnownEntity] = {}
+        self.own: dict[str, KnownEntity] = {}
+        self.pinned: dict[str, frozenset[str]] = {}
+        self.watched: dict[str, tuple[tuple[str, float], ...]] = {}
+        self._pins: dict[frozenset[str], frozenset[str]] = {}
+        self._slack: dict[str, float] = {}
+
+    def recall(self, events: Iterable[Event], ctx: Context) -> None:
+        """Load the events' entities that are not cached or are stale. Raises StoreError."""
+        if len(self.facts) >= MAX_CACHED_ENTITIES:
+            self.forget(None)
+        facts = self.facts
+        if stale := [each for each in events if each.entity_id not in facts or type(each) in INVALIDATING_EVENTS]:
+            wanted = self.to_read(stale)
+            self.take(stale, wanted, ctx.ask(entities.known, sorted(wanted)))
+
+    def to_read(self, stale: Iterable[Event]) -> set[str]:
+        """Return the entity ids to load for these events. A cached service is not reloaded if only its host changed."""
+        wanted: set[str | None] = set()
+        for event in stale:
+            name = event.entity_id
+            only_host_changed = type(event) is EntityUpdated and INHERITED in event.extra and name in self.facts
+            wanted.update((host_of(name), source_of_alarm(name), None if only_host_changed else name))
+        return {name for name in wanted if name is not None}
+
+    def take(self, stale: Iterable[Event], read: Iterable[str], documents: Mapping[str, Document]) -> None:
+        """Cache the entities of the ``stale`` events. ``read`` has the queried ids, and ``documents`` the results."""
+        for name in read:
+            self._cache_document(name, documents.get(name))
+        for name in {event.entity_id for event in stale}:
+            self.set(name, self.own.get(name, UNKNOWN))
+            self.watched.pop(name, None)
+            if found := tuple((each, self._slack[each]) for each in (name, host_of(name) or "") if each in self._slack):
+                self.watched[name] = found
+
+    def _cache_document(self, name: str, document: Document | None) -> None:
+        own = entities.own_facts(document)
+        if own is UNKNOWN:
+            self.own.pop(name, None)
+        elif self.own.get(name) != own:
+            # An equal object is not replaced, because the services of a host share it.
+            self.own[name] = own
+        pins = frozenset(document.get("pinned", ()) if document else ())
+        self.pinned[name] = self._pins.setdefault(pins, pins)
+        self._slack.pop(name, None)
+        if document and document.get("watch"):
+            self._slack[name] = msgspec.convert(document["watch"], SilenceTimeout).slack
+
+    def set(self, entity_id: str, own: KnownEntity) -> None:
+        """Cache an entity's own metadata, and merge it with what the entity inherits."""
+        if own is not UNKNOWN:
+            self.own[entity_id] = own
+        inherited_from = self.own.get(host_of(entity_id) or "", UNKNOWN)
+        source = self.own.get(source_of_alarm(entity_id) or "", UNKNOWN)
+        if source.team:
+            # For the alarm of a silent source, the source's team comes before that of the host of the same name.
+            inherited_from = msgspec.structs.replace(inherited_from, team=source.team)
+        self.facts[entity_id] = inherited(own, inherited_from)
+
+    def forget(self, partitions: frozenset[int] | None) -> None:
+        """Evict the entities of ``partitions`` from the cache, or all entities if it is None."""
+        if partitions is None:
+            for each in (self.facts, self.own, self.pinned, self.watched, self._pins, self._slack):
+                each.clear()
+            return
+        # Keep their own metadata until it is reloaded, because services in other partitions inherit it.
+        for name in [name for name in self.facts if partition_of(name, self._partitions) in partitions]:
+            del self.facts[name]

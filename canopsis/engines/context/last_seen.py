@@ -1,0 +1,59 @@
+"""Records when sources and watched entities were last seen. The writes are throttled, not made for every event."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import msgspec
+
+from canopsis.core.entities.entity import connector_id
+from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SilenceTimeout
+from canopsis.core.events.event import Event
+from canopsis.store.entities import timers as entity_timers
+from canopsis.store.mongo.operations import Document, Operation
+
+Source = tuple[str, str]
+
+_OWN_CONNECTORS = ("canopsis", "canopsis-prove", "Engine")
+_CHECK_COMMAND = ("canopsis", "check")
+
+
+class LastSeenRecorder:
+    """Throttles last-seen writes, by tracking when each source and entity was last written."""
+
+    def __init__(self) -> None:
+        self._sources: dict[Source, tuple[float, float]] = {}
+        self._entities: dict[str, float] = {}
+
+    def sources_due(self, events: Sequence[Event], now: float) -> dict[str, Event]:
+        """Return the sources whose last-seen time needs a write, as a map of source id to its latest event."""
+        last = {(event.connector, event.connector_name): event for event in events}
+        spans = ((source, self._sources.get(source, (0.0, 0.0))) for source in last)
+        return {connector_id(*source): last[source] for source, (at, until) in spans if not at <= now < until}
+
+    def of_sources(self, due: Mapping[str, Event], stored: Mapping[str, Document], now: float) -> list[Operation]:
+        """Return the writes that update the last-seen time of the given sources."""
+        groups: dict[bool, list[str]] = {}
+        for name, event in due.items():
+            watch = msgspec.convert(stored.get(name, {}).get("watch"), SilenceTimeout | None) or SHORTEST_TIMEOUT
+            self._sources[event.connector, event.connector_name] = now, now + min(watch.slack, SHORTEST_TIMEOUT.slack)
+            groups.setdefault(_is_polled(event), []).append(name)
+        return [entity_timers.record_event(names, now, polled=polled) for polled, names in groups.items()]
+
+    def of_entities(
+        self, events: Sequence[Event], watched: Mapping[str, Sequence[tuple[str, float]]], now: float
+    ) -> set[str]:
+        """Return the ids of the watched entities whose last-seen time needs a write, and restart their throttle."""
+        written, due = self._entities, set()
+        for event in events if watched else ():
+            for name, slack in watched.get(event.entity_id, ()):
+                if not 0 <= now - written.get(name, 0.0) < slack:
+                    written[name] = now
+                    due.add(name)
+        return due
+
+
+def _is_polled(event: Event) -> bool:
+    """Return whether the event's source sends at regular intervals. An alerting tool is quiet while all is healthy."""
+    is_own = event.connector in _OWN_CONNECTORS and (event.connector, event.connector_name) != _CHECK_COMMAND
+    return not is_own and not getattr(event, "alert_fingerprint", "")

@@ -1,0 +1,222 @@
+"""Decides how long an entity may go without events, whether it is overdue, and when to check it again.
+
+The team of a heartbeat or a silence rule is stored as the entity's ``team``, so that alarms, scopes and searches treat
+it like any other. ``rule_team`` records the value, to distinguish it from a team that was set on the entity itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from zlib import crc32
+
+import msgspec
+
+from canopsis.core.entities import heartbeat, silence_rule
+from canopsis.core.entities.closed_hours import DeadlineExtension, end_of_closed_hours
+from canopsis.core.entities.facts import host_of, subject_of
+from canopsis.core.entities.heartbeat import Heartbeat
+from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SendingPattern, SilenceTimeout
+from canopsis.core.entities.silence_rule import SilenceRule
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule_set import RuleSet, build_rule_set
+from canopsis.errors import InvalidRule
+from canopsis.runtime.contract import Context
+from canopsis.store import entities, rules
+from canopsis.store.entities import DUE_NOW
+from canopsis.store.live_rules import LiveRules
+from canopsis.store.mongo.operations import Document
+
+_RULES, _HEARTBEATS = silence_rule.KIND.name, heartbeat.KIND.name
+
+RECHECK_CLOSED_HOURS = 300.0
+"""Seconds between two checks of an entity during its closed hours, because a user may end them early."""
+
+ClosedUntil = Callable[[float], float | None]
+"""A function that returns the end of the entity's closed hours at a given time, or None outside closed hours."""
+
+
+class SilenceMonitor:
+    """Evaluates silence rules and heartbeats for entities, using the rules loaded by the last ``refresh``."""
+
+    def __init__(self) -> None:
+        self._versions: Mapping[str, int] = {}
+        self._rules: RuleSet[SilenceRule, SilenceTimeout | None] = RuleSet()
+        self._heartbeats: dict[str, Heartbeat] = {}
+        self._windows = LiveRules(maintenance_window.KIND)
+
+    @property
+    def heartbeats(self) -> list[Heartbeat]:
+        return [*self._heartbeats.values()]
+
+    @property
+    def heartbeats_version(self) -> int:
+        """A counter that changes whenever a heartbeat is added, edited or deleted."""
+        return self._versions[_HEARTBEATS]
+
+    @property
+    def has_rules(self) -> bool:
+        """Whether at least one silence rule or heartbeat exists."""
+        return bool(self._rules.rules or self._heartbeats)
+
+    @property
+    def gives_teams_to_services(self) -> bool:
+        """Whether any silence rule assigns a team to services. It applies if their host has no team."""
+        return any(each.rule.watch == "service" and each.rule.team for each in self._rules.rules)
+
+    def refresh(self, ctx: Context) -> None:
+        """Reload the silence rules and heartbeats if they have changed. Raises StoreError."""
+        found = ctx.ask(rules.changed, (_RULES, _HEARTBEATS), self._versions)
+        if found is None:
+            return
+        self._versions, self._heartbeats = found.versions, {}
+        self._rules = build_rule_set(silence_rule.KIND, found.of_kind[_RULES], {}, self._rules)
+        for document in found.of_kind[_HEARTBEATS]:
+            with suppress(InvalidRule):  # The rule list and the status report it as invalid.
+                each = parse(Heartbeat, document)
+                self._heartbeats[each.entity_id] = each
+
+    def fingerprint(self, now: float) -> str:
+        """Return a fingerprint of the active silence rules, or an empty string if no rule has ever existed."""
+        inactive = " ".join(each.rule.id for each in self._rules.rules if not each.is_active(now))
+        return f"{self._versions[_RULES]}/{crc32(inactive.encode())}" if self._versions[_RULES] else ""
+
+    def check_entity(
+        self, document: Document, stored: Mapping[str, Document], *, now: float, awake_since: float, ctx: Context
+    ) -> Document:
+        """Check one entity for silence, and return the fields to update. A value of None removes the field.
+
+        ``stored`` must contain the entity's host. Raises StoreError.
+        """
+
+        def closed_until(moment: float) -> float | None:
+            # Windows are only read once an event is overdue.
+            name = document["_id"]
+            known = entities.facts_of(name, {**_host_in(stored, name), name: document})
+            subject = subject_of(name, known, document.get("connectors", ()))
+            return end_of_closed_hours(self._windows.current(ctx), subject, moment)
+
+        habit = _habit(document, awake_since)
+        watch, team = self._watch_and_team(document, stored, habit, now)
+        old = msgspec.convert(document.get("watch"), SilenceTimeout | None)
+        fields: Document = {"habit": habit, "watch": watch}
+        fields |= _silence(document, watch=watch, now=now, awake_since=awake_since, closed_until=closed_until)
+        is_source = document.get("type") == "connector"
+        # Workers record activity only for entities that they know are watched. They reload sources periodically.
+        workers_must_reload = not is_source and (old and old.slack) != (watch and watch.slack)
+        fields["changed"] = workers_must_reload or None
+        if team_changes := self._team_changes(document, team):
+            fields |= team_changes | {"changed": True, "rev": document.get("rev", 0) + 1}
+        is_silent, was_silent = fields["silent_since"] is not None, document.get("silent_since") is not None
+        fields["announce"] = (is_silent != was_silent) or None
+        if fields["changed"] or fields["announce"]:
+            fields["wake_at"] = DUE_NOW
+        plain: Document = msgspec.json.decode(msgspec.json.encode(fields))
+        return {name: value for name, value in plain.items() if value != document.get(name)}
+
+    def _watch_and_team(
+        self, document: Document, stored: Mapping[str, Document], habit: SendingPattern | None, now: float
+    ) -> tuple[SilenceTimeout | None, str]:
+        """Return how often the entity must send events, and the team that its heartbeat or silence rule assigns."""
+        name = document["_id"]
+        learnt = habit.watch() if habit is not None else None
+        if not self.has_rules:
+            return (learnt if document.get("enabled", True) else None), ""
+
+        # Patterns do not see the team that a rule gave, or a rule could undo its own match.
+        own = document | {"team": None} if _has_rule_team(document) else document
+        known = entities.facts_of(name, {name: own} | _host_in(stored, name))
+        if not known.enabled:
+            return None, ""
+        if (beat := self._heartbeats.get(name)) is not None:
+            return (beat.watch() if beat.enabled else None), beat.team
+        match = next(self._rules.matching(subject_of(name, known, document.get("connectors", ())), now), None)
+        if match is None:
+            return learnt, ""
+        # The team applies to all alarms of the entity, so it must not replace one that a service has from its host.
+        return match.act, "" if known.team else match.rule.team
+
+    def _team_changes(self, document: Document, team: str) -> Document:
+        """Return the field updates that assign a rule's team to the entity, or remove the team of an earlier rule."""
+        current = document.get("team") or ""
+        came_with_a_call = document["_id"] in self._heartbeats and current == team
+        is_pinned = "team" in document.get("pinned", ())
+        has_own_team = is_pinned or (current and not _has_rule_team(document) and not came_with_a_call)
+        wanted = {"rule_team": None} if has_own_team else {"team": team or None, "rule_team": team or None}
+        return {name: value for name, value in wanted.items() if value != (document.get(name) or None)}
+
+
+def _host_in(stored: Mapping[str, Document], entity_id: str) -> dict[str, Document]:
+    host = host_of(entity_id) or ""
+    return {host: stored[host]} if host in stored else {}
+
+
+def _has_rule_team(document: Document) -> bool:
+    is_pinned = "team" in document.get("pinned", ())
+    return "rule_team" in document and document.get("team") == document["rule_team"] and not is_pinned
+
+
+def _habit(document: Document, awake_since: float) -> SendingPattern | None:
+    if not document.get("polled"):
+        return None
+    heard = document["heard"]
+    return (msgspec.convert(document.get("habit"), SendingPattern | None) or SendingPattern(heard, heard)).after(
+        heard, awake_since
+    )
+
+
+def _silence(
+    document: Document,
+    *,
+    watch: SilenceTimeout | None,
+    now: float,
+    awake_since: float,
+    closed_until: ClosedUntil,
+) -> Document:
+    """Compute the entity fields that record whether it is silent, and when to check it next."""
+    is_source = document.get("type") == "connector"
+    if watch is None:
+        removed = ("watched_since", "silent_since", "wake_at", "excuse")
+        # ``heard`` is no longer updated for an unwatched entity, so remove it too.
+        return dict.fromkeys(removed if is_source else (*removed, "heard"))
+
+    was_silent, since = document.get("silent_since") is not None, document.get("watched_since", 0.0)
+    old = msgspec.convert(document.get("watch"), SilenceTimeout | None)
+    is_new_watch = old is None or watch.slack < old.slack or watch.cron != old.cron
+    if watch.rule and not was_silent and is_new_watch:
+        # ``heard`` may be stale until the workers have loaded the new watch.
+        since = now + (SHORTEST_TIMEOUT.slack if is_source else 0.0)
+    last = document.get("heard", since)
+    start = max(last, since)
+    due, deadline = watch.due(start), watch.deadline(start)
+
+    excuse = msgspec.convert(document.get("excuse"), DeadlineExtension | None)
+    if excuse is not None and excuse.last != start:
+        excuse = None
+    if watch.rule and not was_silent and due <= now:
+        if excuse is not None:
+            # The window may have been ended or extended since the last check.
+            known_until = min(excuse.until, now)
+            excuse = DeadlineExtension(start, closed_until(known_until) or known_until)
+        elif until := closed_until(due) or closed_until(min(deadline, now)):
+            excuse = DeadlineExtension(start, until)
+    if excuse is not None:
+        deadline = max(deadline, watch.deadline_from(excuse.until))
+    if not was_silent:
+        # Sources could not send while Canopsis was down, so allow them time after a restart.
+        deadline = max(deadline, awake_since + min(watch.after, SHORTEST_TIMEOUT.after))
+
+    if now < due:
+        wake_at = due
+    elif excuse is not None and now < excuse.until:
+        wake_at = min(excuse.until, now + RECHECK_CLOSED_HOURS)
+    else:
+        wake_at = deadline
+    is_silent = deadline <= now
+    return {
+        "watched_since": since,
+        "silent_since": last if is_silent else None,
+        "wake_at": None if is_silent else wake_at,
+        "excuse": excuse,
+    }

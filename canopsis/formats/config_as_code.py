@@ -1,0 +1,127 @@
+"""Reads configuration items (rules, roles and so on) from YAML, JSON and CSV files, and resolves their secrets."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import yaml
+
+from canopsis.core.config_as_code.items import DEFAULT_KIND, Item, item_of
+from canopsis.core.config_as_code.references import ENV, resolved
+from canopsis.errors import InputError, SiteError, bounded
+from canopsis.formats import spreadsheets, yaml12
+from canopsis.formats.encodings import read_lines
+
+_SHEETS = (".csv", ".tsv")
+SUFFIXES = (".yml", ".yaml", ".json", *_SHEETS)
+"""The file extensions that are read when a folder is given."""
+
+_COMMON_MISTAKES = (
+    (re.compile(r"^```"), "is a Markdown code fence: delete it"),
+    (re.compile(r"^\s*(//|/\*)"), "is a comment that neither format has: delete it, or begin it with #"),
+    (re.compile(r"^ *\u00a0|^[^:]*:\u00a0"), "has a no-break space: replace it with a plain space"),
+    (re.compile(r"^ *\t"), "has a tab: indent with spaces, not tabs"),
+)
+
+
+class Located(NamedTuple):
+    """A configuration item and the name of the file that defines it."""
+
+    item: Item
+    file: str
+
+
+def items_in(names: Iterable[str], default_kind: str = DEFAULT_KIND) -> list[Located]:
+    """Read configuration items from files, folders or standard input (``-``). Raises InputError and SiteError.
+
+    ``usual`` is the default for items without a ``kind`` field.
+    """
+    files = [file for name in names for file in _files(name)]
+    return [each for file in files for each in items_of(file, documents_of(file, read_lines(file)), default_kind)]
+
+
+def items_of(file: str, documents: Iterable[object], default_kind: str = DEFAULT_KIND) -> list[Located]:
+    """Convert parsed documents, each one item or a list of items, to configuration items. Raises InputError."""
+    return [Located(item_of(each, file, default_kind), file) for document in documents for each in listed(document)]
+
+
+def listed(document: object) -> list[object]:
+    return document if isinstance(document, list) else [document]
+
+
+def documents_in(name: str) -> list[object]:
+    """Parse the YAML, JSON or CSV in a file, a folder or standard input (``-``). Raises InputError and SiteError."""
+    return [document for file in _files(name) for document in documents_of(file, read_lines(file))]
+
+
+def _files(name: str) -> Iterator[str]:
+    path = Path(name)
+    if name == "-" or not path.is_dir():
+        yield name
+        return
+    try:
+        found = sorted(path.iterdir())
+    except OSError as error:
+        raise _unreadable(name, error) from None
+    # Skip hidden files such as .gitlab-ci.yml, which belong to other tools.
+    for each in found:
+        if each.suffix.lower() in SUFFIXES and not each.name.startswith("."):
+            yield from _files(str(each))
+
+
+def documents_of(file: str, lines: Iterable[str]) -> list[object]:
+    """Parse a file into documents. A CSV file becomes one lookup table named after it. Raises InputError, SiteError."""
+    path = Path(file)
+    text = ""
+    try:
+        if path.suffix.lower() in _SHEETS:
+            return [{"kind": "table", "id": path.stem, "rows": spreadsheets.table(lines)}]
+        text = "".join(lines)
+        return [document for document in yaml12.documents(text) if document is not None]
+    except OSError as error:
+        raise _unreadable(file, error) from None
+    except yaml.YAMLError as error:
+        why = " ".join(str(error).replace('in "<unicode string>",', "at").split())
+        hint = _syntax_hint(text, error)
+        raise InputError(file, why, "YAML or JSON", f"{file} is not YAML or JSON: {bounded(why)}; {hint}") from None
+
+
+def _syntax_hint(text: str, error: yaml.YAMLError) -> str:
+    """Return the likely cause of a syntax error. The parser often notices it some lines later."""
+    mark = getattr(error, "problem_mark", None)
+    lines = text.splitlines()[: mark.line + 1 if mark else None]
+    for pattern, advice in _COMMON_MISTAKES:
+        for number, line in reversed(list(enumerate(lines, 1))):
+            if pattern.search(line):
+                return f"line {number} {advice}"
+    return "indent with spaces, put a plain space after each colon, and quote a text that contains a colon"
+
+
+def _unreadable(name: str, error: OSError) -> SiteError:
+    return SiteError(f"{name} cannot be read: {error.strerror or error}")
+
+
+def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.environ) -> list[Located]:
+    """Replace the items' references to environment variables and files with the secret values. Raises InputError."""
+    return [Located(resolved(each.item, partial(_secret, each, variables)), each.file) for each in items]
+
+
+def _secret(owner: Located, variables: Mapping[str, str], field: str, source: str, name: str) -> str:
+    where = f"{owner.file}: {owner.item.kind} {owner.item.id}: {field}"
+    if source == ENV:
+        found, allowed = variables.get(name, ""), "a variable that is set and not empty"
+    else:
+        path = Path(owner.file).parent / name
+        try:
+            found, allowed = "".join(read_lines(str(path.absolute()))).rstrip("\r\n"), "a file that is not empty"
+        except OSError as error:
+            found, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
+    # CI systems pass an empty value for an undefined secret.
+    if not found:
+        raise InputError(where, {source: name}, allowed)
+    return found

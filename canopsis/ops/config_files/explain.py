@@ -1,0 +1,180 @@
+"""Explains settings, and prints samples, effective values and the reference page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from canopsis.engines.chain import default_chain
+from canopsis.errors import ConfigError
+from canopsis.ops.config_files.ini import ParsedFile, suggest_names
+from canopsis.ops.config_files.model import (
+    CHAIN,
+    ENGINE,
+    FILES,
+    File,
+    Key,
+    Section,
+    engine_options,
+    keys_of,
+    section_of,
+)
+from canopsis.runtime.settings import EngineSettings
+
+MASK = "********"
+
+
+@dataclass(frozen=True, slots=True)
+class DocumentedKey:
+    """A configuration key with its file and section title, such as ``engine:NAME``."""
+
+    file: File
+    section: str
+    key: Key
+
+    def names(self) -> set[str]:
+        """Return the search terms that match this key in ``canopsis config explain``."""
+        return {
+            self.key.name,
+            f"{self.section}.{self.key.name}",
+            self.section,
+            self.file.name,
+            f"{self.file.name}:{self.section}.{self.key.name}",
+        }
+
+    def facts(self) -> dict[str, object]:
+        return {
+            "file": self.file.name,
+            "section": self.section,
+            "key": self.key.name,
+            "doc": self.key.doc,
+            "kind": self.key.kind.name,
+            "allowed": self.key.kind.allowed,
+            "default": self.key.default,
+            "required": self.key.default is None,
+            "secret": self.key.secret,
+            "since": self.key.since,
+        }
+
+
+def entries() -> Iterator[DocumentedKey]:
+    for file in FILES.values():
+        for section in file.sections:
+            yield from (DocumentedKey(file, section.title(), key) for key in section.keys)
+            if section.name == ENGINE:
+                for engine, options in engine_options().items():
+                    yield from (DocumentedKey(file, f"{ENGINE}{engine}", key) for key in options)
+
+
+def find(wanted: str) -> list[DocumentedKey]:
+    """Return the configuration keys that match a key name, ``SECTION.KEY``, a section or a file name.
+
+    Raises ConfigError, with a spelling suggestion, if nothing matches.
+    """
+    section, dot, key = wanted.rpartition(".")
+    general = f"{ENGINE}NAME.{key}" if dot and section.startswith(ENGINE) else wanted
+    found = [entry for entry in entries() if {wanted, general} & entry.names()]
+    if not found:
+        hint = suggest_names(wanted, {entry.key.name for entry in entries()}, what="keys")
+        raise ConfigError(f"{wanted}: no such key, section or file; {hint}")
+    return found
+
+
+def explain(entry: DocumentedKey) -> str:
+    key = entry.key
+    return "\n".join(
+        (
+            f"{key.name}   etc/{entry.file.name} [{entry.section}]",
+            f"  {key.doc}",
+            f"  allowed: {key.kind.allowed}",
+            f"  default: {_default(key)}",
+            f"  since:   {key.since}" + ("   (a secret)" if key.secret else ""),
+        )
+    )
+
+
+def sample(file: File) -> str:
+    """Return a sample configuration file with every key at its default. Required keys are set to CHANGE-ME."""
+    parts = [f"# etc/{file.name}: {file.doc}\n"]
+    for section in file.sections:
+        many = default_chain().engines if section.name == ENGINE else ()
+        parts += [_sample_engine(engine) for engine in many] or [_sample_section(section, section.title(), {})]
+    return "\n".join(parts)
+
+
+def _sample_section(section: Section, title: str, given: Mapping[str, str]) -> str:
+    lines = [f"# {section.doc}", f"[{title}]"]
+    for key in keys_of(section, title).values():
+        default = "CHANGE-ME" if key.default is None else key.default
+        lines += (f"# {key.doc}", f"#   allowed: {key.kind.allowed}")
+        lines.append(f"{key.name} = {given.get(key.name, default)}".rstrip())
+    return "\n".join(lines) + "\n"
+
+
+def _sample_engine(engine: EngineSettings) -> str:
+    title = f"{ENGINE}{engine.name}"
+    section = replace(_section_of_engines(), doc=f"The engine {engine.name}.")
+    return _sample_section(section, title, {"next": ",".join(engine.next), "process": engine.process})
+
+
+def _section_of_engines() -> Section:
+    return next(section for section in CHAIN.sections if section.name == ENGINE)
+
+
+def effective(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]:
+    """Return ``{section: {key: {"value": text, "from": "file" or "default"}}}`` for a file, with secrets masked."""
+    shown: dict[str, dict[str, dict[str, str]]] = {}
+    for name, found in values.sections.items():
+        section = section_of(values.file, name)
+        keys = keys_of(section, name) if section else {}
+        shown[name] = {
+            key: {
+                "value": MASK if keys[key].secret else keys[key].kind.show(value),
+                "from": "file" if (name, key) in values.given else "default",
+            }
+            for key, value in found.items()
+        }
+    return shown
+
+
+def reference() -> str:
+    parts = [_HEAD]
+    for file in FILES.values():
+        parts.append(f"## etc/{file.name}\n\n{file.doc}\n\n{_readers(file)}\n")
+        for section in file.sections:
+            parts.append(f"### [{section.title()}]\n\n{section.doc}\n\n{_table(section.keys)}")
+            if section.name == ENGINE:
+                parts += (
+                    f"### [{ENGINE}{engine}]\n\nIn addition to the keys of every engine:\n\n{_table(options)}"
+                    for engine, options in engine_options().items()
+                )
+    return "\n".join(parts)
+
+
+_HEAD = """# Configuration reference
+
+Made by `canopsis config explain --markdown` from the model that also reads and checks the files; do not edit.
+
+Files are INI: `[section]`, then `key = value`; a line that begins with `#` or `;` is a comment. They are in `etc/`
+of the prefix and are written by the roles only: change a variable and run `site.yml` again. `canopsis config check`
+lists all problems, `canopsis config show` prints the values in effect, `canopsis config explain KEY` explains a key.
+A time is a [duration](rules.md#durations-dates-and-quotes), such as `90`, `15m`, `1h30m` or `2w`. A value may be in
+quotes, and may be followed by ` # comment`. Passwords, secrets and keys are read exactly as written.
+"""
+
+
+def _readers(file: File) -> str:
+    readers = ", ".join(f"`{service}`" for service in file.readers) or "the commands in `bin/`"
+    return f"Read by {readers}; mode at most `{file.mode:04o}`."
+
+
+def _table(keys: tuple[Key, ...]) -> str:
+    rows = ["| key | meaning | allowed | default | since |", "|---|---|---|---|---|"]
+    rows += (f"| `{k.name}` | {k.doc} | {k.kind.allowed} | {_default(k, '`')} | {k.since} |" for k in keys)
+    return "\n".join(rows) + "\n"
+
+
+def _default(key: Key, quote: str = "") -> str:
+    if key.default is None:
+        return "none (required)"
+    return f"{quote}{key.default}{quote}" if key.default else "empty"

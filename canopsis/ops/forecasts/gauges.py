@@ -1,0 +1,51 @@
+"""Measures the remaining capacity of this host's disks and memory, and of the site's queues."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from canopsis.core.forecasts.forecast import MAX_QUEUED_MESSAGES, Kind
+from canopsis.ops import free_disk
+from canopsis.ops.prefix import Prefix
+
+MEMINFO = Path("/proc/meminfo")
+
+_DISK_RESERVE = 500_000_000
+"""RabbitMQ blocks publishers when free disk space falls to this many bytes, by default."""
+
+_MEMORY_RESERVE = 0.05
+"""The fraction of memory that must stay available. Below it, a host swaps or kills processes."""
+
+_KILOBYTES = re.compile(r"^(MemTotal|MemAvailable):\s+(\d+)", re.MULTILINE)
+
+
+@dataclass(frozen=True, slots=True)
+class Gauge:
+    """A capacity measurement. ``room`` is the remaining bytes or messages, and is 0 or less when exhausted."""
+
+    kind: Kind
+    name: str
+    room: float
+
+
+def read(prefix: Prefix, status: Mapping[str, Any] | None) -> list[Gauge]:
+    """Measure the free disk, memory and queue capacity. ``status`` is the API's status response, if available."""
+    disks = [Gauge("disk", prefix.shown(path), free - _DISK_RESERVE) for path, free in free_disk.disks(prefix)]
+    return [*disks, *_memory(), *_queues(status or {})]
+
+
+def _memory() -> Iterator[Gauge]:
+    try:
+        found = {name: int(size) * 1024 for name, size in _KILOBYTES.findall(MEMINFO.read_text())}
+        yield Gauge("memory", "", found["MemAvailable"] - int(found["MemTotal"] * _MEMORY_RESERVE))
+    except (OSError, KeyError):
+        return  # A sandbox may hide /proc/meminfo.
+
+
+def _queues(status: Mapping[str, Any]) -> Iterator[Gauge]:
+    if queues := status.get("queues"):
+        yield Gauge("queue", "", MAX_QUEUED_MESSAGES - sum(each["messages"] or 0 for each in queues))

@@ -1,0 +1,76 @@
+"""Computes this host's capacity forecasts, reports them to the API, and opens and resolves their alarms."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+
+from canopsis.core.forecasts import forecast
+from canopsis.core.forecasts.forecast import Forecast, Limit
+from canopsis.errors import ConfigError, SiteError
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import client
+from canopsis.ops.forecasts import certificates, gauges, history
+from canopsis.ops.prefix import Prefix
+
+_STATES = {"ok": 0, "warning": 1, "critical": 2}
+
+
+def current_forecasts(prefix: Prefix, status: Mapping[str, Any] | None, now: float) -> list[Forecast]:
+    """Return fresh capacity forecasts for this host, plus other hosts' from the API's ``status``. Saves nothing."""
+    past, host = history.load(prefix).with_(gauges.read(prefix, status), now), socket.gethostname()
+    own = [forecast.build_forecast(host, each) for each in (*past.limits(), *certificates.limits(prefix, now))]
+    reported = msgspec.convert((status or {}).get("forecasts", []), list[Forecast])
+    return forecast.soonest_first([*own, *(each for each in reported if each.host != host)])
+
+
+def record(prefix: Prefix, now: float) -> None:
+    """Measure capacity and report it to the API. Raises SiteError or ConfigError, but saves the measurement first."""
+    past = history.load(prefix).with_(gauges.read(prefix, fetch_status(prefix)), now)
+    try:
+        if prefix.etc("client.conf").exists():
+            past.raised = _report(prefix, [*past.limits(), *certificates.limits(prefix, now)], past.raised, now)
+    finally:
+        history.save(prefix, past)
+
+
+def fetch_status(prefix: Prefix) -> dict[str, Any] | None:
+    """Return the API's status, or None if it is unavailable, so that measuring continues during an outage."""
+    with suppress(SiteError, ConfigError):
+        found: dict[str, Any] = Api(client(prefix)).data("GET", f"{PREFIX}/status")[0]
+        return found
+    return None
+
+
+def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now: float) -> list[str]:
+    """Send the forecasts to the API, and return the resources that now have an alarm.
+
+    Events are sent only to raise or clear an alarm, so a healthy site gets no forecast entities.
+    """
+    api, host = Api(client(prefix)), socket.gethostname()
+    api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
+    found = [forecast.build_forecast(host, each) for each in limits]
+    if events := [_event(each, host, now) for each in found if each.state != "ok" or each.subject in raised]:
+        api.data("POST", f"{PREFIX}/events", msgspec.json.encode(events))
+    return [each.subject for each in found if each.state != "ok"]
+
+
+def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
+    """Build a forecast's alert event. The alarm expires unless renewed, and the source is never reported as silent."""
+    return {
+        "connector": "canopsis",
+        "connector_name": "forecasts",
+        "event_type": "check",
+        "component": found.host or "canopsis",
+        "resource": f"forecast {found.subject}",
+        "state": _STATES[found.state],
+        "output": found.what,
+        "long_output": found.problem().todo if found.state != "ok" else "",
+        "alert_fingerprint": host,
+        "alert_ends": now + forecast.VALID_SECONDS,
+    }

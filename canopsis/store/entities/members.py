@@ -1,0 +1,117 @@
+"""Finds the entities with a given team, owner, tag, parent or info, for access scopes and list filters.
+
+A service inherits from its host, so the result lists hosts, plus only the services that differ from their host.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from canopsis.core.entities.entity import id_of, quoted
+from canopsis.core.entities.facts import INFOS
+from canopsis.core.entities.scope import Scope, intersect_scopes
+from canopsis.core.entities.selection import Members, Selection, Term
+from canopsis.core.entities.silence import alarm_entity_of_source
+from canopsis.core.matching import search, wildcards
+from canopsis.errors import InputError
+from canopsis.store.filters import FactQuery
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.field_names import escape
+from canopsis.store.mongo.pages import Condition
+from canopsis.store.mongo.query import Paging, as_list, condition_of
+
+ENTITIES = "entities"
+"""The collection name. It is defined here because ``store/entities/__init__.py`` imports this module."""
+
+MAX_MEMBERS = 50_000
+"""The maximum number of hosts or services that one filter may resolve to, since queries include their names."""
+
+_CUMULATIVE_FACTS = ("tags", "parents")
+"""A service combines these facts with its host's. For all other facts, its own value overrides the host's."""
+
+_UNSET = {"$in": [None, ""]}
+
+
+def find(db: Store, selection: Selection) -> Members:
+    """Return the entities that match a selection now. Raises InputError if there are too many; StoreError."""
+    terms = sorted(selection.terms, key=lambda each: (each.field, sorted(each.values)))
+    with store_errors("reading entities"):
+        meeting = {term: _lookup(db, "component", _own_match(term), "name", term) for term in terms}
+        hosts = sorted(set(meeting[terms[0]]).intersection(*meeting.values()))
+        other = [_differs(term) for term in terms if term.field not in _CUMULATIVE_FACTS]
+        unlike: Condition = {"component": {"$in": hosts}, "$or": other}
+        but = _lookup(db, "resource", unlike, "_id", terms[0]) if other and hosts else []
+        also = _lookup(db, "resource", {"component": {"$nin": hosts}} | _services_of(meeting), "_id", terms[0])
+        sources = _lookup(db, "connector", {"$and": [_own_match(term) for term in terms]}, "_id", terms[0])
+    also += sources
+    if any(term.field == "team" for term in terms):
+        # The alarm of a silent source has the source's team, so that team must be able to see it.
+        also += map(alarm_entity_of_source, sources)
+    return Members(frozenset(map(quoted, hosts)), frozenset(but), frozenset(also))
+
+
+def narrowed(db: Store, query: FactQuery) -> Paging:
+    """Return the query's paging, with its scope limited to the matching entities. Raises InputError, StoreError."""
+    selection = query.selection()
+    if not selection.terms:
+        return query.paging
+    chosen = Scope((frozenset({replace(selection, members=find(db, selection))}),))
+    return replace(query.paging, within=intersect_scopes(query.paging.within, chosen))
+
+
+def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) -> list[str]:
+    wanted = {"type": kind, "deleted": {"$in": [None, False]}} | condition
+    found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MAX_MEMBERS + 1)]
+    if len(found) > MAX_MEMBERS:
+        allowed = f"a fact that at most {MAX_MEMBERS} entities have without inheriting it: choose a rarer one"
+        raise InputError(term.field, ", ".join(sorted(term.values)), allowed)
+    return found
+
+
+def _services_of(meeting: Mapping[Term, list[str]]) -> Condition:
+    """Return the filter for services that match at least one term themselves, and inherit the rest from their host."""
+    own = {term: _of_service(term) for term in meeting}
+    every = [{"$or": [own[term], _inherits(term, hosts)]} for term, hosts in meeting.items()] if len(own) > 1 else []
+    return {"$and": [{"$or": list(own.values())}, *every]}
+
+
+def _inherits(term: Term, hosts: list[str]) -> Condition:
+    return {"component": {"$in": hosts}} | ({} if term.field in _CUMULATIVE_FACTS else _lacks(term))
+
+
+def _differs(term: Term) -> Condition:
+    # ``$exists`` is redundant, but lets MongoDB use an index.
+    return {_stored(term): {"$exists": True}, "$nor": [_lacks(term), _own_match(term)]}
+
+
+def _lacks(term: Term) -> Condition:
+    return {_stored(term): {"$exists": False} if _info(term) else _UNSET}
+
+
+def _own_match(term: Term) -> Condition:
+    """Return the filter for entities that match a term with their own facts, ignoring inherited ones."""
+    values = sorted(term.values)
+    if _info(term):
+        return condition_of(search.of_infos(((_info(term), each) for each in values), escape)[0])
+    found = condition_of(search.any_of(term.field, map(id_of, values) if term.field == "parents" else values))
+    return {"$and": [found, {term.field: {"$ne": ""}}]}
+
+
+def _of_service(term: Term) -> Condition:
+    """Return the filter for services that match a term themselves. Their own host does not count as a parent."""
+    if term.field != "parents":
+        return _own_match(term)
+    of_host = {"$first": {"$split": ["$_id", "/"]}}
+    host = {"$replaceOne": {"input": of_host, "find": "resource:", "replacement": "component:"}}
+    named = "|".join(wildcards.like(id_of(each), "parent") for each in sorted(term.values))
+    holds = {"$and": [{"$ne": ["$$this", host]}, {"$regexMatch": {"input": "$$this", "regex": named}}]}
+    return _own_match(term) | {"$expr": {"$anyElementTrue": [{"$map": {"input": as_list("$parents"), "in": holds}}]}}
+
+
+def _info(term: Term) -> str:
+    return term.field.partition(".")[2]
+
+
+def _stored(term: Term) -> str:
+    return f"{INFOS}.{escape(_info(term))}" if _info(term) else term.field

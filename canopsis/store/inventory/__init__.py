@@ -1,1 +1,0 @@
-"""Stores what users and imports write about entities: inventory data, comments, and imports in progress."""

@@ -1,0 +1,64 @@
+"""Reads the notification history of one alarm, at a cost that does not grow with the number of reminders."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import datetime
+
+from pymongo import ASCENDING, DESCENDING
+
+from canopsis.core.notifications.why.explanation import Delivery
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.notifications import COLLECTION
+
+MAX_RULES = 50
+AT_EACH_END = 25
+
+_OUTCOME = ("state", "attempts", "wake_at", "sent", "failed", "receipt", "reason")
+_FIELDS = ("rule", "receiver", "happened", "created", "subject", "digest", *_OUTCOME)
+
+
+def deliveries(db: Store, alarm_id: str, rules: Collection[str] | None = None) -> tuple[list[Delivery], bool]:
+    """Return an alarm's first and last notifications for each rule, and whether any may have been omitted.
+
+    A message that was included in a digest gets the digest's delivery result. Raises StoreError.
+    """
+    with store_errors("reading notifications"):
+        names = sorted(db[COLLECTION].distinct("rule", {"alarm_id": alarm_id}) if rules is None else rules)
+        by_rule = [_first_and_last(db, alarm_id, name) for name in names[:MAX_RULES]]
+        rows = sorted((row for each in by_rule for row in each), key=lambda row: (row["created"], row["_id"]))
+        wanted = sorted({row["digest"] for row in rows if "digest" in row})
+        digests = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": wanted}}, _OUTCOME)}
+    is_cut = len(names) > MAX_RULES or any(len(each) == 2 * AT_EACH_END for each in by_rule)
+    return [_delivery(row, digests.get(row.get("digest"), row)) for row in rows], is_cut
+
+
+def _first_and_last(db: Store, alarm_id: str, rule: str) -> list[Document]:
+    # An index keeps equal keys in insertion order, so no extra index by time is needed. The range matches exactly one
+    # rule; with an equality filter, the planner would always scan forwards.
+    condition = {"alarm_id": alarm_id, "rule": {"$gte": rule, "$lt": f"{rule} "}}
+    found: dict[str, Document] = {}
+    for way in (ASCENDING, DESCENDING):
+        order = [("alarm_id", way), ("rule", way)]
+        rows = db[COLLECTION].find(condition, _FIELDS, sort=order, hint="by_alarm")
+        found |= {row["_id"]: row for row in rows.limit(AT_EACH_END)}
+        if len(found) < AT_EACH_END:
+            break
+    return [*found.values()]
+
+
+def _delivery(row: Document, outcome: Document) -> Delivery:
+    settled: datetime = outcome.get("sent") or outcome.get("failed") or row["created"]
+    return Delivery(
+        notification_id=row["_id"],
+        rule=row["rule"],
+        t=settled.timestamp(),
+        created=row["created"].timestamp(),
+        happened=row["happened"],
+        state=outcome["state"],
+        attempts=outcome["attempts"],
+        next_attempt=outcome.get("wake_at"),
+        answer=outcome.get("reason") or outcome.get("receipt", ""),
+        **{name: row[name] for name in ("receiver", "subject", "digest") if name in row},
+    )

@@ -1,0 +1,34 @@
+"""Gives the notification pipeline read access to the database."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.notifications.notice import DeliveryResult, Notice, Problem
+from canopsis.store import alarms
+from canopsis.store.live_rules import StoreAccess
+from canopsis.store.notifications import notices, results
+
+
+@dataclass(frozen=True, slots=True)
+class StoredRecords:
+    """Reads alarms, notification state and delivery results from MongoDB. Every method raises StoreError.
+
+    Implements ``core.notifications.rounds.Records``.
+    """
+
+    database: StoreAccess
+
+    def alarms(self, alarm_ids: Collection[str]) -> list[Alarm]:
+        return self.database.ask(alarms.by_ids, sorted(alarm_ids))
+
+    def notices(self, alarm_ids: Collection[str]) -> list[Notice]:
+        return self.database.ask(notices.of_alarms, alarm_ids)
+
+    def followers(self, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
+        return self.database.ask(notices.followers, notice_ids)
+
+    def delivery_results(self, notification_ids: Collection[str]) -> dict[str, DeliveryResult]:
+        return self.database.ask(results.of_notifications, notification_ids)

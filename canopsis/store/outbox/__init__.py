@@ -1,1 +1,0 @@
-"""The state of notification delivery: locks and rate limits per receiver, digests, results and tickets."""
