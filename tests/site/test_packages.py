@@ -342,8 +342,7 @@ def test_a_file_of_conda_forge_that_is_not_the_pinned_one_is_refused(small):
 def test_a_database_that_the_next_version_cannot_read_keeps_its_server(small):
     small.do("install", "mongodb")
     before = small.current("mongodb")
-    control = small.checkout / "packages/mongodb/control"
-    control.write_text(control.read_text() + "# another recipe\n")
+    change(small.checkout, "mongodb")
     data = small.prefix / "var/lib/mongodb/WiredTiger.turtle"
     data.parent.mkdir(parents=True)
     data.write_text("WiredTiger version\nmajor=10,minor=0,patch=2\n")
