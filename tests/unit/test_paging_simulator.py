@@ -37,7 +37,7 @@ def test_generated_days_keep_the_guarantee(summary):
 
 
 def test_days_that_once_broke_the_guarantee_keep_it():
-    seeds = [6032, 21138, 29783, 35335, 39324, 42271, 55568, 57162]
+    seeds = [6032, 21138, 29783, 35335, 39324, 42271, 55568, 57162, 79114]
     assert run_days(seeds).violations == {}
 
 

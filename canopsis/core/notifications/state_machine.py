@@ -395,17 +395,24 @@ class _Transition:
                 continue
 
             # While nobody has been reached, a run whose problems have recovered also serves the acknowledged ones.
-            if run is not None and run.escalates != escalates and not _awaits_return(run, demand):
-                _end_runs(notice, [run])
-                run = None
             if run is None:
                 run = self._start_run(owners, escalates=escalates)
+            elif run.escalates != escalates and not _awaits_return(run, demand):
+                run = self._replace_run(run, owners, escalates=escalates)
             run.paused_at = None
             if escalates:
                 run.follower_muted_at = demand.follower_muted_at
             problems = demand.active + demand.acknowledged if needs_announcement else demand.active
             escalators.append(Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation))
         return escalators
+
+    def _replace_run(self, old: EscalationRun, owners: Owners, *, escalates: bool) -> EscalationRun:
+        _end_runs(self._notice, [old])
+        run = self._start_run(owners, escalates=escalates)
+        if escalates:
+            # The acknowledged alarms have still reached nobody, so a late follower must not postpone their mark.
+            run.unreached_since, run.unnotified = old.unreached_since, old.unnotified
+        return run
 
     def _retire_run(self, run: EscalationRun, demand: _Demand) -> None:
         """End a run whose last problem was muted. If that problem has only recovered, pause the run."""
