@@ -125,6 +125,9 @@ class Duty:
         held = self._held_in(membership)
         if not held or membership.is_independent(self.rule.id):
             return NEVER
+        # A new rule cannot know whether a change of state since the acknowledgement was for the worse.
+        if surely and any(start > held.starts[0] and start in self._before_edit for start, _, _ in self.alarm.states):
+            return NEVER
         return held & between(self._informed_since(membership, surely=surely), inf)
 
     @cached_property
@@ -231,7 +234,8 @@ class Duty:
     def _surely_reached_in(self, roster: Roster) -> Periods:
         found = []
         for subject, periods in self.subjects():
-            changes = [*subject.muted.ends, *subject.active.starts, *subject.rises, *subject.departures]
+            changes = [*subject.muted.ends, *subject.maintenance.ends, *subject.active.starts]
+            changes += [*subject.rises, *subject.departures]
             changes += [mark.start for mark in subject.marks]
             if subject is not self.alarm:
                 # Behind an acknowledged cause, a late follower needs a page of its own.
@@ -239,6 +243,10 @@ class Duty:
                 changes += [moment for moment in arrivals if moment in subject.handled]
             for page in subject.pages:
                 shift = roster.get(page.destination, NEVER).span_at(page.created)
+                # A page that somebody got while on call no longer counts once they are only the fallback.
+                was_for_step = page.created in self.responsible.get(page.destination, NEVER)
+                if roster is self.model.fallback and was_for_step:
+                    continue
                 if page.rule == self.rule.id and page.created >= self.version.start and shift is not None:
                     end = min(next_after(changes, page.created), shift[1])
                     reported = max(page.state, self.alarm.state_at(page.created), key=SEVERITY.get)

@@ -108,7 +108,7 @@ def check_escalation(duty: Duty, report: Report) -> None:
         edge for each in alarm.memberships if not each.is_independent(duty.rule.id) for edge in (each.start, each.end)
     ]
     cause_mutes = [edge for each in alarm.memberships for mark in each.cause.marks for edge in (mark.start, mark.end)]
-    quiet_breaks = duty.short_breaks - alarm.muted - model.downtime
+    quiet_breaks = duty.short_breaks - alarm.muted - model.downtime.shifted(-BEAT)
     for start, end in split_at(escalating | quiet_breaks, regroupings + cause_mutes):
         run = (escalating & between(start, end)) - model.downtime
         if run:

@@ -66,9 +66,8 @@ def check_updates(model: DayModel, alarm: AlarmModel, report: Report) -> None:
         report.check("update_to_off_call", is_on_call or closes_incident, **about)
         key = (message.rule, destination)
         counts[key] = counts.get(key, 0) + 1
-        report.check(
-            "update_flood", counts[key] <= len(alarm.states) + len(alarm.actions) + len(alarm.flapping.spans), **about
-        )
+        changes = len(alarm.states) + len(alarm.actions) + len(alarm.flapping.spans) + ("resolve" in message.happened)
+        report.check("update_flood", counts[key] <= changes, **about)
 
 
 def check_resolution(model: DayModel, alarm: AlarmModel, duties: list[Duty], report: Report) -> None:

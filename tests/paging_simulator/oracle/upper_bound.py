@@ -9,7 +9,7 @@ from math import inf, log2
 from typing import NamedTuple
 
 from paging_simulator.observations import Message
-from paging_simulator.oracle.duties import SURELY_LONG, SURELY_SHORT, Duty, matching_periods
+from paging_simulator.oracle.duties import SURELY_LONG, SURELY_SHORT, Duty, matching_periods, shown_state
 from paging_simulator.oracle.guarantee import (
     BEAT,
     FEW_SECONDS,
@@ -136,10 +136,11 @@ def check_number(subject: AlarmModel, members: list[Member], pages: list[Message
         check("duplicate_page", not is_same or page.created - previous.created > BEAT / 2, page)
     shortest_repeat = min(member.duty.rule.repeat or inf for member in members)
     others, reminded_at = [], subject.opened
-    for page in pages:
+    for previous, page in pairwise([pages[0], *pages]):
+        reports_rise = "stateinc" in page.happened and SEVERITY[shown_state(page)] > SEVERITY[shown_state(previous)]
         if "reminder" in page.happened and page.created - reminded_at >= shortest_repeat - BEAT:
             reminded_at = page.created
-        else:
+        elif not reports_rise:
             others.append(page)
     if len(others) < 2:
         return

@@ -72,6 +72,9 @@ def first_group_change(alarm: AlarmModel, duties: dict[str, list[Duty]], now: fl
         for duty in duties[other]
         for moment in (*duty.may_notify.starts, *duty.must_be_due.starts, *duty.held.ends)
     ]
+    # Followers that match no rule do not wake a flapping cause, so a page for their number waits for its next timer.
+    if any(now in cause.flapping for cause in causes) and not all(duties[other] for other in others):
+        return now
     return next_after(moments, now - FEW_SECONDS)
 
 
