@@ -142,6 +142,9 @@ def _ensure_task(
         before = call.ask(tasks.create, new)
         if before is None:
             return new, False
+    if not _may_see(call, before):
+        detail = f"task {given.task_id} belongs to another user: choose another task_id"
+        raise RequestError(409, detail, {"field": "task_id", "value": given.task_id})
     return _check_same_action(before, given), True
 
 
@@ -170,9 +173,14 @@ def _check_same_action(task: Document, given: BulkAction) -> Document:
     return task
 
 
+def _may_see(call: Call, task: Document) -> bool:
+    """Another user's task can name alarms outside the caller's scope."""
+    return call.scope is None or task["author"] == call.user
+
+
 def _show(call: Call) -> Response:
     found = TASK.find(call)
-    if call.scope is not None and found["author"] != call.user:
+    if not _may_see(call, found):
         raise RequestError(404, f"you have no task {found['_id']}", {"field": "task_id", "value": found["_id"]})
     return one(_task_progress(call, found))
 

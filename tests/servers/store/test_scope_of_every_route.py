@@ -8,6 +8,7 @@ import json
 import re
 from collections.abc import Iterator
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 
@@ -204,3 +205,15 @@ def test_a_list_that_overlooks_the_scope_still_shows_nothing_foreign(site, monke
     monkeypatch.setattr(alarms, "fetch", lambda *_: Page(len(everything), everything))
     listed = site.web.call("GET", "/alarms", role="scoped").json
     assert ([each["component"] for each in listed["data"]], listed["total"]) == (["web-sw", "web1"], 2)
+
+
+def test_a_user_with_a_scope_cannot_retry_the_bulk_action_of_another(site):
+    foreign_id = site.alarm(FOREIGN_HOST)["_id"]
+    task = {"_id": "t1", "action": "ack", "author": "admin", "alarm_ids": [foreign_id], "refused": [], "sent": False}
+    site.db.tasks.insert_one(task | {"created": datetime.now(UTC)})
+
+    retry = {"action": "ack", "task_id": "t1", "with_followers": True}
+    response = site.ask(Request("POST", "/api/v1/alarms/actions", retry), "scoped")
+
+    assert (response.status_code, foreign_id in response.text) == (409, False)
+    assert site.db.tasks.find_one()["refused"] == []
