@@ -258,7 +258,7 @@ def get_with_steps(db: Store, alarm_id: str) -> Document | None:
     if alarm is None or not alarm.get("older"):
         return alarm
     steps = msgspec.convert(alarm["steps"], list[Step])
-    found = alarm_steps.read_older_steps(db, alarm_id, alarm["older"], MAX_STEPS_SHOWN - len(steps))
+    found = alarm_steps.read_older_steps(db, alarm["_id"], alarm["older"], MAX_STEPS_SHOWN - len(steps))
     if found is None:
         return alarm
     shown = restore_steps(steps, msgspec.convert(found[0], list[Step]))

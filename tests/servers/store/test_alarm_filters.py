@@ -1,8 +1,10 @@
 """Alarms are found by the facts of their entities and by their marks: in the database as in a stream."""
 
 import pytest
+from clockwork import Clockwork
 
 from canopsis.api.http.arguments import read_object
+from canopsis.core.alarms.steps import MAX_INLINE_STEPS
 from canopsis.core.entities.scope import Scope
 from canopsis.errors import InputError
 from canopsis.store import alarms
@@ -149,3 +151,14 @@ def test_groups_come_in_pages(store):
 def test_a_field_that_makes_no_groups_is_refused(by):
     with pytest.raises(InputError, match=r"by: .* team, owner"):
         read_object(groups.GroupQuery, {"by": by}, 0.0)
+
+
+def test_an_alarm_has_its_older_steps_when_it_is_read_by_its_short_name(store):
+    site = Clockwork(store)
+    site.check(2)
+    site.send(*(site.event("web/disk", event_type="comment", output=f"note {n}") for n in range(MAX_INLINE_STEPS + 5)))
+    alarm = site.alarm()
+
+    by_name = alarms.get_with_steps(store, alarm["display_name"])
+    assert len(by_name["steps"]) > len(alarm["steps"])
+    assert by_name == alarms.get_with_steps(store, alarm["_id"])
