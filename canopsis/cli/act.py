@@ -120,6 +120,8 @@ def _value(name: str, text: str, schema: Mapping[str, Any]) -> object:
     if schema.get("type", "") == "string" or not schema:
         return text
     if name == "state":
+        if "," in text:
+            raise InputError("--state", text, "one state, such as critical")
         return int(states(text))
     if name == "duration":
         return read_duration(text, "--duration", shortest=1, longest=MAX_DURATION)

@@ -86,6 +86,7 @@ def test_alarms_by_a_search(done):
         (["snooze", "a1", "--duration", "long"], "--duration"),
         (["snooze", "a1", "--duration", "1M"], "1m for minutes, or days such as 30d"),
         (["changestate", "a1", "--state", "bad"], "--state"),
+        (["changestate", "a1", "--state", "warning,critical"], "one state"),
     ],
 )
 def test_what_cannot_be_meant_is_refused(done, capsys, argv, text):
