@@ -14,7 +14,7 @@ from datetime import datetime
 from itertools import islice
 from typing import Any
 
-from canopsis.cli.arguments import seconds_argument
+from canopsis.cli.arguments import count_argument, seconds_argument
 from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.status import NAMES as STATUSES
@@ -103,7 +103,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--cause", metavar="ID", help="only the alarms grouped under this alarm (id or name)")
     parse.add_argument("--sort", metavar="FIELD", help="sort by this field (default: newest first)")
     parse.add_argument("--descending", action="store_true", help="with --sort: in descending order")
-    parse.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
+    parse.add_argument("--limit", type=count_argument, default=50, help="maximum number (%(default)s)")
     parse.add_argument("--columns", metavar="NAMES", help=f"these columns, comma-separated: {_COLUMNS}")
     parse.add_argument(
         "--group-by", metavar="FIELD", help="count the alarms by this field, such as component, team, tag or infos.site"

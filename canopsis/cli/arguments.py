@@ -20,3 +20,10 @@ def seconds_argument(text: str) -> float:
         return read_duration(text, "time", longest=inf)
     except InputError as error:
         raise argparse.ArgumentTypeError(f"{text!r} is not a valid time; use {error.allowed}") from None
+
+
+def count_argument(text: str) -> int:
+    """Parse a whole number that is not negative. Use it as the ``type`` of an argparse argument."""
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"{text!r} is not a valid number; use 0 or more")
+    return int(text)

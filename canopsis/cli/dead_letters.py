@@ -9,6 +9,7 @@ from typing import Any
 from urllib.parse import quote
 
 from canopsis.cli.alarms import cut
+from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
@@ -45,7 +46,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     listing.add_argument("--engine", help="only those of this engine")
     listing.add_argument("--field", help="only those refused because of this field")
     listing.add_argument("--search", help="words to search for in the reason")
-    listing.add_argument("--limit", type=int, default=20, help="maximum number (%(default)s)")
+    listing.add_argument("--limit", type=count_argument, default=20, help="maximum number (%(default)s)")
     show = verbs.add_parser("show", help="show a dead letter with its original bytes")
     show.add_argument("id", metavar="ID")
     replay = verbs.add_parser("replay", help="publish the original bytes again")

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
+from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import (
     DONE,
     NOT_DONE,
@@ -82,7 +83,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
         return found
 
     listing = verb("list", _list, "list entities")
-    listing.add_argument("--limit", type=int, default=50, help="maximum number (%(default)s)")
+    listing.add_argument("--limit", type=count_argument, default=50, help="maximum number (%(default)s)")
     show = verb("show", _show, "show an entity with its facts and comments", 1)
     change = verb("set", _set, "change facts of an entity; an unknown entity is created", 1)
     change.add_argument("facts", nargs="+", metavar="NAME=VALUE", help="team, owner, tags, parents, or an info")

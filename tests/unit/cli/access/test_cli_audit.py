@@ -67,3 +67,8 @@ def test_roles_need_not_say_that_they_are(api, capsys, tmp_path):
     api.answer([{"id": "web-team", "rights": ["*:read"], "perimeter": ["web*"]}])
     assert role.main(["list"]) == 0
     assert capsys.readouterr().out.splitlines()[-1].split() == ["web-team", "*:read", "web*"]
+
+
+def test_a_negative_limit_is_rejected(api, capsys):
+    assert audit.main(["list", "--limit", "-1"]) == 2
+    assert "use 0 or more" in capsys.readouterr().err
