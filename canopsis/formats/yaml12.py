@@ -72,17 +72,20 @@ class _Reader:
     def __init__(self, *, verbatim_numbers: bool) -> None:
         self._verbatim_numbers = verbatim_numbers
         self._cache: dict[int, Any] = {}
+        self._in_progress: set[int] = set()
 
     def value(self, node: yaml.Node) -> Any:  # noqa: ANN401 - any YAML value
+        if id(node) in self._in_progress:
+            raise yaml.constructor.ConstructorError(None, None, "a value contains an alias of itself", node.start_mark)
         if id(node) not in self._cache:
+            self._in_progress.add(id(node))
             if isinstance(node, yaml.ScalarNode):
                 self._cache[id(node)] = self._scalar(node)
             elif isinstance(node, yaml.SequenceNode):
-                found: list[Any] = []
-                self._cache[id(node)] = found
-                found += [self.value(each) for each in node.value]
+                self._cache[id(node)] = [self.value(each) for each in node.value]
             else:
                 self._cache[id(node)] = self._mapping(node)
+            self._in_progress.remove(id(node))
         return self._cache[id(node)]
 
     def _mapping(self, node: yaml.Node) -> dict[str, Any]:
@@ -93,6 +96,8 @@ class _Reader:
                 raise yaml.constructor.ConstructorError(None, None, "a key must be a string", key.start_mark)
             if key.value == "<<" and not key.style:
                 for each in value.value if isinstance(value, yaml.SequenceNode) else [value]:
+                    if not isinstance(each, yaml.MappingNode):
+                        raise yaml.constructor.ConstructorError(None, None, "<< needs a mapping", each.start_mark)
                     merged = self.value(each) | merged
             elif key.value in found:
                 raise yaml.constructor.ConstructorError(None, None, f"the key {key.value} twice", key.start_mark)

@@ -54,7 +54,7 @@ def test_an_alias_costs_nothing_and_a_wrong_key_is_told():
     levels = [f"a{number}: &a{number} [{', '.join([f'*a{number - 1}'] * 10)}]" for number in range(1, 30)]
     [found] = yaml12.documents("\n".join(["a0: &a0 [x]", *levels]))
     assert len(found["a29"]) == 10
-    for text in ("a: 1\na: 2", "? [a]\n: 1"):
+    for text in ("a: 1\na: 2", "? [a]\n: 1", "<<: 1", "a: &x {b: *x}", "a: &x [*x]"):
         with pytest.raises(yaml.YAMLError):
             list(yaml12.documents(text))
 
