@@ -40,7 +40,7 @@ def read_json(lines: Iterable[str]) -> Iterator[ParsedEvent]:
         yield from (_parse_nsca(number, line) for number, line in chain([first], iterator) if line.strip())
         return
     if _decode(first[1]) is None:
-        yield from _parse_multiline(first[1] + "".join(line for _, line in iterator))
+        yield from _parse_multiline("\n" * (first[0] - 1) + first[1] + "".join(line for _, line in iterator))
         return
     yield from _parse_line(*first)
     for number, line in iterator:
@@ -89,7 +89,8 @@ def _parse_line(number: int, line: str) -> Iterator[ParsedEvent]:
 
 def _parse_multiline(text: str) -> Iterator[ParsedEvent]:
     """Yield the events in a multi-line JSON value, or in several concatenated values."""
-    decoder, at = json.JSONDecoder(parse_constant=_reject_constant), 0
+    decoder = json.JSONDecoder(parse_constant=_reject_constant)
+    at = len(text) - len(text.lstrip())
     while at < len(text):
         try:
             value, at = decoder.raw_decode(text, at)

@@ -47,6 +47,7 @@ def test_json(text, events):
     ("text", "line", "reason"),
     [
         ("nonsense", 1, "not JSON: "),
+        ("\n\n{oops", 3, "not JSON: "),
         ("5", 1, "not a JSON object"),
         ("null", 1, "not a JSON object"),
         ("[1]", 1, "not a JSON object"),
