@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ansible.module_utils.canopsis_capacity import Finding
+from ansible.module_utils.canopsis_rabbitmq_cluster import REPLICAS
 
 HEALTHY_STATES = ("primary", "secondary")
 
@@ -90,8 +91,8 @@ def _nodes(cluster: Mapping[str, Any] | None, wanted: ExpectedMembers) -> Iterat
 
 
 def _queues(queues: Sequence[Mapping[str, Any]] | None, wanted: ExpectedMembers) -> Iterator[Finding]:
-    """Report quorum queues with fewer online replicas than there are brokers, counting at most five brokers."""
-    needed = min(len(wanted.nodes), 5)
+    """Report quorum queues with fewer online replicas than a deployment gives them."""
+    needed = min(len(wanted.nodes), REPLICAS)
     for queue in queues or ():
         replicas = list(queue.get("online") or ())
         if queue.get("type") == "quorum" and len(replicas) < needed:

@@ -130,3 +130,9 @@ def test_one_broker_needs_one_replica():
 def test_answers_are_read_as_they_were_registered(filters, known, expected):
     rows = filters["canopsis_health_findings"](["a"], {"a": known}, {"members": [], "nodes": ["rabbit@a"]})
     assert [row["found"] for row in rows] == expected
+
+
+def test_three_replicas_of_a_queue_are_enough_on_five_brokers():
+    nodes = [*NODES, "rabbit@d", "rabbit@e"]
+    report = replace(GOOD, cluster=CLUSTER | {"running_nodes": nodes, "disk_nodes": nodes})
+    assert found(report, replace(WANTED, nodes=tuple(nodes))) == []
