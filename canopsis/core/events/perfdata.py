@@ -222,7 +222,9 @@ class _LenientParser:
             kept = _range_text(text) if text else None
             good = kept is not None or not text
         if not good:
-            self._warnings.add(f"perf_data {metric} {name}", text, "is left out", _RANGES)
+            self._warnings.add(
+                f"perf_data {metric} {name}", text, "is left out", "a number" if name in _BOUNDS else _RANGES
+            )
         return kept or None
 
     def _end_words(self, end: int) -> None:

@@ -518,3 +518,8 @@ def test_any_array_is_read(value):
 
 def _without_type(item: PerfData) -> tuple[Any, ...]:
     return item.metric, item.value, item.unit, item.warn, item.crit, item.min, item.max
+
+
+def test_the_hint_for_a_bad_minimum_asks_for_a_number():
+    _, [warning] = read("a=1;;;x")
+    assert warning.endswith("allowed: a number")
