@@ -156,7 +156,8 @@ def test_a_field_that_makes_no_groups_is_refused(by):
 def test_an_alarm_has_its_older_steps_when_it_is_read_by_its_short_name(store):
     site = Clockwork(store)
     site.check(2)
-    site.send(*(site.event("web/disk", event_type="comment", output=f"note {n}") for n in range(MAX_INLINE_STEPS + 5)))
+    for number in range(MAX_INLINE_STEPS + 1):
+        site.act("comment", output=f"note {number}")
     alarm = site.alarm()
 
     by_name = alarms.get_with_steps(store, alarm["display_name"])

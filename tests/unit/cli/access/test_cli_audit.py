@@ -69,6 +69,7 @@ def test_roles_need_not_say_that_they_are(api, capsys, tmp_path):
     assert capsys.readouterr().out.splitlines()[-1].split() == ["web-team", "*:read", "web*"]
 
 
-def test_a_negative_limit_is_rejected(api, capsys):
-    assert audit.main(["list", "--limit", "-1"]) == 2
+def test_a_negative_limit_is_rejected(capsys):
+    with pytest.raises(SystemExit, match="2"):
+        audit.main(["list", "--limit", "-1"])
     assert "use 0 or more" in capsys.readouterr().err
