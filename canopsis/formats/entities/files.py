@@ -39,6 +39,9 @@ _TEXT_FORMATS = (
 )
 """Text formats that users upload by mistake, as (pattern for the first non-comment line, description, advice)."""
 
+_FENCE_BELOW_PROSE = re.compile(r'[^"]{1,2000}?\n```')
+"""Matches a code block below an introduction. After a quote, the ``` could be part of a cell."""
+
 _LEADING_COMMENTS = re.compile(r"(?:\s+|/\*.*?\*/|(?:#|;|//)[^\r\n]*)*+", re.DOTALL)
 _COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
 
@@ -68,6 +71,9 @@ def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Itera
         for pattern, kind, allowed in _TEXT_FORMATS:
             if re.match(pattern, first_line):
                 raise InputError("file", kind, allowed)
+
+        if _FENCE_BELOW_PROSE.match(content):
+            raise InputError("file", "a Markdown code block", "its content alone: delete the ``` and the text above")
 
         read_line = partial(text.readline, json_items.MAX_ITEM_CHARS)
         lines = chain(io.StringIO(head + read_line(), newline=""), iter(read_line, ""))

@@ -117,6 +117,7 @@ def test_each_bad_row_is_named_by_line_and_column():
         ('[{"host": "a"},\n// web\n{"host": "b"}]', "line 2, column 1: .*comments only at the top"),
         ('[{"host": "a"},]', "without a comma before ]"),
         ('```json\n[{"host": "a"}]\n```', "Markdown code block"),
+        ("Here are the hosts:\n\n```\nhost\nweb1\n```\n", "Markdown code block"),
         ("<!DOCTYPE html>\n<title>Log in</title>", "XML or HTML"),
         (" \n", "an empty file"),
         ("{entities: []}", "a name in double quotes"),
