@@ -20,7 +20,7 @@ from canopsis.store.access import audit, users
 from canopsis.store.access.users import AuthKey, User
 
 RECORD_INTERVAL = 60.0
-"""Minimum seconds between two records for the same API key, because programs use their keys constantly."""
+"""Minimum seconds between database writes of a key's time of last use. Programs use their keys constantly."""
 
 
 class KeyUsageRecorder:

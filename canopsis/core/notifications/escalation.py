@@ -52,7 +52,7 @@ _GOT_WORSE = TRANSITION_STEP_TYPES["state", True]
 
 
 class Reach(Enum):
-    """How far the pages to some destinations have come."""
+    """Whether a page to some destinations was delivered, is still being sent, or has failed."""
 
     REACHED = auto()
     IN_FLIGHT = auto()
@@ -65,7 +65,7 @@ def _deadline_of(page: Page) -> float:
 
 
 class Escalator:
-    """Advances one run in one round.
+    """Sends the pages that one escalation needs now.
 
     Attributes:
         reach: Whether any responsible destination has received a page, or is about to.
@@ -196,7 +196,7 @@ class Escalator:
         return self._flapping_occasion(page) if self.run.flapping else None
 
     def _flapping_occasion(self, page: Page) -> Occasion | None:
-        """Flapping mutes the changes of state, so these two signs of a real outage need pages of their own."""
+        """Return why a flapping alarm needs another page: it stayed down, or its group has multiplied."""
         if page.at < self._stayed_down_at <= self._now:
             return "stayed_down"
 
@@ -228,7 +228,7 @@ class Escalator:
                     self._page(destination, audience, occasion="reminder")
 
     def _retry_failed(self) -> None:
-        """Somebody may have repaired the receiver since."""
+        """Page the destinations again whose delivery failed a while ago. Somebody may have repaired them."""
         for destination in self._responsible.values():
             page = self._counting_page(destination.name)
             if page is None or page.result is not DeliveryResult.FAILED:
@@ -281,7 +281,7 @@ class Escalator:
         recipient.page, recipient.is_current = page, True
 
     def _waiting_since(self, recipient: Recipient) -> float | None:
-        """A page queues up behind an undelivered one, so it must not renew the hope of reaching the recipient."""
+        """Return since when the recipient has an undelivered page. A new page must not restart that timeout."""
         earlier = recipient.page
         if earlier is None or earlier.result is not DeliveryResult.PENDING:
             return None
@@ -351,7 +351,7 @@ class Escalator:
     # Who has been reached
 
     def _counting_page(self, name: str) -> Page | None:
-        """Return the last page to a destination, if it counts for this run."""
+        """Return the last message that paged a destination, unless it belongs to an escalation that has ended."""
         recipient = self.notice.find_recipient(name)
         if recipient is None:
             return None
@@ -359,7 +359,7 @@ class Escalator:
         return recipient.page if recipient.is_current or not self.run.escalates else None
 
     def _reach_of(self, names: Iterable[str], step: int = 0) -> Reach:
-        """Return how far the pages to these destinations have come. Only pages for ``step`` or later count."""
+        """Return the best delivery state among these destinations. Only pages for ``step`` or later count."""
         reach = Reach.NOBODY
         for name in names:
             page = self._counting_page(name)
@@ -382,7 +382,7 @@ class Escalator:
         return page.result is DeliveryResult.PENDING and self._now < _deadline_of(page)
 
     def _follow_private_receiver(self) -> None:
-        """The worker has queued the messages of a rule with a notifier. Only their results matter here."""
+        """Track the deliveries of a rule with a ``notifier``, whose messages the worker has already queued."""
         page = self.notice.ensure_recipient(PRIVATE_RECEIVER).page
         if page is None or page.result is DeliveryResult.DELIVERED:
             self.reach = Reach.REACHED

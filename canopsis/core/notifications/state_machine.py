@@ -219,7 +219,7 @@ class _Transition:
 
     @property
     def _muted_at(self) -> float | None:
-        """When the alarm was muted, if it can have followers. A follower's marks may have come with its cause."""
+        """When the alarm was acknowledged, snoozed or cancelled. None if it is grouped under a cause."""
         return _last_mute_time(self._alarm) if self._alarm.cause is None else None
 
     def _has_mute_changed(self, run: EscalationRun) -> bool:
@@ -305,7 +305,7 @@ class _Transition:
     # The alarm as a cause
 
     def _group_hold(self) -> Verdict | None:
-        """Return what holds back all the followers."""
+        """Return the reason to send nothing about any alarm grouped under this one, if there is one."""
         return (
             holds.check_maintenance(self._alert)
             or holds.check_pending(self._alert)
@@ -315,12 +315,12 @@ class _Transition:
         )
 
     def _recovery_hold(self) -> Verdict | None:
-        """Behind a cause that is OK again, the followers are probably only waiting for their next check."""
+        """Hold back the followers of a recovered cause. They are probably only waiting for their next check."""
         until = self._alarm.updated + MAX_RECOVERY_WAIT
         return Verdict("recovering", until=until) if not self._alarm.state and self._now < until else None
 
     def _young_cause_hold(self) -> Verdict | None:
-        """A cause waits for its own ``after``, because it may be about to get a cause itself."""
+        """Hold back a cause that is younger than the rule's delay. It may be about to get a cause itself."""
         until = self._followers_due_at
         return Verdict("young", until=until) if not self._notice.runs and self._now < until else None
 

@@ -13,7 +13,7 @@ BODY = b"[]"
 
 
 def expect(db: Store, host: str, mark: str, queues: Iterable[str]) -> None:
-    """Record that ``host`` now waits for this marker message to pass through ``queues``. Raises StoreError."""
+    """Record that a backup on ``host`` sends a sentinel message to see when ``queues`` have drained."""
     with store_errors("setting a mark"):
         db[COLLECTION].replace_one({"_id": f"mark:{host}"}, {"mark": mark, "queues": list(queues)}, upsert=True)
 
