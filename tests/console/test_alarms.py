@@ -283,7 +283,7 @@ def test_the_console_reads_a_search_as_the_api_does(admin):
     assert found == [dict(search.read(text, search_filters(AlarmQuery))) for text in texts]
 
 
-def test_d1_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, site, group):
+def test_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, site, group):
     page, chosen = admin.page, admin.page.get_by_role("toolbar")
     open_alarms(site, group, 1)
     admin.open(f"search={group}&acked=false")
@@ -303,7 +303,7 @@ def test_d1_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, s
     expect(chosen).to_have_count(0)
 
 
-def test_d2_all_is_all_that_match_or_none_while_they_load(admin, site, group):
+def test_all_is_all_that_match_or_none_while_they_load(admin, site, group):
     open_alarms(site, group, 101)
     later = re.compile(r"/alarms\?.*after=")
     admin.page.route(later, lambda _route: None)
@@ -318,7 +318,7 @@ def test_d2_all_is_all_that_match_or_none_while_they_load(admin, site, group):
     expect(admin.page.get_by_role("toolbar")).to_contain_text("101 selected")
 
 
-def test_d2_two_tags_find_what_has_both(admin, site, group):
+def test_two_tags_find_what_has_both(admin, site, group):
     site.send(check(f"{group}-both", 2, tags=["a", group]), check(f"{group}-one", 2, tags=[group]))
     eventually(lambda: site.alarms(f"&search={group}") == 2)
     admin.open(f"search={group}")

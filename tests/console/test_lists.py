@@ -50,7 +50,7 @@ def test_events_begin_without_those_of_the_engines(admin, site):
     expect(admin.page.get_by_role("cell", name="engine", exact=True)).to_have_count(0)
 
 
-def test_d7_the_rights_of_the_shipped_roles_are_shown(admin):
+def test_the_rights_of_the_shipped_roles_are_shown(admin):
     admin.open("screen=roles")
     admin.page.get_by_text("Rights of the built-in roles").click()
     expect(admin.page.locator(".shipped").get_by_role("cell", name="alarms:act")).to_be_visible()

@@ -239,7 +239,7 @@ def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session,
     site.web.call("DELETE", f"{NOTIFICATIONS}/team")
 
 
-def test_b3_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(admin, site):
+def test_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(admin, site):
     dialog = admin.page.get_by_role("dialog")
     admin.open("screen=mail-servers")
     admin.page.get_by_role("button", name="New").click()
@@ -259,7 +259,7 @@ def test_b3_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(adm
     site.web.call("DELETE", f"{NOTIFICATIONS}/short")
 
 
-def test_d5_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
+def test_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     page.clock.install(time=0)
     admin.open("screen=notification-rules")
@@ -273,7 +273,7 @@ def test_d5_an_error_stays_when_a_form_is_saved_right_after_typing(admin):
     assert dialog.get_by_role("alert").count() == 1
 
 
-def test_e3_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
+def test_a_rule_that_cannot_be_used_says_so_until_it_is_corrected(admin, site):
     old = {"id": "ahead", "type": "drop", "pattern": {"component": {"$regex": "^web(?!test)"}}}
     rules.put(site.db, rules.RuleUpdate("event-filter", old))
     rules.mark_unusable(site.db)

@@ -13,7 +13,7 @@ from servers import HOST
 
 
 @pytest.mark.long
-def test_b13_eight_tabs_on_plain_http_are_live_each_with_its_own_search(browser, site):
+def test_eight_tabs_on_plain_http_are_live_each_with_its_own_search(browser, site):
     names = [f"tab{uuid.uuid4().hex[:8]}x" for _ in range(7)]
     with proxied(HOST, site.web.port, site.stream.port) as proxy, visiting(browser, site) as first:
         url = f"{proxy.replace(HOST, PLAIN)}console"
@@ -34,7 +34,7 @@ def test_b13_eight_tabs_on_plain_http_are_live_each_with_its_own_search(browser,
             tab.await_live()
 
 
-def test_b13_a_browser_without_shared_workers_is_live_too(admin, site):
+def test_a_browser_without_shared_workers_is_live_too(admin, site):
     name = f"tab{uuid.uuid4().hex[:8]}x"
     admin.page.add_init_script("delete window.SharedWorker")
     admin.open(f"component={name}")
@@ -43,7 +43,7 @@ def test_b13_a_browser_without_shared_workers_is_live_too(admin, site):
     expect(admin.row(name)).to_be_visible()
 
 
-def test_b13_an_answer_that_stops_half_way_is_given_up(admin):
+def test_an_answer_that_stops_half_way_is_given_up(admin):
     class Stalling(BaseHTTPRequestHandler):
         def do_GET(self):
             self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 99\r\n\r\n{")

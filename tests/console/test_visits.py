@@ -39,7 +39,7 @@ def test_a_first_visit_shows_how_to_send_an_event_and_lights_up(browser, site):
         expect(visitor.row(f"{name}-web1")).to_be_visible()
 
 
-def test_d6_the_console_works_below_a_path_of_another_site(browser, site):
+def test_the_console_works_below_a_path_of_another_site(browser, site):
     with proxied(HOST, site.web.port, site.stream.port) as url, visiting(browser, site) as visitor:
         visitor.page.goto(url)
         visitor.page.get_by_label("Name").fill("some-admin")

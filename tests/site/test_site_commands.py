@@ -122,14 +122,14 @@ def test_secrets_are_for_their_owner(site):
         assert site.prefix.etc(name).stat().st_mode & 0o007 == 0, name
 
 
-def test_d5_logs_are_not_for_everybody(site):
+def test_logs_are_not_for_everybody(site):
     files = [path for path in site.prefix.log.rglob("*") if path.is_file()]
     assert {"supervisord.log", "webserver.log", "webserver-access.log", "mongodb.log"} <= {path.name for path in files}
     assert [str(path) for path in files if path.stat().st_mode & 0o007] == []
     assert site.prefix.log.stat().st_mode & 0o007 == 0
 
 
-def test_e5_the_users_of_the_site_may_change_how_long_events_are_kept(site):
+def test_the_users_of_the_site_may_change_how_long_events_are_kept(site):
     with site.database() as db:
         changes = migrations.ensure(db, Retention(events=86_400), shorten_retention=True)
         assert changes == ["index event_log.time_to_live keeps 86400 s"]

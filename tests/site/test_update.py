@@ -208,7 +208,7 @@ def test_the_site_has_documents_of_every_kind(old):
     assert empty <= {"trials", "departures"}
 
 
-def test_e2_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old):
+def test_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old):
     before = old.in_use()
     old.interrupt(at="  ready     canopsis")
     # All is built by now, and must be looked at all the same.
@@ -219,7 +219,7 @@ def test_e2_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(o
     old.demand_whole("refused")
 
 
-def test_e2_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old):
+def test_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old):
     copy = old.prefix.path.with_name("copy")
     assert copy.is_dir(), "the test before this one makes it"
     try:
@@ -234,7 +234,7 @@ def test_e2_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(o
             copy.rename(old.prefix.path)
 
 
-def test_e1_an_update_refuses_no_sender_and_keeps_every_document(old):
+def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     with sending(old) as answered:
         old.screen = old.install("new", *old.given())
     old.demand_whole("updated")
@@ -245,7 +245,7 @@ def test_e1_an_update_refuses_no_sender_and_keeps_every_document(old):
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
 
 
-def test_e4_every_documented_call_and_command_line_answers_with_every_field(old):
+def test_every_documented_call_and_command_line_answers_with_every_field(old):
     assert old.queries - old.program.queries() == set()
     now = old.program.use("after")
     assert {call: gone for call, had in old.answers.items() if (gone := had - now[call])} == {}
@@ -259,7 +259,7 @@ def test_what_only_this_release_had(old):
 
 
 def _of_the_first(old):
-    """E3, E4, E6: its rules, names and variables, and its MongoDB."""
+    """Check its rules, names and variables, and its MongoDB."""
     assert "mongodb stays at 6.0" in old.screen
     assert "cannot use ahead" in old.screen
     assert "cannot use ahead" in old.good("canopsis", "status")
@@ -273,7 +273,7 @@ def _of_the_first(old):
 
 
 def _of_the_second(old):
-    """E6: a run repairs what the first release did to data of MongoDB 8. B5: it has the variables of the run before."""
+    """A run repairs what the first release did to data of MongoDB 8, and has the variables of the run before."""
     old.program.call("GET", "me", headers=old.session)
     old.documents = old.program.documents()
     old.install(FIRST, "install", "mongodb")

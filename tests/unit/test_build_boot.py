@@ -78,7 +78,7 @@ def boot(tmp_path):
     return Boot(tmp_path)
 
 
-def test_f1_systemd_starts_a_site_that_root_built(boot):
+def test_systemd_starts_a_site_that_root_built(boot):
     assert "systemd starts the site at boot" in boot.good("start_at_boot")
     assert boot.asked() == [
         "daemon-reload",
@@ -88,7 +88,7 @@ def test_f1_systemd_starts_a_site_that_root_built(boot):
     assert "ExecStart=-/opt/canopsis/bin/hypcontrol start\n" in boot.unit().read_text()
 
 
-def test_f1_the_unit_is_that_of_the_role(boot):
+def test_the_unit_is_that_of_the_role(boot):
     """One text: a variable that the role's template gets must be given here too."""
     most = int(boot.good("open_files"))
     values = {"supervisor_prefix": "/srv/a", "supervisor_user": "canopsis", "supervisor_open_files": most}
@@ -96,7 +96,7 @@ def test_f1_the_unit_is_that_of_the_role(boot):
     assert boot.good("render_unit", "/srv/a") == template.render(values)
 
 
-def test_f1_a_second_run_changes_nothing(boot):
+def test_a_second_run_changes_nothing(boot):
     boot.good("start_at_boot")
     boot.asked()
     before = boot.unit().stat()
@@ -105,7 +105,7 @@ def test_f1_a_second_run_changes_nothing(boot):
     assert boot.unit().stat().st_mtime_ns == before.st_mtime_ns
 
 
-def test_f1_a_unit_that_was_switched_off_stays_off(boot):
+def test_a_unit_that_was_switched_off_stays_off(boot):
     boot.good("start_at_boot")
     (boot.folder / "off").touch()
     boot.unit().write_text("[Unit]\nDescription=Canopsis in /opt/canopsis\n")
@@ -114,7 +114,7 @@ def test_f1_a_unit_that_was_switched_off_stays_off(boot):
     assert boot.asked() == ["daemon-reload", "--quiet is-enabled canopsis.service"]
 
 
-def test_f1_a_host_without_systemd_is_told_the_command(boot):
+def test_a_host_without_systemd_is_told_the_command(boot):
     (boot.folder / "systemd").rmdir()
     said = boot.good("start_at_boot")
     assert "this host has no systemd" in said
@@ -122,21 +122,21 @@ def test_f1_a_host_without_systemd_is_told_the_command(boot):
     assert (boot.asked(), list((boot.folder / "units").iterdir())) == ([], [])
 
 
-def test_f1_a_systemd_that_fails_is_told(boot):
+def test_a_systemd_that_fails_is_told(boot):
     (boot.folder / "bin/systemctl").write_text('#!/bin/sh\ncase "$*" in *enable*) exit 1 ;; esac\n')
     done = boot.run("start_at_boot")
     assert done.returncode == 1
     assert "systemd could not take it over; see journalctl -u canopsis.service" in done.stderr
 
 
-def test_f1_a_program_that_does_not_run_under_systemd_is_told(boot):
+def test_a_program_that_does_not_run_under_systemd_is_told(boot):
     (boot.folder / "down").touch()
     done = boot.run("start_at_boot")
     assert done.returncode == 0
     assert "not all of it runs; see /opt/canopsis/bin/hypcontrol status" in done.stderr
 
 
-def test_f1_each_folder_has_a_unit_of_its_own(boot):
+def test_each_folder_has_a_unit_of_its_own(boot):
     boot.good("start_at_boot")
     boot.good("start_at_boot", "/srv/one+two/a-b_c")
     assert sorted(path.name for path in (boot.folder / "units").iterdir()) == [
@@ -145,7 +145,7 @@ def test_f1_each_folder_has_a_unit_of_its_own(boot):
     ]
 
 
-def test_f1_remove_takes_the_unit_away(boot):
+def test_remove_takes_the_unit_away(boot):
     boot.good("start_at_boot")
     boot.asked()
     assert f"Removed {boot.unit()}" in boot.good("forget_boot")
@@ -153,14 +153,14 @@ def test_f1_remove_takes_the_unit_away(boot):
     assert not boot.unit().exists()
 
 
-def test_f1_remove_leaves_the_unit_of_something_else(boot):
+def test_remove_leaves_the_unit_of_something_else(boot):
     boot.unit().write_text("[Unit]\nDescription=Canopsis in /opt/other\n")
     assert boot.good("forget_boot") == ""
     assert boot.unit().exists()
     assert boot.asked() == []
 
 
-def test_f1_an_ordinary_user_is_told_one_line_that_works(boot):
+def test_an_ordinary_user_is_told_one_line_that_works(boot):
     (boot.folder / "crontab").write_text("5 4 * * * mine\n")
     said = boot.good("tell_boot", "/home/a/canopsis")
     line = said.splitlines()[1]
@@ -170,17 +170,17 @@ def test_f1_an_ordinary_user_is_told_one_line_that_works(boot):
     assert boot.good("tell_boot", "/home/a/canopsis") == ""
 
 
-def test_f1_a_host_without_crontab_is_told_where_it_is(boot):
+def test_a_host_without_crontab_is_told_where_it_is(boot):
     (boot.folder / "bin/crontab").unlink()
     said = boot.run("PATH=$PATH:/nowhere; command() { return 1; }; tell_boot").stdout
     assert "(crontab is in the Debian package cron)" in said
 
 
-def test_f1_root_has_done_it_already(boot):
+def test_root_has_done_it_already(boot):
     boot.good("start_at_boot")
     assert boot.good("tell_boot") == ""
 
 
-def test_f1_a_line_of_the_crontab_that_stays_is_named(boot):
+def test_a_line_of_the_crontab_that_stays_is_named(boot):
     (boot.folder / "crontab").write_text("@reboot /home/a/bin/hypcontrol start\n")
     assert "remove its line with crontab -e" in boot.run("forget_boot", "/home/a").stderr

@@ -51,7 +51,7 @@ def run(folder, *command, **environ):
     return subprocess.run(command, cwd=folder, env=ENVIRON | environ, capture_output=True, text=True, check=False)
 
 
-def test_f8_a_checkout_without_a_repository_is_tested(scratch):
+def test_a_checkout_without_a_repository_is_tested(scratch):
     done = run(scratch, "./run-tests.sh", "unit")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "tests/unit/test_scratch.py::test_scratch" in done.stdout.partition("the slowest")[2]
@@ -66,7 +66,7 @@ AS_USER = ["unshare", "--user", "--map-user=1000"] if os.geteuid() == 0 else []
     bool(AS_USER) and subprocess.run([*AS_USER, "true"], capture_output=True, check=False).returncode != 0,
     reason="root cannot become somebody else here (unshare --user)",
 )
-def test_f8_a_user_is_told_at_once_all_that_is_missing(scratch, tmp_path_factory):
+def test_a_user_is_told_at_once_all_that_is_missing(scratch, tmp_path_factory):
     tools = tmp_path_factory.mktemp("tools")
     for folder in ("/usr/local/bin", "/usr/bin", "/bin"):
         for command in Path(folder).glob("*"):

@@ -138,7 +138,7 @@ def test_a_restore_finishes_while_one_database_member_is_down(hosts: dict[str, A
     )
 
 
-def test_g03_a_dropped_database_and_virtual_host_come_back(hosts: dict[str, Any], secret: str) -> None:
+def test_a_dropped_database_and_virtual_host_come_back(hosts: dict[str, Any], secret: str) -> None:
     site.as_user(hosts["site1"], f"{CONTROL} set_permissions -p canopsis nagios '' canopsis.events ''")
     plays.succeed(*QUIET.backing_up())
     before = digests(hosts["site2"])

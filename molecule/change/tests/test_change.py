@@ -85,7 +85,7 @@ def test_a_new_engine_starts_alone(hosts: dict[str, Any]) -> None:
     assert restarted(before, running(hosts["site1"])) == {"engine-letters"}
 
 
-def test_g10_a_new_process_shows_in_a_dry_run_of_its_tag(hosts: dict[str, Any]) -> None:
+def test_a_new_process_shows_in_a_dry_run_of_its_tag(hosts: dict[str, Any]) -> None:
     before = running(hosts["site1"])
     two = (*WITH_LETTERS, "-e", json.dumps({"engines_instances": {"letters": 2}}))
     output = plays.succeed("site.yml", "--check", "--diff", "--tags", "engines", *two)

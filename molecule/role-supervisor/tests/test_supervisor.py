@@ -39,7 +39,7 @@ def by_root(host: Any, verb: str) -> Any:
     return host.run(f"bash -s <<'END-OF-SCRIPT'\nset -euo pipefail\n{script}END-OF-SCRIPT\n")
 
 
-def test_f1_a_build_by_root_has_systemd_start_the_site_too(host: Any) -> None:
+def test_a_build_by_root_has_systemd_start_the_site_too(host: Any) -> None:
     """The same unit as the role's: it is taken away, and put back."""
     before = host.file("/etc/systemd/system/canopsis.service").content_string
     done = by_root(host, "forget_boot")

@@ -48,7 +48,7 @@ def test_the_partitions_are_shared_with_it(hosts: dict[str, Any]) -> None:
     site.eventually(holders, True)
 
 
-def test_g4_the_commands_work_on_it_without_a_web_server_there(hosts: dict[str, Any]) -> None:
+def test_the_commands_work_on_it_without_a_web_server_there(hosts: dict[str, Any]) -> None:
     host = hosts["site4"]
     site.eventually(lambda: site.status(host), (0, {}))
     site.send(host, 5, "from-engines")
@@ -56,7 +56,7 @@ def test_g4_the_commands_work_on_it_without_a_web_server_there(hosts: dict[str, 
     assert "from-engines-4" in site.as_user(host, f"{site.PREFIX}/bin/canopsis alarms --component hosts")
 
 
-def test_a6_a_host_that_is_down_is_named_by_every_other(hosts: dict[str, Any]) -> None:
+def test_a_host_that_is_down_is_named_by_every_other(hosts: dict[str, Any]) -> None:
     # Twice: the keeper may just be starting what the first one killed.
     hosts["site1"].run("pkill -9 -u canopsis; pkill -9 -u canopsis")
     wanted = {

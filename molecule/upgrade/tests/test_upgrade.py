@@ -161,13 +161,13 @@ def test_the_plan_comes_first_and_nothing_stops_without_consent(story: Story, bo
     assert (story.servers(), story.in_use("canopsis")) == before
 
 
-def test_e03_mongodb_skips_no_series(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_mongodb_skips_no_series(story: Story, bookworm: tuple[str, ...]) -> None:
     before = story.servers()
     assert "6.0 or 7.0 on all" in story.refuses_mongod(bookworm, "8.0.1")
     assert story.servers() == before
 
 
-def test_e04_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm: tuple[str, ...]) -> None:
     watermark = f"{site.PREFIX}/bin/rabbitmqctl set_vm_memory_high_watermark"
     site.service(story.hosts["site3"], "mongodb", "stop")
     site.as_user(story.hosts["site2"], f"{watermark} 0")
@@ -191,7 +191,7 @@ def test_canopsis_comes_first(story: Story, bookworm: tuple[str, ...]) -> None:
     assert site.ask(story.hosts["site1"], "dead-letters?limit=0")["total"] == 0
 
 
-def test_e06_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
     def work() -> None:
         story.loses(UPGRADE, bookworm, "site2", "Put the packages in use", after="Set up the administrator of the API")
         assert site.database(story.hosts["site1"], story.password, COMPATIBILITY) == {"version": "6.0"}
@@ -243,14 +243,14 @@ def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
     assert site.alarms(host, "before") == 20
 
 
-def test_e03_no_server_goes_back_a_series(story: Story, trixie: tuple[str, ...]) -> None:
+def test_no_server_goes_back_a_series(story: Story, trixie: tuple[str, ...]) -> None:
     before = story.servers()
     assert "8.0 or 9.0 on all" in story.refuses_mongod(trixie, "7.0.1")
     assert "cannot use what 4." in plays.refuse(UPGRADE, *trixie, "-e", "upgrade_back=rabbitmq-server")
     assert story.servers() == before
 
 
-def test_e02_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...]) -> None:
+def test_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...]) -> None:
     before = {name: site.fingerprint(story.hosts[name]) for name in ALL}
     for playbook in (UPGRADE, SYSTEM):
         said = story.finishes(playbook, trixie)
@@ -292,7 +292,7 @@ def most_away(story: Story, over: threading.Event, found: dict[str, int]) -> Non
             found[tier] = max(found.get(tier, 0), len(away))
 
 
-def test_e01_an_update_of_everything_and_its_way_back(story: Story, trixie: tuple[str, ...], tmp_path: Path) -> None:
+def test_an_update_of_everything_and_its_way_back(story: Story, trixie: tuple[str, ...], tmp_path: Path) -> None:
     newer = tmp_path / "newer"
     shutil.copytree(site.ROOT, newer, symlinks=True, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests"))
     packages = ("mongodb", "erlang", "rabbitmq-server", "collectd", "canopsis")

@@ -108,7 +108,7 @@ def test_what_is_wrong_is_named_and_a_password_never_repeated(web, facts, field)
 
 
 @pytest.mark.parametrize("name", ["ops/zoé", "zoe/", "/zoe", "zoe/50%2F"])
-def test_e4_a_name_may_have_a_slash(web, name):
+def test_a_name_may_have_a_slash(web, name):
     make(web, "zoe")
     written = quote(name, safe="")
     assert call(web, "PUT", f"users/{written}", {}).headers["Location"] == f"/api/v1/users/{written}"

@@ -175,12 +175,12 @@ class TestAmtool:
         assert amtool(web, tmp_path, "silence", "query", "alertname=a") == []
         assert len(amtool(web, tmp_path, "silence", "query", "alertname=c")) == 1
 
-    def test_a3_a_snooze_can_be_expired(self, web, tmp_path, tap):
+    def test_a_snooze_can_be_expired(self, web, tmp_path, tap):
         [silence] = amtool(web, tmp_path, "silence", "query")
         amtool(web, tmp_path, "silence", "expire", silence["id"])
         assert [(each["event_type"], each["component"]) for each in tap.events()] == [("unsnooze", "c")]
 
-    def test_a3_a_silence_is_a_window_that_can_be_changed_and_expired(self, web, tmp_path):
+    def test_a_silence_is_a_window_that_can_be_changed_and_expired(self, web, tmp_path):
         matchers = ("team=ops", "instance=~new.*")
         made = amtool(web, tmp_path, "silence", "add", *matchers, "--comment=new disk", "--author=ann", "-d", "1h")
         path = f"/api/v1/maintenance-windows/{made}"

@@ -170,7 +170,7 @@ class TestSessions:
         assert login(web, "leaver").status == 401
 
     @pytest.mark.parametrize("change", ["password", "made anew", "deleted", "disabled and enabled"])
-    def test_d3_a_session_ends_with_its_password_or_user(self, web, site_db, change):
+    def test_a_session_ends_with_its_password_or_user(self, web, site_db, change):
         name = f"over {change}"
         [some] = [user for user in users.listing(site_db) if user.name == "some-reader"]
         old = User(name=name, roles=["reader"], password=some.password)
@@ -187,14 +187,14 @@ class TestSessions:
         eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
         assert site_db.sessions.find_one({"user": name}) is None
 
-    def test_d3_a_session_from_before_a_change_behind_our_back_ends(self, web, site_db):
+    def test_a_session_from_before_a_change_behind_our_back_ends(self, web, site_db):
         [some] = [user for user in users.listing(site_db) if user.name == "some-reader"]
         users.save(site_db, User(name="behind", password=some.password))
         headers = cookie_of(login(web, "behind"))
         site_db.users.update_one({"_id": "behind"}, {"$set": {"password": hash_password("another horse")}})
         eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
 
-    def test_d3_a_new_password_counts_at_once_everywhere(self, web, site_db):
+    def test_a_new_password_counts_at_once_everywhere(self, web, site_db):
         users.save(site_db, User(name="changes", password=hash_password(PASSWORD)))
         assert me(web, cookie_of(login(web, "changes"))) == {200}
         users.save(site_db, User(name="changes", password=hash_password("another horse")))
@@ -240,7 +240,7 @@ class TestPasswords:
         assert 429 in {answer.status for answer in answers}
         assert all(int(answer.headers["Retry-After"]) >= 1 for answer in answers if answer.status == 429)
 
-    def test_d4_five_are_free_for_the_whole_site(self, web):
+    def test_five_are_free_for_the_whole_site(self, web):
         with ThreadPoolExecutor(4) as pool:
             answers = list(pool.map(lambda _: login(web, "target", "wrong", "192.0.2.2").status, range(16)))
         # Where the machine is so busy that seconds go by, one more is heard after a second, two, four.
@@ -248,12 +248,12 @@ class TestPasswords:
         assert set(answers) <= {401, 429, 503}
 
     @pytest.mark.long
-    def test_d4_from_many_addresses_an_account_is_slowed(self, web):
+    def test_from_many_addresses_an_account_is_slowed(self, web):
         addresses = [f"198.51.100.{number}" for number in range(20)] * 2
         assert [login(web, "spread", "wrong", address).status for address in addresses].count(401) < 20
 
     @pytest.mark.long
-    def test_d4_a_stranger_does_not_lock_the_administrator_out(self, web):
+    def test_a_stranger_does_not_lock_the_administrator_out(self, web):
         assert login(web, "some-admin", address="203.0.113.1").status == 200
         for number in range(30):
             login(web, "some-admin", "wrong", f"203.0.113.{100 + number % 10}")
@@ -261,7 +261,7 @@ class TestPasswords:
         assert login(web, "some-admin", address="203.0.113.1").status == 200
 
     @pytest.mark.long
-    def test_d4_a_flood_of_logins_leaves_the_others_fast(self, web):
+    def test_a_flood_of_logins_leaves_the_others_fast(self, web):
         done = threading.Event()
 
         def flood(number: int):

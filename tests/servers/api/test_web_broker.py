@@ -233,7 +233,7 @@ def test_a_thread_that_ends_leaves_no_error(broker, tap):
 
 
 @pytest.mark.parametrize("door", INPUT_EXCHANGES)
-def test_d8_the_rights_of_a_site_open_the_doors(restricted, tap, door):
+def test_the_rights_of_a_site_open_the_doors(restricted, tap, door):
     tap.bind(door, KEY)
     broker = AmqpBroker(restricted)
     broker.publish([message(exchange=door)])
@@ -242,7 +242,7 @@ def test_d8_the_rights_of_a_site_open_the_doors(restricted, tap, door):
 
 
 @pytest.mark.parametrize(("exchange", "key"), [("", TAP), (ALERTS, KEY), (DEAD, KEY)])
-def test_d8_the_rights_of_a_site_open_nothing_behind_the_cleaner(restricted, tap, exchange, key):
+def test_the_rights_of_a_site_open_nothing_behind_the_cleaner(restricted, tap, exchange, key):
     if exchange:
         tap.bind(exchange, "#")
     broker = AmqpBroker(restricted)

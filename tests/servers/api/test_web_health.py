@@ -118,7 +118,7 @@ def ready(web: Web) -> tuple[int, list[str]]:
     return answer.status, answer.json.get("reasons", [])
 
 
-def test_a6_a_whole_site_is_well_and_has_readers(web, engines):
+def test_a_whole_site_is_well_and_has_readers(web, engines):
     assert engines.running
     found = status(web)
     assert (found["healthy"], found["state"], found["problems"]) == (True, "well", [])
@@ -127,7 +127,7 @@ def test_a6_a_whole_site_is_well_and_has_readers(web, engines):
     eventually(lambda: ready(web) == (200, []))
 
 
-def test_a6_a_site_is_not_well_while_nobody_holds_a_partition(web, engines):
+def test_a_site_is_not_well_while_nobody_holds_a_partition(web, engines):
     engines.send("worker", signal.SIGTERM)
     assert problems(web)["process worker"] == ("down", "no instance is running")
     engines.start("worker")
@@ -144,7 +144,7 @@ def test_a6_a_site_is_not_well_while_nobody_holds_a_partition(web, engines):
     assert seen[0]["healthy"] is False
 
 
-def test_a6_a_deleted_queue_is_named(web, rabbitmq, engines):
+def test_a_deleted_queue_is_named(web, rabbitmq, engines):
     for name in engines.running:
         engines.send(name, signal.SIGSTOP)
     rabbitmq.ctl("delete_queue", "-p", "canopsis", "Engine_cleaner_events")
@@ -157,7 +157,7 @@ def test_a6_a_deleted_queue_is_named(web, rabbitmq, engines):
     eventually(lambda: ready(web)[0] == 200)
 
 
-def test_a6_a_deleted_exchange_is_named(web, rabbitmq, engines):
+def test_a_deleted_exchange_is_named(web, rabbitmq, engines):
     link = connect(rabbitmq.settings(), "the test")
     link.channel().exchange_delete(DEAD)
     link.close()
@@ -175,7 +175,7 @@ def test_a6_a_deleted_exchange_is_named(web, rabbitmq, engines):
     ],
     ids=["memory", "disk"],
 )
-def test_a6_a_broker_without_room(web, rabbitmq, engines, full, room):
+def test_a_broker_without_room(web, rabbitmq, engines, full, room):
     assert engines.running
     rabbitmq.ctl(*full)
     try:
@@ -195,7 +195,7 @@ def test_a6_a_broker_without_room(web, rabbitmq, engines, full, room):
     eventually(lambda: ready(web)[0] == 200)
 
 
-def test_a6_engines_that_the_broker_refuses(web, rabbitmq, engines):
+def test_engines_that_the_broker_refuses(web, rabbitmq, engines):
     permit(rabbitmq, "^$")
     try:
         for name in ("cleaner", "worker"):
@@ -211,7 +211,7 @@ def _works(web: Web, pid: int) -> bool:
     return (pid, "running") in [(each.get("pid"), each["state"]) for each in status(web)["engines"]]
 
 
-def test_a1_a_process_that_keeps_dying_is_named(web, engines):
+def test_a_process_that_keeps_dying_is_named(web, engines):
     for _ in range(2):
         engines.send("cleaner", signal.SIGKILL)
         engines.start("cleaner")
@@ -223,7 +223,7 @@ def test_a1_a_process_that_keeps_dying_is_named(web, engines):
     await_told(web, lambda found: not found)
 
 
-def test_a6_a_process_that_is_frozen_or_away_is_missed_until_its_host_is_forgotten(web, engines, site_db):
+def test_a_process_that_is_frozen_or_away_is_missed_until_its_host_is_forgotten(web, engines, site_db):
     engines.send("worker", signal.SIGSTOP)
     await_told(web, lambda found: "process worker" in found)
     (host,) = (each["host"] for each in status(web)["engines"] if each["process"] == "worker")
@@ -250,7 +250,7 @@ def _long_ago(db: Store) -> Any:
     return found["then"]
 
 
-def test_a6_a_migration_that_is_missing_is_named(web, engines, site_db):
+def test_a_migration_that_is_missing_is_named(web, engines, site_db):
     assert engines.running
     there = site_db.meta.find_one({"_id": "schema"})
     assert there is not None

@@ -113,7 +113,7 @@ MENDED: dict[str, tuple[bytes | object, str]] = {
 
 
 @pytest.mark.parametrize("name", MENDED)
-def test_b6_decoration_that_is_wrong_is_told_and_costs_nothing_else(web, tap, name):
+def test_decoration_that_is_wrong_is_told_and_costs_nothing_else(web, tap, name):
     body, field = MENDED[name]
     answer = web.post(EVENTS, body)
     assert answer.status == 202, answer.data
@@ -125,7 +125,7 @@ def test_b6_decoration_that_is_wrong_is_told_and_costs_nothing_else(web, tap, na
     assert raw["event_id"] == told["event_id"]
 
 
-def test_b6_the_good_events_of_a_list_are_published(web, tap):
+def test_the_good_events_of_a_list_are_published(web, tap):
     sent = [event(event_id="a"), event(state=9), event(event_id="a", state=0), event(event_id="d")]
     answer = web.post(EVENTS, sent)
     assert answer.status == 207
@@ -135,7 +135,7 @@ def test_b6_the_good_events_of_a_list_are_published(web, tap):
     assert tap.messages() == []
 
 
-def test_d7_a_byte_order_mark_is_taken(web, tap):
+def test_a_byte_order_mark_is_taken(web, tap):
     assert web.post(EVENTS, b"\xef\xbb\xbf" + text()).status == 202
     assert [each["component"] for each in tap.events()] == ["web1"]
 

@@ -220,7 +220,7 @@ def test_availability_leaves_out_marked_alarms_and_windows_without_an_alarm(run,
     assert (found["availability"], found["exact"]) == (1, True)
 
 
-def test_f04_an_entity_without_history_is_measured_from_now(site, db):
+def test_an_entity_without_history_is_measured_from_now(site, db):
     db.entities.update_many({}, {"$set": {"created": NOW}})
     [found] = site.data("GET", "/availability?entity_id=component:web1")
     assert (found["from"], set(found["shares"].values()), found["availability"]) == (NOW, {0}, None)

@@ -57,7 +57,7 @@ def test_the_client_secret_of_a_mail_server_is_kept_and_never_shown(web, site_db
     assert web.call("DELETE", place, "admin").status == 200
 
 
-def test_b3_the_mail_server_is_set_once_for_the_site(web, site_db):
+def test_the_mail_server_is_set_once_for_the_site(web, site_db):
     place, server = "/api/v1/mail-servers/default", {"host": "mail", "sender": "a@example.org", "user": "u"}
     rule = RULE | {"id": "m", "notifier": "mail", "settings": {"to": ["b@example.org"]}}
     assert web.call("POST", PATH, "admin", rule).json["field"] == "settings.server"

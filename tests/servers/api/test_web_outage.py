@@ -115,7 +115,7 @@ def test_the_broker_says_nothing(web, tap, broker_away):
 
 
 @pytest.mark.long
-def test_a4_what_a_frozen_broker_got_has_the_ids_of_the_answers(web, tap, broker_away):
+def test_what_a_frozen_broker_got_has_the_ids_of_the_answers(web, tap, broker_away):
     unnamed = [{name: value for name, value in event("").items() if name != "event_id"} for _ in range(2)]
     with broker_away.frozen():
         answers = busy(lambda _: web.post(EVENTS, unnamed), 16)

@@ -47,7 +47,7 @@ def stored(site):
     return site.data("GET", "/maintenance-windows?sort=id")
 
 
-def test_a1_the_calls_of_the_connector_make_comment_and_end_a_window_however_often_they_come(site):
+def test_the_calls_of_the_connector_make_comment_and_end_a_window_however_often_they_come(site):
     assert "Default maintenance" in [each["_id"] for each in site.data("GET", "/api/v4/pbehavior-types")]
     for _ in range(2):
         assert site.call("POST", ONE, downtime("Disk-//web1")).json == {"_id": NAME}
@@ -100,7 +100,7 @@ def test_a_recurring_one_ends_for_good(site):
         (COMMENTS, {"pbehavior": NAME, "message": "late"}, "operator", "no maintenance window"),
     ],
 )
-def test_a1_what_will_never_succeed_is_refused_in_a_200(site, path, body, role, said):
+def test_what_will_never_succeed_is_refused_in_a_200(site, path, body, role, said):
     answer = site.call("POST", path, body, role)
     assert (answer.status, stored(site)) == (200, [])
     assert said in answer.json["error"]

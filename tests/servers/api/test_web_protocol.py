@@ -60,7 +60,7 @@ LONG = b"x" * 9000
         (b"GET /api/v1/alarms HTTP/1.1\r\n" + b"A: b\r\n" * 200 + b"\r\n", 431),
     ],
 )
-def test_d8_what_is_too_long_gets_a_problem_document(web, data, status):
+def test_what_is_too_long_gets_a_problem_document(web, data, status):
     answer = talk(web, data)
     assert answer.startswith(b"HTTP/1.1 %d " % status), answer
     assert b"Content-Type: application/problem+json" in answer
@@ -70,7 +70,7 @@ def test_d8_what_is_too_long_gets_a_problem_document(web, data, status):
 SECRET = "SECRETSECRETSECRET"
 
 
-def test_d5_a_malformed_request_leaves_no_key_in_a_log(web):
+def test_a_malformed_request_leaves_no_key_in_a_log(web):
     for line in (
         f"GET /api/v1/alarms?authkey={SECRET}",
         f"GET /api/v1/alarms?authkey={SECRET} now HTTP/1.1",

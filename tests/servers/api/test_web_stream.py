@@ -226,7 +226,7 @@ def test_a_scope_by_facts_follows_its_entities(server, site_db):
         stream.until(lambda each: each.data == {"reason": "access"})
 
 
-def test_b13_one_stream_tells_of_several_lists(server, site_db):
+def test_one_stream_tells_of_several_lists(server, site_db):
     views = "?view=component%3Dtabs%26state%3D2&view=component%3Dnone&view=component%3Dtabs%26state%3D1"
     with closing(Stream(server, views, "operator")) as stream:
         assert stream.read().event == "reset"
@@ -239,7 +239,7 @@ def test_b13_one_stream_tells_of_several_lists(server, site_db):
 @pytest.mark.parametrize(
     ("query", "field"), [("view=state%3D9", "state"), ("view=&acked=1", "acked"), ("view=&" * 31, "view")]
 )
-def test_b13_a_wrong_view_is_refused(server, query, field):
+def test_a_wrong_view_is_refused(server, query, field):
     with closing(Stream(server, f"?{query}")) as stream:
         assert (stream.status, json.loads(stream.answer.read())["field"]) == (400, field)
 

@@ -154,7 +154,7 @@ def test_every_kind_of_bad_event_is_a_dead_letter_that_names_its_field(site, fee
     assert all(process.is_running() for process in site.chain.processes.values())
 
 
-def test_b6_no_check_is_lost_for_its_decoration(site, feed):
+def test_no_check_is_lost_for_its_decoration(site, feed):
     site.start()
     bodies = [
         json.dumps(json.loads(body, strict=False) | {"component": f"mended-{place}", "state": 2}).encode()
@@ -174,7 +174,7 @@ def test_b6_no_check_is_lost_for_its_decoration(site, feed):
     assert site.db["dead_letters"].count_documents({}) == 0
 
 
-def test_b7_labels_with_dots_are_read_back_as_sent(site, feed):
+def test_labels_with_dots_are_read_back_as_sent(site, feed):
     site.start()
     labels = {"app.kubernetes.io/name": "web", "$ref": [{"a.b": {"": 1}}], "100%": 1}
     perf = "app.kubernetes.io/cpu=5 $rate=1 100%=2"
@@ -194,7 +194,7 @@ def test_b7_labels_with_dots_are_read_back_as_sent(site, feed):
     assert site.db["alarms"].count_documents({"component": "labelled", "state": 2}) == 1
 
 
-def test_b6_events_are_counted_by_source_for_all_to_see(site, feed):
+def test_events_are_counted_by_source_for_all_to_see(site, feed):
     site.start()
     feed.events([check("counted", 2, tags=5), check("counted", 2, perf_data="a=x"), check("counted", 9)], size=3)
     source = "test/chain"

@@ -214,7 +214,7 @@ def test_fence_throws_memory_away_and_reads_again(site, feed):
     assert "fenced" in site.chain.logs()
 
 
-def test_f3_a_binding_that_somebody_deleted_is_made_again(site, feed):
+def test_a_binding_that_somebody_deleted_is_made_again(site, feed):
     site.start()
     connection = connect(site.broker.settings(), "by hand")
     connection.channel().queue_unbind("Engine_cleaner_events", EVENTS, "#")

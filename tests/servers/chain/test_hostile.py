@@ -43,7 +43,7 @@ def pids(site) -> dict[str, int]:
     return {name: process.pid for name, process in site.chain.processes.items()}
 
 
-def test_a1_hostile_headers_stop_nothing(site, feed):
+def test_hostile_headers_stop_nothing(site, feed):
     site.start()
     before = pids(site)
     for number, headers in enumerate(KINDS.values()):
@@ -60,7 +60,7 @@ def test_a1_hostile_headers_stop_nothing(site, feed):
         assert abs(found["received"].timestamp() - time.time()) < 600
 
 
-def test_a1_hostile_headers_in_the_dead_queue_stop_nothing(site):
+def test_hostile_headers_in_the_dead_queue_stop_nothing(site):
     site.start()
     before = pids(site)
     for headers in KINDS.values():
@@ -70,7 +70,7 @@ def test_a1_hostile_headers_in_the_dead_queue_stop_nothing(site):
     assert pids(site) == before
 
 
-def test_a1_a_message_that_ends_its_process_is_put_aside(site, feed):
+def test_a_message_that_ends_its_process_is_put_aside(site, feed):
     events = [check(f"c{number}", 1, event_id=f"e{number}") for number in range(40)]
     feed.events(events[:20])
     feed.send([b"KILLER"])
@@ -97,7 +97,7 @@ def test_a1_a_message_that_ends_its_process_is_put_aside(site, feed):
     assert mortal.is_running()
 
 
-def test_a1_messages_of_a_process_that_was_killed_often_are_not_put_aside(site, feed):
+def test_messages_of_a_process_that_was_killed_often_are_not_put_aside(site, feed):
     feed.events([check(f"c{number}", 1, event_id=f"e{number}") for number in range(60)])
     site.chain.add("worker")
     for _ in range(SUSPECT_REDELIVERIES + MAX_CRASHES + 1):
@@ -112,7 +112,7 @@ def test_a1_messages_of_a_process_that_was_killed_often_are_not_put_aside(site, 
     eventually(lambda: site.db["trials"].count_documents({}) == 0)
 
 
-def test_a2_a_forged_time_of_receipt_reaches_no_event(site):
+def test_a_forged_time_of_receipt_reaches_no_event(site):
     site.start()
     hours = (24 * 3652, -24 * 3652, 5, -5)
     for number, off in enumerate(hours):
@@ -125,7 +125,7 @@ def test_a2_a_forged_time_of_receipt_reaches_no_event(site):
         assert abs(found["timestamp"] - time.time()) < 600
 
 
-def test_a2_one_bad_document_of_an_earlier_release_does_not_stop_the_others(site):
+def test_one_bad_document_of_an_earlier_release_does_not_stop_the_others(site):
     hour = int(time.time()) // 3600 * 3600 - 7200
     bad: list[dict[str, Any]] = [
         {"_id": {"e": "component:a", "t": -4_611_686_018_427_388, "k": "x"}, "v": {"m": 1.0}},
@@ -146,7 +146,7 @@ def expiring(body: bytes, key: str, *headers: bytes) -> Raw:
     return Raw(body, {HEADERS: long(b"".join(headers)), MODE: b"\x02", EXPIRATION: short(b"1")}, key)
 
 
-def test_a3_a_forged_death_of_a_message_that_expires_stops_nothing(site, feed):
+def test_a_forged_death_of_a_message_that_expires_stops_nothing(site, feed):
     forged = [b"F" + long(b""), b"l" + struct.pack(">q", 1), b"S" + long(b"x")] * 3
     for door in ("Engine_cleaner_events", "Engine_collectdgw"):
         for item in forged:
@@ -159,7 +159,7 @@ def test_a3_a_forged_death_of_a_message_that_expires_stops_nothing(site, feed):
     site.await_count(1, connector="test")
 
 
-def test_e3_a_sender_of_one_bad_value_makes_one_letter(site, feed):
+def test_a_sender_of_one_bad_value_makes_one_letter(site, feed):
     lines = [f"PUTVAL h1/cpu-0/cpu-user interval=10 {1_700_000_000 + 10 * n}:bad".encode() for n in range(50)]
     events = [json.dumps(check("loud", 7, timestamp=time.time() - n, output=f"{n}")).encode() for n in range(50)]
     feed.send(lines, "amq.topic", "collectd")

@@ -70,7 +70,7 @@ def test_an_alarm_is_told_once_and_so_is_its_end(site, feed, receiver, grouping)
     }
 
 
-def test_b3_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_path, monkeypatch, request):
+def test_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_path, monkeypatch, request):
     monkeypatch.setattr(turns, "FIRST_PAUSE", 0.2)
     smtp = Controller(Mailbox(tmp_path / "mail"), hostname="127.0.0.1", port=free_port())
     smtp.start()

@@ -489,7 +489,7 @@ def test_queues_that_died_with_other_brokers_are_made_anew(brokers):
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
 
 
-def test_g5_brokers_named_by_addresses_form_a_cluster(tmp_path):
+def test_brokers_named_by_addresses_form_a_cluster(tmp_path):
     made = Brokers(tmp_path, host=HOST)
     made.all.pop()
     with running(made) as brokers:

@@ -191,7 +191,7 @@ def test_some_receivers_are_better_than_none(start, box):
     assert receipt == "250 queued as 42 (not for gone@example.org: 550 unknown)"
 
 
-def test_b3_receivers_that_are_refused_for_now_are_tried_again_alone(start, box):
+def test_receivers_that_are_refused_for_now_are_tried_again_alone(start, box):
     box.said = {"new@example.org": "451 greylisted", "gone@example.org": "550 unknown"}
     port, to = start(), ["ops@example.org", "new@example.org", "gone@example.org"]
     error = failure(port, to=to)
@@ -201,7 +201,7 @@ def test_b3_receivers_that_are_refused_for_now_are_tried_again_alone(start, box)
     assert len(box.mails) == 2
 
 
-def test_b3_the_sender_may_have_a_name(start, box):
+def test_the_sender_may_have_a_name(start, box):
     send(start(), sender="Canopsis <canopsis@example.org>")
     assert box.mails[0]["From"] == "Canopsis <canopsis@example.org>"
 
@@ -212,7 +212,7 @@ def test_nobody_there():
     assert (str(error), error.again) == (f"localhost:{port}: Connection refused", True)
 
 
-def test_c24_mail_needs_no_server_that_takes_8_bits(start, box):
+def test_mail_needs_no_server_that_takes_8_bits(start, box):
     send(start())
     for each in box.mails[0].iter_parts():
         assert each["Content-Transfer-Encoding"] in ("quoted-printable", "base64")

@@ -96,7 +96,7 @@ TEAMS = "Webhook message delivery failed with error: Microsoft Teams endpoint re
         (TEAMS.format(403), False),
     ],
 )
-def test_b1_a_status_of_200_is_not_always_yes(receiver, said, again):
+def test_a_status_of_200_is_not_always_yes(receiver, said, again):
     receiver.said = said.encode()
     error = failure(receiver.url)
     assert (error.again, str(error)) == (again, f"200 OK: {said}")

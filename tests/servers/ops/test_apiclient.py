@@ -131,7 +131,7 @@ def test_a_download_may_outlast_the_timeout():
         assert client(port, timeout=1).call("GET", "/").content == b"x" * 15
 
 
-def test_g4_who_got_a_request_and_said_nothing_may_have_done_it():
+def test_who_got_a_request_and_said_nothing_may_have_done_it():
     asked: list[str] = []
 
     def count(request: BaseHTTPRequestHandler):

@@ -185,7 +185,7 @@ def have_user(site: Site, **wanted: str) -> dict[str, object]:
     return found
 
 
-def test_g4_who_has_the_key_of_a_brokers_host_is_an_operator(full_site):
+def test_who_has_the_key_of_a_brokers_host_is_an_operator(full_site):
     key = 64 * "f"
     wanted = {"name": "commands", "role": "operator", "authkey": key}
     assert [have_user(full_site, **wanted)["changed"] for _ in range(2)] == [True, False]

@@ -59,7 +59,7 @@ def test_a_killed_one_comes_back_again_and_again(kept):
     assert (kept.prefix.log / "keeper.log").read_text().count(KILLED) == 2
 
 
-def test_f7_a_keeper_that_is_gone_is_named_and_comes_back_with_the_next_command(kept):
+def test_a_keeper_that_is_gone_is_named_and_comes_back_with_the_next_command(kept):
     assert list(status._keeper_problems(kept.prefix)) == []
     assert processes.end(kept.keepers(), signal.SIGKILL, 10) == []
     (found,) = status._keeper_problems(kept.prefix)
@@ -104,7 +104,7 @@ def test_a_killed_keeper_is_there_again_after_the_next_start(kept):
     assert kept.supervisord() == supervisord
 
 
-def test_b20_a_program_whose_command_is_missing_starts_once_it_is_back(host):
+def test_a_program_whose_command_is_missing_starts_once_it_is_back(host):
     host.program("webserver", command=f"{host.prefix.path}/away")
     daemon.ensure(host.prefix, host.say, everything=True)
     supervisor = Supervisor(host.prefix.socket)

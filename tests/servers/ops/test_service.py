@@ -29,7 +29,7 @@ def test_start_starts_supervisord_and_the_service(host):
     assert f"(pid {pid}," in outcome.text
 
 
-def test_d5_logs_are_for_the_user_and_the_group(host):
+def test_logs_are_for_the_user_and_the_group(host):
     script = "import os, signal; open('var/log/own.log', 'w').close(); os.makedirs('var/log/more'); signal.pause()"
     host.program("collectd", script, directory=host.prefix.path)
     before = os.umask(0)
@@ -339,7 +339,7 @@ class TestCommand:
 
 
 @pytest.mark.long
-def test_f5_services_hear_nothing_of_who_types_the_command(host, monkeypatch):
+def test_services_hear_nothing_of_who_types_the_command(host, monkeypatch):
     """The same environment as at boot, for the keeper too."""
     ours = {"PATH", "HOME", "USER", "LOGNAME", "LANG", "PYTHONPATH", "CANOPSIS_PREFIX", "CANOPSIS_AUTOSTART"}
     for name in ("RABBITMQ_NODENAME", "ERL_FLAGS", "PYTHONHASHSEED", "LD_LIBRARY_PATH", "TMPDIR", "https_proxy", "TZ"):

@@ -170,7 +170,7 @@ def test_years_without_an_event_cost_a_few_questions(watched):
     assert len(commands.sent) < 300
 
 
-def test_e4_a_page_may_begin_at_a_number_as_in_the_first_release(store):
+def test_a_page_may_begin_at_a_number_as_in_the_first_release(store):
     for at in range(5):
         log(store, event(f"e{at}", NOW + at))
     assert ids(events.listing(store, EventQuery(paging=Paging(skip=3, sort="-timestamp")))) == ["e1", "e0"]

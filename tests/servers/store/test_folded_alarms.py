@@ -74,7 +74,7 @@ def ids(found) -> str:
         ("show:resolved", "dR", 2),
     ],
 )
-def test_h17_a_follower_is_hidden_only_behind_a_line_that_is_shown(store, stored, search, lines, count):
+def test_a_follower_is_hidden_only_behind_a_line_that_is_shown(store, stored, search, lines, count):
     query = query_of(q=search)
     page = alarms.listing(store, query)
     assert (ids(page.data), page.total, page.counts) == (lines, len(lines), {"alarms": count})

@@ -142,7 +142,7 @@ def test_silent_instances(store):
     assert leases.all_instances(store) == []
 
 
-def test_a1_starts_are_counted_until_an_orderly_end(store):
+def test_starts_are_counted_until_an_orderly_end(store):
     for expected in (1, 2, 3):
         leases.begin(store, "worker", "h1", 1)
         leases.announce(store, "worker", "h1", 1, {"pid": expected})
@@ -157,7 +157,7 @@ def test_a1_starts_are_counted_until_an_orderly_end(store):
     assert len(leases.all_instances(store)[0]["starts"]) == leases.STARTS_KEPT
 
 
-def test_a1_an_instance_that_ended_by_an_error_is_seen_and_not_counted_on(store):
+def test_an_instance_that_ended_by_an_error_is_seen_and_not_counted_on(store):
     leases.begin(store, "worker", "h1", 1)
     leases.announce(store, "worker", "h1", 1, {"partitions": [0, 1]})
     leases.fail(store, "worker", "h1", 1, "ValueError: $year")
@@ -170,7 +170,7 @@ def test_a1_an_instance_that_ended_by_an_error_is_seen_and_not_counted_on(store)
     assert found["error"] == "ValueError: $year", "what ended it the last time stays to be told"
 
 
-def test_a6_a_host_that_will_not_come_back(store):
+def test_a_host_that_will_not_come_back(store):
     leases.announce(store, "worker", "h1", 1, {})
     leases.announce(store, "worker", "h2", 1, {})
     assert leases.forget_host(store, "h2") == 1
@@ -178,7 +178,7 @@ def test_a6_a_host_that_will_not_come_back(store):
     assert [found["host"] for found in leases.all_instances(store)] == ["h1"]
 
 
-def test_a6_the_chain_is_kept_for_hosts_without_its_file(store):
+def test_the_chain_is_kept_for_hosts_without_its_file(store):
     assert leases.chain(store) == {}
     kept = {"worker": {"queues": ["q"], "partitions": 2}}
     leases.note_chain(store, {"old": {}})
@@ -187,7 +187,7 @@ def test_a6_the_chain_is_kept_for_hosts_without_its_file(store):
     assert leases.all_instances(store) == []
 
 
-def test_a6_recent_dead_letters(store):
+def test_recent_dead_letters(store):
     assert dead_letters.recent(store, 300) == (0, "")
     now = datetime.now(UTC)
     store.dead_letters.insert_many(

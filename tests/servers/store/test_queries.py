@@ -157,7 +157,7 @@ def test_what_comes_and_goes_between_two_pages_neither_repeats_nor_hides_the_oth
 
 
 @pytest.mark.parametrize(("show", "sort"), [("resolved", "state"), ("all", "resolved"), ("open", "resolved")])
-def test_e4_every_list_of_alarms_takes_every_order(filled, show, sort):
+def test_every_list_of_alarms_takes_every_order(filled, show, sort):
     found = alarms.listing(filled, AlarmQuery(show=show, paging=Paging(sort=sort, limit=1000))).data
     values = [each.get(sort) or 0 for each in found]
     assert values == sorted(values) != []
@@ -346,13 +346,13 @@ def test_names(named):
     assert [found["_id"]["e"] for found in page.data] == ["component:i"]
 
 
-def test_d2_fields_that_no_list_shows_are_not_weighed(store):
+def test_fields_that_no_list_shows_are_not_weighed(store):
     store.dead_letters.insert_many(letter(n) | {"body": b"x" * 3_000_000} for n in range(3))
     page = dead_letters.listing(store, DeadLetterQuery())
     assert (len(page.data), page.next) == (3, None)
 
 
-def test_d2_nothing_is_read_that_weighs_too_much(watched):
+def test_nothing_is_read_that_weighs_too_much(watched):
     store, commands = watched
     store.dead_letters.insert_one(letter(1) | {"body": b"x" * 3_000_000})
 
@@ -369,7 +369,7 @@ def test_d2_nothing_is_read_that_weighs_too_much(watched):
         assert len(commands.names()) == 1
 
 
-def test_d2_points_that_become_few_are_not_kept(store):
+def test_points_that_become_few_are_not_kept(store):
     hours, end = 20, int(NOW * 1000)
     points = {str(offset): 1.0 for offset in range(0, metrics.HOUR_MS, 500)}
     store.metrics_hourly.insert_many(

@@ -128,7 +128,7 @@ def test_counts_are_added_up_and_go_with_the_rule(store):
     assert store[rules.COUNTS].count_documents({}) == 0
 
 
-def test_e3_no_two_rules_of_the_first_form_become_one_and_their_order_stays(store):
+def test_no_two_rules_of_the_first_form_become_one_and_their_order_stays(store):
     old = {"a b": -5, "a/b": -3, "a-b": 2}
     store["filter_rules"].insert_many([{"_id": name, "priority": priority} for name, priority in old.items()])
     store[migrations.META].update_one({"_id": "schema"}, {"$set": {"version": 1}})
@@ -139,7 +139,7 @@ def test_e3_no_two_rules_of_the_first_form_become_one_and_their_order_stays(stor
 
 
 @pytest.mark.parametrize("old", [{"b": 1.2, "a": 1.5}, {"b": 2e6, "a": 3e6}, {"z": 1, "é": 1}, {"b": None, "a": -1}])
-def test_e3_rules_keep_their_order_where_priority_or_id_cannot_stay(store, old):
+def test_rules_keep_their_order_where_priority_or_id_cannot_stay(store, old):
     store["filter_rules"].insert_many([{"_id": name, "description": name, "priority": old[name]} for name in old])
     rules.migrate_filter_rules(store)
     assert [each["description"] for each in rules.listing(store, FILTER, RuleQuery()).data] == list(old)
@@ -170,7 +170,7 @@ def test_rules_of_the_first_form_go_on_as_they_were(store, again):
     ]
 
 
-def test_e3_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(store):
+def test_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(store):
     ahead = {"component": {"$regex": "^web(?!test)"}}
     put(store, "good")
     put(store, "ahead", pattern=ahead)

@@ -317,7 +317,7 @@ def test_the_shape_survives_a_kill(mortal, mortal_store):
     assert migrations.ensure(mortal_store) == []
 
 
-def test_d8_what_the_server_refuses_is_logged_with_its_reason_and_without_documents(db, caplog):
+def test_what_the_server_refuses_is_logged_with_its_reason_and_without_documents(db, caplog):
     db.create_collection("entities", validator={"n": {"$lt": 1}})
     documents: list[Operation] = [Insert({"_id": f"e{n}", "n": n, "text": "x" * 100_000}) for n in range(26)]
     bad = write_retry.apply_each(db, {"entities": documents})

@@ -119,12 +119,12 @@ class TestInput:
             ("web2", None, "0"),
         ]
 
-    def test_c2_a_file_of_a_spreadsheet(self, taking, tmp_path):
+    def test_a_file_of_a_spreadsheet(self, taking, tmp_path):
         (tmp_path / "in").write_text("sep=;\nComponent;State\nwüb1;2\n", "cp1252")
         assert send_event.main(["--csv", str(tmp_path / "in")]) == 0
         assert [event.get("component") for event in sent(taking)] == ["wüb1"]
 
-    def test_f8_a_file_of_powershell(self, taking, tmp_path):
+    def test_a_file_of_powershell(self, taking, tmp_path):
         (tmp_path / "in").write_text('{"component": "wüb1"}', "utf-16")
         assert send_event.main([str(tmp_path / "in")]) == 0
         assert [event["component"] for event in sent(taking)] == ["wüb1"]
@@ -148,14 +148,14 @@ class TestInput:
         assert "FILE: '/nowhere.json' is refused; allowed: a readable file" in capsys.readouterr().err
         assert taking.asked == []
 
-    def test_b13_bytes_that_are_not_utf8(self, taking, monkeypatch):
+    def test_bytes_that_are_not_utf8(self, taking, monkeypatch):
         stdin(monkeypatch, b'{"component": "caf\xe9"}')
         assert send_event.main([]) == 0
         [event] = sent(taking)
         assert normalise(event | {"state": 0}, 1_700_000_000.0).component == "café"
 
     @pytest.mark.parametrize("flags", [[], ["--csv"]])
-    def test_d7_a_byte_order_mark(self, taking, tmp_path, flags):
+    def test_a_byte_order_mark(self, taking, tmp_path, flags):
         path = tmp_path / "events"
         text = "component,state\na,1\n" if flags else '{"component": "a"}'
         path.write_bytes(b"\xef\xbb\xbf" + text.encode())
@@ -282,7 +282,7 @@ class TestCheck:
         assert (event["state"], event["output"]) == (0, "OK")
         assert normalise(event, 1_700_000_000.0).perf_data_array == []
 
-    def test_c1_what_is_left_out_is_told(self, api, capsys):
+    def test_what_is_left_out_is_told(self, api, capsys):
         warning = "perf_data: 'max=NaN' is left out"
         api.answer([{"index": 0, "event_id": "e", "status": "accepted", "warnings": [warning]}], status=202)
         assert run_check("print('OK | ok=4 max=NaN')") == 0
@@ -292,7 +292,7 @@ class TestCheck:
         assert run_check("print('OK | ok=4 max=NaN')", "--json") == 0
         assert json.loads(capsys.readouterr().out)["warnings"] == [warning]
 
-    def test_c1_a_dry_run_tells_it_too(self, capsys):
+    def test_a_dry_run_tells_it_too(self, capsys):
         assert run_check("print('OK | ok=4 max=NaN')", "--dry-run") == 0
         assert "warning: perf_data: 'max=NaN' is left out" in capsys.readouterr().err
         assert run_check(PLUGIN, "--dry-run", "--component", "\u200b") == 0

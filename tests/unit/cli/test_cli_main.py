@@ -120,7 +120,7 @@ def test_ctrl_c_is_no_traceback(capsys):
     assert capsys.readouterr().err == "interrupted\n"
 
 
-def test_f7_ctrl_c_says_that_the_same_command_again_heals(capsys, monkeypatch):
+def test_ctrl_c_says_that_the_same_command_again_heals(capsys, monkeypatch):
     def interrupted():
         raise KeyboardInterrupt
 

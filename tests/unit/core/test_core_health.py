@@ -51,7 +51,7 @@ def test_the_worst_comes_first_and_names_the_site():
     assert health.worst(found[1:]) == "degraded"
 
 
-def test_f1_events_that_wait_are_told_however_short_the_queue_is():
+def test_events_that_wait_are_told_however_short_the_queue_is():
     assert told(instances=(CLEANER, worker(waited=30.0))) == []
     severity, where, what = one(instances=(CLEANER, worker(waited=151.4)))
     assert (severity, where) == ("degraded", "worker:h1:1")
@@ -77,24 +77,24 @@ class TestServers:
         found = one(servers=(replace(DATABASE, error="timed out"),))
         assert found == ("down", "mongodb (h1:27017)", "does not answer the web server: timed out")
 
-    def test_a6_blocked(self):
+    def test_blocked(self):
         found = one(servers=(replace(BROKER, blocked="low on memory"),))
         assert found == ("down", "rabbitmq-server (h1:5672, h2:5672)", "takes no messages: low on memory")
 
-    def test_a6_one_of_several_hosts(self):
+    def test_one_of_several_hosts(self):
         found = one(servers=(replace(BROKER, away={"h2:5672": "refused"}),))
         assert found == ("degraded", "rabbitmq-server on h2:5672", "does not answer: refused")
 
     @pytest.mark.parametrize(("schema", "severity"), [((0, 1), "down"), ((2, 1), "degraded")])
-    def test_a6_a_database_of_another_release(self, schema, severity):
+    def test_a_database_of_another_release(self, schema, severity):
         assert one(schema=schema)[:2] == (severity, "the database")
 
 
 class TestProcesses:
-    def test_a6_a_process_that_nobody_runs(self):
+    def test_a_process_that_nobody_runs(self):
         assert one(instances=(WORKER,)) == ("down", "process cleaner", "no instance is running")
 
-    def test_a6_no_engine_and_no_chain(self):
+    def test_no_engine_and_no_chain(self):
         assert one(instances=(), chain=(), queues=()) == ("down", "engines", "no engine process is running")
         assert told(chain=(), queues=()) == []
 
@@ -102,12 +102,12 @@ class TestProcesses:
         assert told(instances=None, queues=None) == []
 
     @pytest.mark.parametrize(("held", "severity"), [(frozenset(), "down"), (frozenset({1}), "degraded")])
-    def test_a6_partitions_that_no_one_holds(self, held, severity):
+    def test_partitions_that_no_one_holds(self, held, severity):
         free = "0" if held else "0, 1"
         found = one(instances=(CLEANER, worker(partitions=held)))
         assert found == (severity, "process worker", f"no process works on partitions {free}")
 
-    def test_a6_shortly_after_a_start_it_is_starting_and_not_well(self):
+    def test_shortly_after_a_start_it_is_starting_and_not_well(self):
         young = worker(partitions=frozenset(), starts=(7.0,))
         assert one(instances=(CLEANER, young)) == (
             "starting",
@@ -115,7 +115,7 @@ class TestProcesses:
             "no process works on partitions 0, 1 yet",
         )
 
-    def test_a6_a_host_of_three_that_is_away(self):
+    def test_a_host_of_three_that_is_away(self):
         gone = [
             replace(each, id=each.id.replace("h1", "h3"), host="h3", age=age, partitions=frozenset())
             for each, age in ((CLEANER, 40.0), (WORKER, 41.0))
@@ -127,7 +127,7 @@ class TestProcesses:
     @pytest.mark.parametrize(
         "state", ["waiting for the broker: ACCESS_REFUSED", "waiting for the broker: cannot subscribe"]
     )
-    def test_a6_an_instance_that_does_not_work(self, state):
+    def test_an_instance_that_does_not_work(self, state):
         assert one(instances=(cleaner(state=state), WORKER)) == ("down", "cleaner:h1:1", state)
         second = cleaner(id="instance:cleaner:h2:1", host="h2", state=state)
         assert one(instances=(CLEANER, second, WORKER)) == ("degraded", "cleaner:h2:1", state)
@@ -138,7 +138,7 @@ class TestProcesses:
         assert one(instances=(starting, WORKER))[0] == "starting"
         assert one(instances=(replace(starting, starts=(60.0,)), WORKER))[0] == "down"
 
-    def test_a1_an_instance_that_keeps_dying(self):
+    def test_an_instance_that_keeps_dying(self):
         dying = cleaner(starts=(290.0, 200.0, 40.0), error="ValueError: year -2")
         assert one(instances=(dying, WORKER)) == (
             "down",
@@ -154,7 +154,7 @@ class TestProcesses:
         )
         assert told(instances=(cleaner(starts=(400.0, 200.0, 40.0)), WORKER)) == []
 
-    def test_a1_an_instance_that_ended_by_an_error(self):
+    def test_an_instance_that_ended_by_an_error(self):
         ended = cleaner(ended=True, error="ValueError: x", age=60.0)
         assert told(instances=(ended, WORKER)) == [
             ("down", "process cleaner", "no instance is running"),
@@ -176,12 +176,12 @@ class TestProcesses:
 
 
 class TestQueues:
-    def test_a6_deleted(self):
+    def test_deleted(self):
         assert one(queues=(Queue("in", None), *QUEUES[1:]))[:2] == ("down", "queue in")
         broker = replace(BROKER, missing=("canopsis.dead",))
         assert one(servers=(DATABASE, broker))[:2] == ("down", "exchange canopsis.dead")
 
-    def test_a6_nobody_reads_it(self):
+    def test_nobody_reads_it(self):
         unread = (Queue("in", 3), *QUEUES[1:])
         assert one(queues=unread) == ("down", "queue in", "it has no consumer, 3 messages wait")
         assert one(queues=unread, instances=(cleaner(starts=(3.0,)), WORKER))[0] == "starting"
@@ -225,12 +225,12 @@ class TestReady:
         servers = (DATABASE, replace(BROKER, **changes))
         return health.not_ready_reasons(servers, entry, idle_for, 30.0)
 
-    def test_a6_ready(self):
+    def test_ready(self):
         assert self.refusals() == []
         assert self.refusals(None, 99.0) == []
         assert self.refusals(idle_for=30.0) == []
 
-    def test_a6_not_ready(self):
+    def test_not_ready(self):
         assert self.refusals(error="secret") == ["rabbitmq-server away"]
         assert self.refusals(missing=("canopsis.events",)) == ["rabbitmq-server has no exchange canopsis.events"]
         assert self.refusals(blocked="secret") == ["rabbitmq-server takes no messages"]
@@ -238,7 +238,7 @@ class TestReady:
         assert self.refusals(idle_for=31.0) == ["new events are not read by any process"]
 
 
-def test_e3_unusable_rules_are_a_warning_on_a_site_that_is_well():
+def test_unusable_rules_are_a_warning_on_a_site_that_is_well():
     rules = [health.UnusableRule("event-filter", f"r{number}") for number in range(health.MAX_LISTED_RULES + 2)]
     severity, where, what = one(unusable=rules)
     assert (severity, where) == ("warning", "rules (event-filter)")

@@ -35,7 +35,7 @@ def test_a_sample_is_laid_whole(tmp_path, sample):
 
 
 @pytest.mark.parametrize("sample", ["small", "large"])
-def test_g1_a_sample_says_who_logs_in(tmp_path, sample, capsys):
+def test_a_sample_says_who_logs_in(tmp_path, sample, capsys):
     assert deploy.main(["init", str(tmp_path / "a"), "--inventory", sample]) == 0
     assert "SSH:  as root" in capsys.readouterr().out
     assert "\nansible_user: root\n" in (tmp_path / "a" / folders.VARIABLES).read_text()
@@ -44,7 +44,7 @@ def test_g1_a_sample_says_who_logs_in(tmp_path, sample, capsys):
     assert folders.ssh_user_of(tmp_path / "b") == "debian"
 
 
-def test_g1_a_user_that_cannot_be_put_in_is_refused(tmp_path):
+def test_a_user_that_cannot_be_put_in_is_refused(tmp_path):
     with pytest.raises(InputError, match="a user name"):
         folders.init(ROOT, tmp_path / "a", "small", "a user")
     with pytest.raises(InputError, match="without SSH"):

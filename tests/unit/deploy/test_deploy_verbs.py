@@ -54,7 +54,7 @@ def test_own_verbs_have_help(verb, capsys):
     assert "examples:" in capsys.readouterr().out
 
 
-def test_f9_one_command_makes_a_site_on_this_machine(tmp_path, monkeypatch):
+def test_one_command_makes_a_site_on_this_machine(tmp_path, monkeypatch):
     called = []
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(deploy, "become", lambda made, _environ: called.append((Path.cwd(), made.arguments)))
@@ -96,7 +96,7 @@ def test_a_call_can_be_typed_again():
 
 
 @pytest.mark.parametrize("given", [{"LC_ALL": "xx_YY.UTF-8"}, {"LC_CTYPE": "en_US.ISO8859-1"}])
-def test_g6_ansible_begins_whatever_the_locale_is(folder, run, given, monkeypatch):
+def test_ansible_begins_whatever_the_locale_is(folder, run, given, monkeypatch):
     for name in ("LC_ALL", "LC_CTYPE", "LANG", "LANGUAGE"):
         monkeypatch.delenv(name, raising=False)
     for name, value in given.items():
@@ -108,7 +108,7 @@ def test_g6_ansible_begins_whatever_the_locale_is(folder, run, given, monkeypatc
     assert run("secrets", "init", cwd=folder).returncode == 0
 
 
-def test_g6_only_a_locale_of_utf_8_stays():
+def test_only_a_locale_of_utf_8_stays():
     for given in ({"LC_ALL": "C"}, {"LC_ALL": "POSIX"}, {"LC_ALL": "xx_YY.UTF-8"}):
         assert locale_for(given) == {"LC_ALL": "C.UTF-8"}
     assert locale_for({"LANG": "C.UTF-8"}) == {}

@@ -361,13 +361,13 @@ def by_kind(effects: Effects) -> dict[str, int]:
     return {kind: number for (_, kind), number in effects.counts.items()}
 
 
-def test_b1_a_late_check_of_the_same_batch_opens_nothing():
+def test_a_late_check_of_the_same_batch_opens_nothing():
     effects = engine().process(Batch([check(0, 600), check(2, 0)]), FakeContext())
     assert (effects.write, effects.publish, by_kind(effects)) == ({}, [], {"late": 1})
     assert [getattr(each, "late", None) for each in effects.forward] == [False, True]
 
 
-def test_b1_after_a_restart_the_newest_check_is_looked_up_once_an_entity():
+def test_after_a_restart_the_newest_check_is_looked_up_once_an_entity():
     ctx = FakeContext(log=[check(0, 600, "seen")])
     alarms = engine()
     assert by_kind(alarms.process(Batch([check(2, 0, "late")]), ctx)) == {"late": 1}
@@ -378,7 +378,7 @@ def test_b1_after_a_restart_the_newest_check_is_looked_up_once_an_entity():
     assert len(writes(alarms.process(Batch([check(2, 601, "on-time")]), ctx))) == 1
 
 
-def test_b1_a_check_of_after_the_start_cannot_be_late_for_one_of_before():
+def test_a_check_of_after_the_start_cannot_be_late_for_one_of_before():
     alarms, ctx = engine(), FakeContext(now=NOW - 500)
     alarms.process(Batch([check(0, 0, component="another")]), ctx)
     ctx.reads.clear()
@@ -386,14 +386,14 @@ def test_b1_a_check_of_after_the_start_cannot_be_late_for_one_of_before():
     assert "newest_checks" not in [name for name, *_ in ctx.reads]
 
 
-def test_b1_a_late_check_that_changes_nothing_is_marked_too():
+def test_a_late_check_that_changes_nothing_is_marked_too():
     alarms, ctx = engine(), FakeContext()
     effects = alarms.process(Batch([check(0, 600), check(0, 0)]), ctx)
     assert by_kind(effects) == {"late": 1}
     assert ctx.reads == [("open_alarms", "component:web")]
 
 
-def test_b1_a_late_ok_does_not_close_an_alarm_that_another_worker_left():
+def test_a_late_ok_does_not_close_an_alarm_that_another_worker_left():
     database = Database()
     database.apply(engine().process(Batch([check(2, 0, "e1"), check(2, 600, "e2")]), database.context()))
     (document,) = database.documents.values()
@@ -409,7 +409,7 @@ def _ahead(state: int) -> Event:
     return msgspec.structs.replace(check(state, 0, "ahead"), timestamp=NOW + 3 * 3600)
 
 
-def test_b2_a_clock_that_was_ahead_does_not_deafen():
+def test_a_clock_that_was_ahead_does_not_deafen():
     database, alarms = Database(), engine()
     ahead, stamped = database.context(), _ahead(2)
     ahead.now = NOW + 3 * 3600
@@ -423,7 +423,7 @@ def test_b2_a_clock_that_was_ahead_does_not_deafen():
         assert by_kind(effects) == {}
 
 
-def test_b2_a_quiet_check_forgets_the_time_that_was_ahead():
+def test_a_quiet_check_forgets_the_time_that_was_ahead():
     alarms, ahead = engine(), FakeContext(now=NOW + 3 * 3600)
     alarms.process(Batch([_ahead(0)]), ahead)
     ctx = FakeContext(log=[check(0, 900, "before")])
@@ -431,7 +431,7 @@ def test_b2_a_quiet_check_forgets_the_time_that_was_ahead():
     assert by_kind(alarms.process(Batch([check(2, 850, "late")]), ctx)) == {"late": 1}
 
 
-def test_b3_a_request_that_is_sent_again_moves_nothing():
+def test_a_request_that_is_sent_again_moves_nothing():
     database, alarms = Database(), engine()
     comment = event("web", event_type="comment", event_id="c", timestamp=NOW - 997, author="me", output="hm")
     request = [check(2, 1, "a"), check(0, 2, "b")]
@@ -448,7 +448,7 @@ def test_b3_a_request_that_is_sent_again_moves_nothing():
     assert document["state"] == 0
 
 
-def test_b3_a_repeat_is_one_whatever_time_it_is_stamped_with():
+def test_a_repeat_is_one_whatever_time_it_is_stamped_with():
     database = Database()
     database.apply(engine().process(Batch([check(2, 0, "x"), check(0, 1, "b")]), database.context()))
     ctx = database.context()
@@ -457,7 +457,7 @@ def test_b3_a_repeat_is_one_whatever_time_it_is_stamped_with():
     assert (effects.write, by_kind(effects)) == ({}, {"repeated": 1})
 
 
-def test_b3_what_the_event_log_holds_no_more_is_known_by_its_alarm():
+def test_what_the_event_log_holds_no_more_is_known_by_its_alarm():
     database = Database()
     first = engine(resolve_delay=0)
     resolve = event("web", event_type="resolve", timestamp=NOW - 990, event_id="r")
@@ -471,7 +471,7 @@ def test_b3_what_the_event_log_holds_no_more_is_known_by_its_alarm():
     assert len(writes(alarms.process(Batch([check(2, 2, "y")]), ctx))) == 1, "and the next problem opens"
 
 
-def test_b4_another_check_under_a_known_id_counts_under_its_own():
+def test_another_check_under_a_known_id_counts_under_its_own():
     database, alarms = Database(), engine()
     burns, is_out = check(2, 0, "fingerprint"), check(0, 60, "fingerprint")
     database.apply(alarms.process(Batch([burns]), database.context()))
@@ -491,7 +491,7 @@ def test_b4_another_check_under_a_known_id_counts_under_its_own():
     assert (again.write, [each.event_id for each in again.forward]) == ({}, [own.event_id])
 
 
-def test_b4_both_in_one_batch():
+def test_both_in_one_batch():
     effects = engine().process(Batch([check(2, 0, "id"), check(0, 1, "id"), check(2, 0, "id")]), FakeContext())
     first, second, third = [each.event_id for each in effects.forward]
     assert first == third == "id"
@@ -502,7 +502,7 @@ def test_b4_both_in_one_batch():
     assert (insert.document["state"], insert.document["written_by"]) == (0, ["id", second])
 
 
-def test_b5_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segments():
+def test_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segments():
     events = [check(at % 2 + 1, at / 10, f"e{at}") for at in range(1000)]
     effects = engine().process(Batch(events), FakeContext())
     assert list(effects.write) == ["alarm_steps", "alarms", "news"], "what an alarm points to is written first"
@@ -514,7 +514,7 @@ def test_b5_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segme
     assert steps + len(insert.document["steps"]) - 1 == 1001
 
 
-def test_b5_a_folded_alarm_is_written_whole_under_its_guard():
+def test_a_folded_alarm_is_written_whole_under_its_guard():
     database, alarms = Database(), engine()
     database.apply(alarms.process(Batch([check(2, 0)]), database.context()))
     for begin in range(1, 201, 50):
@@ -526,7 +526,7 @@ def test_b5_a_folded_alarm_is_written_whole_under_its_guard():
     assert msgspec.convert(document, Alarm).steps == alarms._memory["component:web"].alarm.steps
 
 
-def test_b5_alerts_of_steps_that_went_to_a_segment_are_told_again():
+def test_alerts_of_steps_that_went_to_a_segment_are_told_again():
     database = Database()
     events = [check(at % 2 + 1, at / 10, f"e{at}") for at in range(400)]
     effects = engine().process(Batch(events), database.context())
@@ -539,7 +539,7 @@ def test_b5_alerts_of_steps_that_went_to_a_segment_are_told_again():
     assert {alert["kind"] for alert in told(again)} == {"opened", "changed"}
 
 
-def test_b9_soft_states_are_an_option():
+def test_soft_states_are_an_option():
     soft = check(2, 0, state_type=0)
     assert engine().process(Batch([soft]), FakeContext()).write == {}
     assert len(writes(engine(soft_states=True).process(Batch([soft]), FakeContext()))) == 1

@@ -139,20 +139,20 @@ def test_refused_elements_are_counted_by_source():
     assert effects.counts == {("c/n", "refused"): 2, ("unknown", "refused"): 2}
 
 
-def test_b6_mended_events_are_counted_by_source():
+def test_mended_events_are_counted_by_source():
     effects = clean(message(body(GOOD | {"tags": 5}, GOOD, GOOD | {"output": 5})))
     assert effects.counts == {("c/n", "warnings"): 2}
     assert [len(event.warnings) for event in effects.forward] == [1, 0, 1]
 
 
-def test_b13_a_refused_neighbour_of_bad_bytes_keeps_them():
+def test_a_refused_neighbour_of_bad_bytes_keeps_them():
     effects = clean(message(b"[" + body(GOOD | {"state": 9, "output": "caf#"}).replace(b"#", b"\xe9") + b",{}]"))
     first, _ = effects.dead
     assert json.loads(first.body)["output"] == "caf\udce9"
 
 
 @pytest.mark.parametrize("value", [0, "", "yesterday", None, NOW + 9, 253402300799])
-def test_b6_a_check_without_a_time_of_its_own_counts_each_time(value):
+def test_a_check_without_a_time_of_its_own_counts_each_time(value):
     ctx = FakeContext()
     sent = message(body(GOOD | {"timestamp": value}))
     assert [clean(sent, ctx=ctx).forward[0].event_id for _ in range(2)] == ["new-1", "new-2"]

@@ -139,7 +139,7 @@ def test_registry_knows_every_engine_of_the_default_chain():
 UPS = b"PUTVAL h1/ups/ups_power N:3:4"
 
 
-def test_e2_own_types_are_known_besides_the_bundled_ones(tmp_path):
+def test_own_types_are_known_besides_the_bundled_ones(tmp_path):
     own = tmp_path / "ups.db"
     own.write_text("ups_power in:GAUGE:0:U, out:GAUGE:0:U\nload value:GAUGE:U:U # ours has one value\n")
     (letter,) = through(CollectdGateway(), UPS).dead
@@ -158,7 +158,7 @@ def test_e2_own_types_are_known_besides_the_bundled_ones(tmp_path):
     ("content", "what"),
     [(b"ups value", r"own\.db line 1: 'value'"), (b"\xff", "cannot be read: not UTF-8"), (None, "No such file")],
 )
-def test_e2_own_types_that_are_none_are_told(tmp_path, content, what):
+def test_own_types_that_are_none_are_told(tmp_path, content, what):
     own = tmp_path / "own.db"
     if content is not None:
         own.write_bytes(content)

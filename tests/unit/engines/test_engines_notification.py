@@ -64,7 +64,7 @@ def test_without_an_alert_nothing_is_read():
     assert ("rules", "notification-rule", "table") not in chain.ctx.reads
 
 
-def test_b2_nobody_is_told_of_an_alarm_that_tries_the_site():
+def test_nobody_is_told_of_an_alarm_that_tries_the_site():
     assert Chain(rule()).told(check(2, "e1", tags=["canopsis:test"])) == []
     assert Chain(rule()).told(check(2, "e1", tags=["other"])) != []
 

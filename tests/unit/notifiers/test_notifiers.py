@@ -159,6 +159,6 @@ def test_nothing_of_ours_is_broken():
         ({"host": "own", "sender": "c@example.org"}, ("own", "", "c@example.org")),
     ],
 )
-def test_b3_a_rule_takes_the_whole_server_of_the_site_or_nothing_of_it(own, used):
+def test_a_rule_takes_the_whole_server_of_the_site_or_nothing_of_it(own, used):
     found = notifier_of("mail").read({"to": MAIL["to"]} | own).completed(lambda _kind, name: MAIL | {"host": name})
     assert (found.host, found.password, found.sender) == used

@@ -37,7 +37,7 @@ def test_a_program_that_does_not_run_tells_what_to_do(name):
     ]
 
 
-def test_f7_after_a_reboot_one_command_is_advised():
+def test_after_a_reboot_one_command_is_advised():
     names = ["mongodb", "rabbitmq-server", "engine-cleaner", "engine-worker", "webserver"]
     programs = [ProgramState(name, "STOPPED", "supervisord is not running", False) for name in names]
     assert of_programs(programs, ["mongodb", "rabbitmq-server", "amqp2engines", "webserver"]) == [
@@ -77,7 +77,7 @@ def test_a_service_without_a_program():
     assert of_programs([], ["collectd"]) == ["collectd: has no program file; site.yml writes it"]
 
 
-def test_a6_what_the_api_says_is_said_here():
+def test_what_the_api_says_is_said_here():
     told = [Problem("down", "queue q", "does not exist", "do it"), Problem("starting", "worker:h:1", "starting")]
     assert health.site_problems({"problems": [asdict(problem) for problem in told]}) == told
     assert health.site_problems({"problems": [{"where": "a", "what": "b", "severity": "odd"}]}) == [
@@ -87,11 +87,11 @@ def test_a6_what_the_api_says_is_said_here():
 
 
 @pytest.mark.parametrize(("severity", "code"), [("starting", 1), ("degraded", 1), ("down", 3)])
-def test_a6_exit_codes(severity, code):
+def test_exit_codes(severity, code):
     assert HealthReport([], None, [Problem(severity, "a", "b")]).exit_code == code
 
 
-def test_a3_messages_that_are_neither_ready_nor_unacknowledged():
+def test_messages_that_are_neither_ready_nor_unacknowledged():
     good = {"name": "fine", "messages": 7, "messages_ready": 4, "messages_unacknowledged": 3}
     stuck = {"name": "Engine_x", "messages": 46, "messages_ready": 0, "messages_unacknowledged": 0}
     busy = {"name": "busy", "messages": "", "messages_ready": 3}

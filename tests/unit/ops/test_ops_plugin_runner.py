@@ -36,7 +36,7 @@ def test_other_exits_are_unknown(code, output, note):
     assert run(code) == PluginResult(3, output, note)
 
 
-def test_c25_a_broken_plugin_may_be_critical():
+def test_a_broken_plugin_may_be_critical():
     for code in ("exit 5", "kill -9 $$"):
         found = plugin_runner.run(["sh", "-c", f"echo x; {code}"], 30.0, broken=2)
         assert (found.state, bool(found.note)) == (2, True)

@@ -61,7 +61,7 @@ def test_how_long_documents_are_kept(prefix):
     assert settings.retention(prefix) == Retention()
 
 
-def test_e4_the_retention_of_the_first_release_is_taken(prefix):
+def test_the_retention_of_the_first_release_is_taken(prefix):
     change(prefix, "storage.conf", "events = 7d", "events = 1h\nmetrics = 3d")
     assert settings.retention(prefix) == Retention(events=3 * 3600)
 

@@ -96,7 +96,7 @@ def test_what_is_seen_goes_to_the_filter(capacity, filters, tmp_path):
     assert fields["hostname"] == platform.node()
 
 
-def test_g7_what_a_running_site_calls_its_hosts_is_seen(capacity, tmp_path):
+def test_what_a_running_site_calls_its_hosts_is_seen(capacity, tmp_path):
     assert (capacity.nodes(tmp_path), capacity.known(tmp_path)) == ([], [])
     for name in ("rabbit@n1", "rabbit@n1-plugins-expand", "other"):
         (tmp_path / "var/lib/rabbitmq/mnesia" / name).mkdir(parents=True)

@@ -37,7 +37,7 @@ def test_a_good_host_has_no_finding():
     assert check(GOOD, WANTED) == []
 
 
-def test_g1_who_is_not_root_needs_setfacl_to_become_the_site_s_user():
+def test_who_is_not_root_needs_setfacl_to_become_the_site_s_user():
     bare = replace(GOOD, acl=False)
     assert check(bare, WANTED) == []
     assert check(GOOD, replace(WANTED, login="debian")) == []

@@ -80,7 +80,7 @@ UNESCAPED = [
 
 @pytest.mark.parametrize("password", UNESCAPED)
 @pytest.mark.parametrize(("scheme", "kind"), [("amqp", "amqp"), ("amqps", "amqp"), ("mongodb", "mongodb")])
-def test_d6_no_part_of_a_password_that_is_not_encoded_is_shown(scheme, kind, password):
+def test_no_part_of_a_password_that_is_not_encoded_is_shown(scheme, kind, password):
     with pytest.raises(ValueError, match=r"%|line break") as refused:
         parse(f"{scheme}://user:{password}@b1:5672/canopsis", kind)
     assert not any(part in str(refused.value) for part in ("secret", "'se'", "'12'", "b1", "canopsis"))
@@ -98,7 +98,7 @@ def test_d6_no_part_of_a_password_that_is_not_encoded_is_shown(scheme, kind, pas
         "xsecret",
     ],
 )
-def test_d6_nothing_of_a_url_is_quoted(url):
+def test_nothing_of_a_url_is_quoted(url):
     with pytest.raises(ValueError, match=r"allowed|%") as refused:
         parse(url, "amqp")
     assert not any(each in str(refused.value) for each in ("xsecret", "'se'", "hidden", "99999", "b1"))
@@ -107,6 +107,6 @@ def test_d6_nothing_of_a_url_is_quoted(url):
 @pytest.mark.parametrize(
     "password", ['a"b', "p@ss", ":", "/", "#?", "a b", "%41", "$HOME;", "back\\slash", "é", "12#34"]
 )
-def test_d6_whatever_is_percent_encoded_is_taken(password):
+def test_whatever_is_percent_encoded_is_taken(password):
     found = parse(f"amqp://user:{quote(password, safe='')}@b1", "amqp")
     assert found["password"] == password

@@ -34,12 +34,12 @@ def test_engine_programs_follow_the_chain(filters):
     assert [e["name"] for e in programs[0]["engines"]] == ["cleaner_events", "dead_letters"]
 
 
-def test_g11_instances_alone_make_programs(filters):
+def test_instances_alone_make_programs(filters):
     programs = filters["canopsis_engine_programs"](filters["canopsis_chain"](CHAIN, {"cleaner": 2, "worker": 1}, {}))
     assert [p["program"] for p in programs] == ["engine-cleaner", "engine-cleaner-2", "engine-worker"]
 
 
-def test_g5_a_host_known_by_its_address_names_its_broker_by_it(filters):
+def test_a_host_known_by_its_address_names_its_broker_by_it(filters):
     hosts = ["192.0.2.11", "198.51.100.12", "203.0.113.13"]
     assert filters["canopsis_nodes"](hosts, {host: {} for host in hosts}) == [f"rabbit@{host}" for host in hosts]
     assert filters["canopsis_nodes"](["192.0.2.11"], {"192.0.2.11": {"canopsis_address": "b1"}}) == ["rabbit@b1"]
@@ -114,7 +114,7 @@ def test_hosts_are_held_against_each_other(filters):
     assert [(row["host"], row["variable"]) for row in rows] == [("a", "rabbitmq_ha_mode"), ("b", "rabbitmq_ha_mode")]
 
 
-def test_g7_names_of_the_inventory_are_held_against_those_of_the_running_site(filters):
+def test_names_of_the_inventory_are_held_against_those_of_the_running_site(filters):
     seen = {"names": {"Canopsis1": ["127.0.1.1"]}, "nodes": ("rabbit@canopsis1",), "known": ("canopsis1",)}
     hostvars = {"Canopsis1": {"preflight_seen": seen, "canopsis_listen": "192.0.2.11"}, "away": {"preflight_seen": {}}}
     limits = {"clock_seconds": 5, "systems": [], "ha_mode": "quorum", "brokers": ["Canopsis1", "away"]}
@@ -126,7 +126,7 @@ def test_g7_names_of_the_inventory_are_held_against_those_of_the_running_site(fi
     ]
 
 
-def test_g2_a_host_that_cannot_be_reached_is_a_finding_like_others(filters):
+def test_a_host_that_cannot_be_reached_is_a_finding_like_others(filters):
     found = {"host": "b", "level": "error"}
     assert filters["canopsis_reach_findings"]({"findings": [found]}, "b", {}) == [found]
     (row,) = filters["canopsis_reach_findings"]({"unreachable": True, "msg": "timed out"}, "b", {})

@@ -125,11 +125,11 @@ def test_the_release_a_host_has_or_would_get(installed, policy, system, version)
         ({"n1": ("10.0.0.1", "fd00::1"), "n2": ("10.0.0.2", "fd00::9")}, []),
     ],
 )
-def test_g9_a_name_of_ipv6_alone_leads_to_no_server(names, expected):
+def test_a_name_of_ipv6_alone_leads_to_no_server(names, expected):
     assert found(site("3.10", "3.10", names=names)) == expected
 
 
-def test_g9_an_address_that_two_hosts_share_by_ipv6_alone_is_none():
+def test_an_address_that_two_hosts_share_by_ipv6_alone_is_none():
     seen = {
         "n1": HostFacts({"n2": ("10.0.0.1", "fd00::2")}, system="debian 12"),
         "n2": HostFacts({"n2": ("10.0.0.9", "fd00::2")}, system="debian 12"),
@@ -137,7 +137,7 @@ def test_g9_an_address_that_two_hosts_share_by_ipv6_alone_is_none():
     assert found(seen) == [("inventory", "name n2", "canopsis_address or /etc/hosts")]
 
 
-def test_g9_hosts_of_one_hostname_are_refused():
+def test_hosts_of_one_hostname_are_refused():
     seen = {
         name: HostFacts(system="debian 12", hostname=own)
         for name, own in zip("abc", ("debian", "c", "debian"), strict=True)
@@ -160,7 +160,7 @@ def test_g9_hosts_of_one_hostname_are_refused():
         ((), ("192.0.2.11",), False),
     ],
 )
-def test_g9_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, listens, refused):
+def test_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, listens, refused):
     limits = SiteRequirements(addresses={"n1": "n1"}, listens={"n1": listens})
     checks = [each.variable for each in check({"n1": HostFacts({"n1": own} if own else {})}, limits)]
     assert checks == (["canopsis_listen or /etc/hosts"] if refused else [])
@@ -175,7 +175,7 @@ def test_g9_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, list
         (("rabbit@canopsis1",), True),
     ],
 )
-def test_g7_a_broker_that_would_begin_anew_is_refused(held, refused):
+def test_a_broker_that_would_begin_anew_is_refused(held, refused):
     limits = SiteRequirements(nodes={"n1": "rabbit@Canopsis1", "unseen": "rabbit@unseen"})
     told = check({"n1": HostFacts(nodes=held)}, limits)
     assert [each.check for each in told] == (["node name"] if refused else [])
@@ -192,7 +192,7 @@ def test_g7_a_broker_that_would_begin_anew_is_refused(held, refused):
         ("canopsis1", (), False),
     ],
 )
-def test_g7_a_name_in_other_letters_than_the_running_site_has_is_refused(address, known, refused):
+def test_a_name_in_other_letters_than_the_running_site_has_is_refused(address, known, refused):
     told = check(
         {"n1": HostFacts(known=known), "n2": HostFacts(known=known)}, SiteRequirements(addresses={"n1": address})
     )

@@ -397,7 +397,7 @@ def test_supervisord_is_asked_in_order(module_of, params, states, changed, done)
 
 
 @pytest.mark.parametrize("check_mode", [True, False])
-def test_g10_a_dry_run_shows_a_program_whose_file_is_not_written(module_of, monkeypatch, check_mode):
+def test_a_dry_run_shows_a_program_whose_file_is_not_written(module_of, monkeypatch, check_mode):
     module = module_of("canopsis_supervisor")
     player = Supervisor({"engine-worker": "RUNNING"})
     monkeypatch.setattr(module.Site, "up", lambda _site: True)

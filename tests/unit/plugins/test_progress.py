@@ -58,13 +58,13 @@ def run():
     return Run()
 
 
-def test_f8_a_long_task_tells_its_time_and_its_hosts(run):
+def test_a_long_task_tells_its_time_and_its_hosts(run):
     run.begin("n2", "n1")
     run.now += 30
     assert run.plugin.line() == "  environment : Install the packages: 30 s, still running on n1, n2"
 
 
-def test_f8_hosts_that_are_done_are_left_out(run):
+def test_hosts_that_are_done_are_left_out(run):
     run.begin("n1", "n2", "n3", "n4", "n5")
     run.now += 60
     run.plugin.v2_runner_on_ok(Result(Thing("n1")))
@@ -76,19 +76,19 @@ def test_f8_hosts_that_are_done_are_left_out(run):
     assert run.plugin.line() == ""
 
 
-def test_f8_many_hosts_are_counted(run):
+def test_many_hosts_are_counted(run):
     run.begin(*(f"n{number}" for number in range(1, 10)))
     run.now += 60
     assert run.plugin.line().endswith("on n1, n2, n3, n4, n5 and 4 more")
 
 
-def test_f8_a_task_that_has_just_begun_is_no_news(run):
+def test_a_task_that_has_just_begun_is_no_news(run):
     run.begin("n1")
     run.now += 2
     assert run.plugin.line() == ""
 
 
-def test_f8_it_is_told_while_it_lasts(run, monkeypatch):
+def test_it_is_told_while_it_lasts(run, monkeypatch):
     monkeypatch.setattr(progress, "EVERY", 0.01)
     before = set(threading.enumerate())
     run.plugin.v2_playbook_on_start(None)
@@ -102,7 +102,7 @@ def test_f8_it_is_told_while_it_lasts(run, monkeypatch):
     assert not thread.is_alive()
 
 
-def test_f8_ansible_is_told_to_use_it():
+def test_ansible_is_told_to_use_it():
     text = (ROOT / "ansible.cfg").read_text()
     assert "\ncallbacks_enabled = canopsis_progress\n" in text
     assert "\ncallback_plugins = /srv/home/plugins/callback\n" in configuration(text, Path("/srv/home"))

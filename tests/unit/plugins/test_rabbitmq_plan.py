@@ -188,7 +188,7 @@ def test_queues_that_are_mirrored_stay_so(mode, version, policies, queues, refus
         ({"definition": {"alternate-exchange": "x"}, "apply-to": "exchanges"}, {"alternate-exchange": "x"}),
     ],
 )
-def test_a7_no_message_of_a_quorum_queue_is_dropped_for_its_deliveries(own, definition):
+def test_no_message_of_a_quorum_queue_is_dropped_for_its_deliveries(own, definition):
     kept, policy = site_policies("quorum", 3, [POLICY | own])
     assert (kept["pattern"], kept["definition"], kept["priority"]) == ("^Engine_", {"delivery-limit": 1_000_000}, -1)
     assert policy["definition"] == definition

@@ -29,7 +29,7 @@ def away(text: str) -> dict[str, Any]:
         ("ssh: connect to host 192.0.2.1 port 22: Connection refused", "is up and accepts SSH", "ansible_host"),
     ],
 )
-def test_g1_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
+def test_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
     (finding,) = explain_failed_inspection("n1", away(said), "jo")
     assert (finding.host, finding.check, finding.variable) == ("n1", "reach", variable)
     assert needed in finding.needed
@@ -56,22 +56,22 @@ def test_g1_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
         ({}, "Ansible's modules run", "ansible_host"),
     ],
 )
-def test_g1_a_host_where_nothing_runs_says_what_to_set(result, needed, variable):
+def test_a_host_where_nothing_runs_says_what_to_set(result, needed, variable):
     (finding,) = explain_failed_inspection("n1", result, "jo")
     assert (finding.check, finding.variable) == ("look", variable)
     assert needed in finding.needed
 
 
-def test_g1_nobody_named_is_told_as_that():
+def test_nobody_named_is_told_as_that():
     (finding,) = explain_failed_inspection("n1", away("Permission denied"), "")
     assert "no ansible_user is set" in finding.needed
 
 
-def test_g2_a_host_that_was_looked_at_is_no_finding_here():
+def test_a_host_that_was_looked_at_is_no_finding_here():
     assert explain_failed_inspection("n1", {"findings": []}, "jo") == []
 
 
-def test_g2_of_much_noise_the_end_is_told():
+def test_of_much_noise_the_end_is_told():
     (finding,) = explain_failed_inspection("n1", away("x" * 999 + " refused"), "")
     assert finding.found.endswith("x refused")
     assert len(finding.found) == MAX_MESSAGE_LENGTH + 2

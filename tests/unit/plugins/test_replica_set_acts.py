@@ -92,7 +92,7 @@ def answered(code: int) -> Exception:
 
 @pytest.mark.parametrize("code", NOT_PRIMARY)
 @pytest.mark.parametrize("verb", ["replSetGetConfig", "replSetReconfig"])
-def test_g11_a_configuration_follows_the_primary(verb, code):
+def test_a_configuration_follows_the_primary(verb, code):
     answers = {"replSetGetConfig": [config("a:1", "b:1")], "replSetReconfig": [{}]}
     answers[verb] = [answered(code), *answers[verb]]
     site, server = played(LEADS, **answers)
@@ -102,7 +102,7 @@ def test_g11_a_configuration_follows_the_primary(verb, code):
 
 @pytest.mark.parametrize("code", NOT_PRIMARY)
 @pytest.mark.parametrize("verb", ["usersInfo", "createUser"])
-def test_g11_users_follow_the_primary(verb, code):
+def test_users_follow_the_primary(verb, code):
     answers: dict[str, list[Any]] = {"usersInfo": [{"users": []}], "createUser": [{}]}
     answers[verb] = [answered(code), *answers[verb]]
     site, server = played(LEADS, **answers)
@@ -112,13 +112,13 @@ def test_g11_users_follow_the_primary(verb, code):
 
 
 @pytest.mark.parametrize("error", [answered(10107), AutoReconnect("closed"), OperationFailure("nobody caught up", 262)])
-def test_g11_a_step_down_that_comes_at_a_bad_moment_goes_on(error):
+def test_a_step_down_that_comes_at_a_bad_moment_goes_on(error):
     said = {"a:1": {"secondary": True}, "b:1": {"isWritablePrimary": True}}
     site, _server = played(said, replSetStepDown=[error, {}])
     site.apply(Step("step down", "a:1"))
 
 
-def test_g11_a_member_that_became_primary_meanwhile_steps_down_before_it_is_removed():
+def test_a_member_that_became_primary_meanwhile_steps_down_before_it_is_removed():
     said = {"a:1": {"isWritablePrimary": True}, "b:1": {"secondary": True}}
     site, server = played(said, replSetGetConfig=[config("a:1", "b:1")])
     command = server.command
@@ -134,7 +134,7 @@ def test_g11_a_member_that_became_primary_meanwhile_steps_down_before_it_is_remo
     assert verbs.index("replSetStepDown") < verbs.index("replSetReconfig")
 
 
-def test_g11_an_administrator_whose_answer_was_lost_is_there():
+def test_an_administrator_whose_answer_was_lost_is_there():
     site, _server = played(
         LEADS, replSetGetStatus=[{}], createUser=[AutoReconnect("closed"), OperationFailure("no", UNAUTHORIZED)]
     )
@@ -143,7 +143,7 @@ def test_g11_an_administrator_whose_answer_was_lost_is_there():
     assert site.ensure_admin("a:1", check_mode=False) == ["create user admin"]
 
 
-def test_g3_what_a_server_says_is_told_without_its_document():
+def test_what_a_server_says_is_told_without_its_document():
     error = OperationFailure("not master, full error: {'ok': 0.0}", 10107)
     assert error_message(error) == "not master"
 

@@ -107,7 +107,7 @@ def test_what_runs_can_be_held_for_a_restart_host_by_host(steps, states, now, he
 PATHS = ["etc/amqp2engines.conf", "etc/engines/worker.conf", "etc/engines/x.conf", "etc/supervisord.d/collectd.conf"]
 
 
-def test_g10_files_to_come_are_taken_as_supervisord_would_find_them():
+def test_files_to_come_are_taken_as_supervisord_would_find_them():
     found = files().with_written(PATHS, UP)
     assert (found.added, found.changed) == ({"engine-x", "collectd"}, {"engine-worker"})
     assert plan([*BOTH, "engine-x"], "engine-*", found, UP, True) == Plan(

@@ -35,7 +35,7 @@ def refusals(made):
     return [(each.host, each.check, each.found) for each in made.findings]
 
 
-def test_e02_the_same_versions_need_no_step_and_no_backup():
+def test_the_same_versions_need_no_step_and_no_backup():
     made = plan(three())
     assert (made.steps, made.backup, made.switch) == ([], False, {"a": [], "b": [], "c": []})
     assert text(made) == "There is nothing to upgrade."
@@ -111,7 +111,7 @@ def test_a_migration_cannot_be_undone_and_a_newer_database_is_refused():
         ("888", "7.0", [], ["data to 8.0"]),
     ],
 )
-def test_e06_mongodb_goes_on_from_wherever_it_is_one_series_at_a_time(running, data, hops, steps):
+def test_mongodb_goes_on_from_wherever_it_is_one_series_at_a_time(running, data, hops, steps):
     hosts = [
         host(
             name,
@@ -140,7 +140,7 @@ def own_mongod(running, data, offered):
         (three({"mongodb": "6.0.5-a"}, database=database("6.0.5", "6.0")), "6.0 or 7.0"),
     ],
 )
-def test_e03_mongodb_skips_no_series_and_never_goes_back(hosts, allowed):
+def test_mongodb_skips_no_series_and_never_goes_back(hosts, allowed):
     (finding,) = plan(hosts).findings
     assert finding.needed.startswith(allowed)
 
@@ -162,7 +162,7 @@ def test_an_operators_own_mongod_takes_its_hop_without_a_package():
         ),
     ],
 )
-def test_e04_a_site_that_is_unwell_is_refused(state, found):
+def test_a_site_that_is_unwell_is_refused(state, found):
     made = plan([host("a", offered={"canopsis": "2-b"}, **state), host("b")])
     assert (refusals(made), made.steps) == ([found], [])
 
@@ -171,7 +171,7 @@ def test_e04_a_site_that_is_unwell_is_refused(state, found):
     ("now", "offered", "allowed"),
     [("4.0.5", "3.13.7", "4.0 or 4.1 or 4.2"), ("4.1.0", "4.3.0", "4.1 or 4.2"), ("3.10.8", "3.12.1", "3.10 or 3.11")],
 )
-def test_e03_rabbitmq_takes_only_the_hops_of_its_makers(now, offered, allowed):
+def test_rabbitmq_takes_only_the_hops_of_its_makers(now, offered, allowed):
     (finding,) = plan(three({"rabbitmq-server": f"{now}-a"}, {"rabbitmq-server": f"{offered}-b"})).findings
     assert finding.needed == f"{allowed}: the supported upgrade paths"
 

@@ -79,7 +79,7 @@ AWKWARD = [
 
 
 @pytest.mark.parametrize("password", AWKWARD)
-def test_d6_awkward_passwords_are_read_back_as_they_are(tmp_path, password):
+def test_awkward_passwords_are_read_back_as_they_are(tmp_path, password):
     assert one_line(password)
     secrets = {name: password for name in OWN if name.endswith("_password")}
     for file in (model.AMQP, model.STORAGE):
@@ -90,7 +90,7 @@ def test_d6_awkward_passwords_are_read_back_as_they_are(tmp_path, password):
 
 
 @pytest.mark.parametrize("password", AWKWARD)
-def test_d6_collectd_reads_awkward_passwords_back(password):
+def test_collectd_reads_awkward_passwords_back(password):
     text = written("collectd", "collectd.conf.j2", {**OWN, "rabbitmq_collectd_password": password})
     (value,) = re.findall(r"(?m)^ *Password (.*)$", text)
     # What its scanner takes for a text in quotes, and how it takes the quotes away.
@@ -99,7 +99,7 @@ def test_d6_collectd_reads_awkward_passwords_back(password):
 
 
 @pytest.mark.parametrize(("limit", "expected"), [(1000, "700"), (500, "500")])
-def test_g9_the_open_files_of_the_broker_are_bounded(tmp_path, limit, expected):
+def test_the_open_files_of_the_broker_are_bounded(tmp_path, limit, expected):
     given = {**OWN, "rabbitmq_open_files": limit if limit == 500 else 1000}
     path = tmp_path / "rabbitmq-env.conf"
     path.write_text(written("rabbitmq", "rabbitmq-env.conf.j2", given))
@@ -189,7 +189,7 @@ def test_hypcontrol_names_what_runs_on_the_host(own, expected):
     assert {name: section["services"] for name, section in found.items()} == expected
 
 
-def test_g4_every_host_finds_the_web_servers_its_own_first():
+def test_every_host_finds_the_web_servers_its_own_first():
     key = {"webserver_admin_authkey": "key"}
     hosts = {"w1": {}, "w2": {"canopsis_address": "10.0.0.2"}, "e1": {}}
     site = OWN | key | {"groups": {"webserver": ["w1", "w2"], "engines": ["e1"]}, "hostvars": hosts}
@@ -214,7 +214,7 @@ def test_g4_every_host_finds_the_web_servers_its_own_first():
         (["collectd"], False),
     ],
 )
-def test_g4_the_key_of_a_host_may_no_more_than_the_host(own, is_admin):
+def test_the_key_of_a_host_may_no_more_than_the_host(own, is_admin):
     site = {"canopsis": ["w1", "e1", "d1", "b1"], "webserver": ["w1"], "engines": ["e1"], "mongodb": ["d1"]}
     given = OWN | {"groups": site, "hostvars": {"w1": {}}, "group_names": own, "webserver_admin_authkey": "key"}
     found = sections("environment", "client.conf.j2", given)["api"]["authkey"]
@@ -229,7 +229,7 @@ def test_g4_the_key_of_a_host_may_no_more_than_the_host(own, is_admin):
 OWN_TYPES = [{"name": name, "content": f"{name} value:GAUGE:0:U\n"} for name in ("ups", "switches")]
 
 
-def test_e2_own_types_reach_collectd_and_its_gateway():
+def test_own_types_reach_collectd_and_its_gateway():
     given = OWN | {"collectd_types_db": OWN_TYPES, "canopsis_prefix": "/srv/site"}
     paths = [f"/srv/site/etc/types.db.d/{name}.db" for name in ("ups", "switches")]
     lines = written("collectd", "collectd.conf.j2", given).splitlines()
@@ -243,7 +243,7 @@ def test_e2_own_types_reach_collectd_and_its_gateway():
     assert "types_db" not in written("engines", "amqp2engines.conf.j2", OWN | chain)
 
 
-def test_e2_only_the_program_of_the_gateway_restarts_for_own_types():
+def test_only_the_program_of_the_gateway_restarts_for_own_types():
     def fingerprint(name: str, types: list[dict[str, str]]) -> str:
         program = {"program": "engine-p", "process": "p", "instance": 1, "engines": [{"name": name}]}
         told = {"engines_program": program, "environment_fingerprints": {"engines": "f"}, "collectd_types_db": types}

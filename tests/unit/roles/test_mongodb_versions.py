@@ -18,14 +18,14 @@ def rendered(text, **values):
 
 
 @pytest.mark.parametrize(("version", "is_off"), [("6.0.16", True), ("7.0.13", False)])
-def test_b19_old_builds_run_without_restartable_sequences(version, is_off):
+def test_old_builds_run_without_restartable_sequences(version, is_off):
     text = (ROLE / "templates" / "program.conf.j2").read_text()
     found = rendered(text, mongodb_source="archive", mongodb_version={"stdout": f"db version v{version}"})
     assert ("glibc.pthread.rseq=0" in found) is is_off
 
 
 @pytest.mark.parametrize(("archive", "version"), [("", "8"), ("/srv/mongodb-linux-x86_64-7.0.14.tgz", "7.0.14")])
-def test_c26_a_dry_run_judges_the_kernel_for_the_version_that_will_come(archive, version):
+def test_a_dry_run_judges_the_kernel_for_the_version_that_will_come(archive, version):
     task = yaml.safe_load((ROLE / "tasks" / "kernel.yml").read_text())[0]
     values = {name: rendered(text, mongodb_archive=archive) for name, text in task["vars"].items()}
     # In a task, Ansible takes backslashes as they stand.

@@ -219,7 +219,7 @@ class TestIntake:
         pace.learn(0, 0)
         assert pace.messages() == BATCH_MESSAGES
 
-    def test_f2_what_failed_as_a_whole_comes_again_in_parts(self):
+    def test_what_failed_as_a_whole_comes_again_in_parts(self):
         pace = BatchSizer()
         for _ in range(20):
             pace.halve()
@@ -372,7 +372,7 @@ class TestSelfMetrics:
         assert {item.metric for item in taken.perf_data_array} == set(METRICS)
 
 
-def test_d8_a_line_of_the_log_has_an_end():
+def test_a_line_of_the_log_has_an_end():
     record = logging.makeLogRecord({"msg": "begin" + "x" * 1_000_000 + "the reason"})
     line = log_format.TruncatingFormatter("%(message)s").format(record)
     assert len(line) == log_format.MAX_RECORD_LENGTH

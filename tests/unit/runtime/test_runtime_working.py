@@ -84,7 +84,7 @@ class TestSafeStore:
         assert (servers.write.tries, servers.pings) == (4, 4)
         assert len(alive) == 4, "the broker is looked after while waiting"
 
-    def test_f2_what_a_slow_database_cannot_do_in_time_is_done_in_parts(self, servers):
+    def test_what_a_slow_database_cannot_do_in_time_is_done_in_parts(self, servers):
         class Slow(FakeWrite):
             def apply(self, db, writes, claim=None):
                 if sum(map(len, writes.values())) > 2:
@@ -224,7 +224,7 @@ class TestSafeStore:
         assert servers.write.applied == [letter]
         assert servers.pings == 2
 
-    def test_a1_a_dead_letter_that_the_database_cannot_hold_is_kept_without_its_headers(self, servers):
+    def test_a_dead_letter_that_the_database_cannot_hold_is_kept_without_its_headers(self, servers):
         def refuse(operation: Any) -> Exception | None:
             document = getattr(operation, "document", None) or operation.change["$setOnInsert"]
             return ValueError("no such header") if document.get("headers") else None
@@ -394,7 +394,7 @@ class TestRunner:
         assert len(times) == 2
         assert times == sorted(times)
 
-    def test_f1_it_is_told_for_how_long_events_waited(self, monkeypatch):
+    def test_it_is_told_for_how_long_events_waited(self, monkeypatch):
         work = Work(FakeEngine("context"))
         assert work.runner.waited() == 0.0
         came = delivery("Engine_context.00", b"[" + encode(check("a")) + b"]")

@@ -167,7 +167,7 @@ def test_identifiers_may_be_quoted_and_options_may_be_there(line):
     assert parse_putval(line, NOW) == [ValueList("srv 1", "a b-c", "users", "x y", AT, (5,))]
 
 
-def test_e1_a_comma_of_a_foreign_locale_is_a_point():
+def test_a_comma_of_a_foreign_locale_is_a_point():
     line = f"PUTVAL srv1/load/load interval=10,000 {AT},250:0,25:0,05:1e-3"
     event = event_of(only(line))
     assert event.timestamp == AT + 0.25
@@ -175,7 +175,7 @@ def test_e1_a_comma_of_a_foreign_locale_is_a_point():
 
 
 @pytest.mark.parametrize("text", ["1,000,000", "1,000.5", ",", "0,2,5"])
-def test_e1_commas_that_are_no_point_are_not_guessed(text):
+def test_commas_that_are_no_point_are_not_guessed(text):
     assert only(f"PUTVAL srv1/memory/memory-used {AT}:{text}").error is not None
 
 
@@ -310,7 +310,7 @@ def test_json_of_rates_that_collectd_made_is_taken_as_it_is():
     assert values(result) == {"user": 12.5}
 
 
-def test_a11_rates_that_collectd_made_of_counters_are_no_counters():
+def test_rates_that_collectd_made_of_counters_are_no_counters():
     counters = Counters()
     changes: dict[str, Any] = {"plugin": "cpu", "type": "cpu", "type_instance": "user", "dstypes": ["derive"]}
     for number, rate in enumerate((7.25, 8, 3)):

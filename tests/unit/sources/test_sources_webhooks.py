@@ -98,22 +98,22 @@ BUTTON = {"host": "{HOST.HOST}", "trigger_id": "{TRIGGER.ID}", "event_value": "{
         (BUTTON | {"trigger_name": "{TRIGGER.NAME}", "event_nseverity": "{EVENT.NSEVERITY}"}, {"component": "zabbix"}),
     ],
 )
-def test_a4_shipped_mappers_do_not_guess(payload, wanted):
+def test_shipped_mappers_do_not_guess(payload, wanted):
     assert mapped("generic", payload)[0].items() >= wanted.items()
 
 
-def test_a4_a_text_with_commas_becomes_a_list():
+def test_a_text_with_commas_becomes_a_list():
     fields = {"component": "web1", "state": 2, "tags": "{{ tags|split(',') }}"}
     mappers = build_rule_set(KIND, [{"id": "datadog", "pattern": {"tags": {"$exists": True}}, "fields": fields}], {})
     (made,) = sources().things["generic"].map({"tags": "env:prod,shop"}, WebhookRequest(NOW, (), "one", mappers))
     assert made.found["tags"] == ["env:prod", "shop"]
 
 
-def test_a10_zabbix_is_asked_for_the_name_without_live_values():
+def test_zabbix_is_asked_for_the_name_without_live_values():
     assert "{TRIGGER.NAME.ORIG}" in (ROOT / "docs" / "mappers" / "zabbix.yml").read_text()
 
 
-def test_a2_an_alert_that_burns_again_with_its_old_start_is_not_late():
+def test_an_alert_that_burns_again_with_its_old_start_is_not_late():
     payload = json.loads((PAYLOADS / "alertmanager" / "firing.json").read_text())["payload"]
     who = {"connector": "alertmanager", "connector_name": "one"}
     assert normalise(mapped("alertmanager", payload)[0] | who, NOW).timestamp == NOW

@@ -283,7 +283,7 @@ def test_no_writes_are_each_their_own():
     assert no_writes() == {}
 
 
-def test_d8_the_reason_of_a_refused_write_is_short():
+def test_the_reason_of_a_refused_write_is_short():
     failures = [{"index": n, "code": 121, "errmsg": "Document failed validation", "op": "x" * 9999} for n in range(3)]
     assert rejection_reason(BulkWriteError({"writeErrors": failures})) == (
         "Document failed validation (code 121); 3 writes are refused"
@@ -299,7 +299,7 @@ def test_d8_the_reason_of_a_refused_write_is_short():
     assert len(text) <= 500
 
 
-def test_d8_an_error_of_the_database_is_short():
+def test_an_error_of_the_database_is_short():
     for error in (NetworkTimeout("x" * 9999), OperationFailure("x" * 9999, 91)):
         with pytest.raises(StoreError) as found, store_errors("reading"):
             raise error

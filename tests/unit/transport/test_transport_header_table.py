@@ -40,7 +40,7 @@ def header(content: bytes) -> bytes:
 
 
 @given(st.binary(max_size=200))
-def test_a1_any_bytes_are_read(data):
+def test_any_bytes_are_read(data):
     for content in (data, packed(data), packed(named(b"a", data)), packed(named(b"a", b"A" + packed(data)))):
         found, end = read_table(content, 0)
         assert end <= len(content)
@@ -48,7 +48,7 @@ def test_a1_any_bytes_are_read(data):
 
 
 @given(st.binary(max_size=60), st.integers(0, 0xFFFF))
-def test_a1_any_content_header_is_read(data, flags):
+def test_any_content_header_is_read(data, flags):
     content_type, message_id, headers = read_properties(struct.pack(">HHQH", 60, 0, 1, flags) + data)
     assert isinstance(content_type, str)
     assert isinstance(message_id, str)
@@ -57,7 +57,7 @@ def test_a1_any_content_header_is_read(data, flags):
 
 @pytest.mark.parametrize("depth", [1, MAX_DEPTH, MAX_DEPTH + 1, 3000, 12_000])
 @pytest.mark.parametrize("kind", [b"F", b"A"])
-def test_a1_nesting_is_bounded(depth, kind):
+def test_nesting_is_bounded(depth, kind):
     content = packed(named(b"deep", nested(depth, kind)) + named(b"next", b"t\x01"))
     found, end = read_table(content, 0)
     assert end == len(content)
@@ -82,19 +82,19 @@ def test_a1_nesting_is_bounded(depth, kind):
         (b"V", None),
     ],
 )
-def test_a1_what_fits_no_type_of_python_is_a_number_or_a_text(value, expected):
+def test_what_fits_no_type_of_python_is_a_number_or_a_text(value, expected):
     found, _ = read_table(packed(named(b"h", value)), 0)
     assert found == {"h": expected}
 
 
-def test_a1_a_name_that_is_no_utf8_is_told():
+def test_a_name_that_is_no_utf8_is_told():
     assert read_table(packed(named(b"\xff\xfe", b"t\x00")), 0)[0] == {"\\xff\\xfe": False}
 
 
 @pytest.mark.parametrize(
     "content", [b"\xff", named(b"a", b"?x"), named(b"a", b"S\xff\xff\xff\xff"), named(b"a", b"l\x00"), named(b"a", b"")]
 )
-def test_a1_what_cannot_be_read_is_told_after_what_can(content):
+def test_what_cannot_be_read_is_told_after_what_can(content):
     found, _ = read_table(packed(named(b"good", b"t\x01") + content), 0)
     assert found["good"] is True
     assert "not an AMQP value" in str(found[UNREADABLE])
@@ -119,7 +119,7 @@ def stamped(stamp: object, trusted: bool = True) -> Delivery:
     return got
 
 
-def test_a2_a_stamp_that_the_broker_did_not_write_is_not_believed():
+def test_a_stamp_that_the_broker_did_not_write_is_not_believed():
     now = int(time.time() * 1000)
     assert stamped(now).received == now / 1000
     assert stamped(now, trusted=False).received is None
@@ -127,14 +127,14 @@ def test_a2_a_stamp_that_the_broker_did_not_write_is_not_believed():
 
 
 @pytest.mark.parametrize("off", [MAX_CLOCK_SKEW + 60, 10 * 365 * 86400.0, -MAX_MESSAGE_AGE - 60, -1e12, -(2.0**52)])
-def test_a2_a_stamp_that_cannot_be_right_is_no_time_of_receipt(off):
+def test_a_stamp_that_cannot_be_right_is_no_time_of_receipt(off):
     stamp = int((time.time() + off) * 1000)
     assert stamped(stamp).received is None
     assert stamped(stamp).stamp == stamp, "it still tells this message from others"
 
 
 @pytest.mark.parametrize("stamp", ["soon", None, "1", {"a": 1}])
-def test_a2_a_stamp_that_is_no_number_is_none(stamp):
+def test_a_stamp_that_is_no_number_is_none(stamp):
     assert stamped(stamp).received is None
 
 
@@ -148,7 +148,7 @@ def test_a2_a_stamp_that_is_no_number_is_none(stamp):
         (True, {"x-delivery-count": "often"}, None),
     ],
 )
-def test_a1_only_the_broker_says_how_often_it_delivered(redelivered, headers, expected):
+def test_only_the_broker_says_how_often_it_delivered(redelivered, headers, expected):
     (got,) = handled(deliver(4, b"x", {"application_headers": headers}, redelivered=redelivered))
     assert got.deliveries == expected
 

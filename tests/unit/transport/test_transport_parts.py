@@ -146,7 +146,7 @@ def test_dead_letters_are_confirmed_since_3_10():
 
 
 @pytest.mark.parametrize("door", [Queue("q", binding=("canopsis.events", "#")), Queue("q", binding=("amq.topic", "x"))])
-def test_a3_no_forged_death_reaches_a_broker_that_dies_of_it(door):
+def test_no_forged_death_reaches_a_broker_that_dies_of_it(door):
     for version in ((3, 8, 0), (3, 10, 8), (3, 13, 7)):
         assert queue_arguments(door, version) == {"x-queue-type": "quorum", "x-single-active-consumer": True}
     assert queue_arguments(door, (4, 0, 5))["x-dead-letter-strategy"] == "at-least-once"
@@ -259,7 +259,7 @@ def test_every_host_is_named_when_none_answers():
     assert "127.0.0.1:2: " in str(caught.value)
 
 
-def test_d8_the_web_server_may_write_to_the_doors_alone():
+def test_the_web_server_may_write_to_the_doors_alone():
     file = Path(__file__).parents[3] / "roles" / "rabbitmq" / "tasks" / "users.yml"
     (task,) = yaml.safe_load(file.read_text())
     (rights,) = [user for user in task["vars"]["rabbitmq_services"] if user["name"] == "webserver"]

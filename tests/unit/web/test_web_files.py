@@ -76,6 +76,6 @@ def test_the_libraries_are_those_that_the_documentation_names():
         assert f"`{hashlib.sha256(path.read_bytes()).hexdigest()}`" in documented, path.name
 
 
-def test_b13_every_call_goes_through_the_one_that_has_a_time_limit():
+def test_every_call_goes_through_the_one_that_has_a_time_limit():
     calls = [path.name for path in WEB.rglob("*.js") for _ in re.findall(r"\bfetch\(", path.read_text())]
     assert calls == ["api.js"]

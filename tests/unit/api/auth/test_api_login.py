@@ -139,7 +139,7 @@ class TestLogin:
             {"roles": ["reader"], "password": "made anew", "authkeys": []},
         ],
     )
-    def test_d3_a_session_ends_with_its_password(self, api, change):
+    def test_a_session_ends_with_its_password(self, api, change):
         login(api)
         old = api.database.users["ann"]
         api.database.users["ann"] = msgspec.structs.replace(old, **change)
@@ -147,7 +147,7 @@ class TestLogin:
         api.database.users["ann"] = old
         assert api.get("/api/v1/me", None).status_code == 401
 
-    def test_d3_a_user_changed_while_logging_in_gets_no_session(self, api, monkeypatch):
+    def test_a_user_changed_while_logging_in_gets_no_session(self, api, monkeypatch):
         def verify(_stored: str, _password: str) -> bool:
             api.database.users["ann"] = msgspec.structs.replace(api.database.users["ann"], enabled=False)
             return True
@@ -242,7 +242,7 @@ class TestSameSite:
             {"Origin": "https://localhost"},
         ],
     )
-    def test_d8_a_page_of_another_site_may_not(self, api, headers):
+    def test_a_page_of_another_site_may_not(self, api, headers):
         login(api)
         answer = api.call("POST", "/api/v1/alarms/zz/ack", None, headers=headers)
         assert (answer.status_code, answer.json["field"]) == (403, "X-Requested-With")
@@ -376,16 +376,16 @@ class TestThrottle:
         throttle.succeeded("ann", "a")
         assert self.let_in(throttle, [("ann", "a")] * 20) == 5
 
-    def test_d4_another_address_of_the_account_has_its_own_wait(self):
+    def test_another_address_of_the_account_has_its_own_wait(self):
         throttle = Throttle(FakeDatabase())
         self.let_in(throttle, [("ann", "a")] * 20)
         throttle.check("ann", "b")
 
-    def test_d4_an_account_is_slowed_over_all_addresses(self):
+    def test_an_account_is_slowed_over_all_addresses(self):
         attempts = [("ann", f"10.0.0.{number}") for number in range(20)] * 2
         assert self.let_in(Throttle(FakeDatabase()), attempts) == 10
 
-    def test_d4_an_address_that_was_right_once_does_not_wait_for_strangers(self):
+    def test_an_address_that_was_right_once_does_not_wait_for_strangers(self):
         throttle = Throttle(FakeDatabase())
         throttle.succeeded("ann", "desk")
         self.let_in(throttle, [("ann", f"10.0.0.{number}") for number in range(20)] * 2)
@@ -393,7 +393,7 @@ class TestThrottle:
         with pytest.raises(RequestError):
             throttle.check("ann", "elsewhere")
 
-    def test_d4_an_address_is_slowed_over_all_accounts(self):
+    def test_an_address_is_slowed_over_all_accounts(self):
         assert self.let_in(Throttle(FakeDatabase()), [(f"user{number}", "a") for number in range(60)]) == 20
 
     def test_of_many_at_once_each_is_told_by_itself(self):
@@ -425,7 +425,7 @@ class TestProxies:
             ("::ffff:10.0.0.1", "::ffff:198.51.100.7", "198.51.100.7"),
         ],
     )
-    def test_d4_the_address_is_the_clients(self, peer, forwarded, address):
+    def test_the_address_is_the_clients(self, peer, forwarded, address):
         request = Request({"REMOTE_ADDR": peer, "HTTP_X_FORWARDED_FOR": forwarded})
         assert client_address(request, self.TRUSTED) == address
 

@@ -198,7 +198,7 @@ def test_an_unknown_address_is_a_problem_document(api, path):
 
 
 @pytest.mark.parametrize("path", ["/", "/api/v1"])
-def test_d8_an_index_names_every_call(api, path):
+def test_an_index_names_every_call(api, path):
     answer = api.get(path, None)
     assert answer.status_code == 200
     found = {(each["method"], each["path"]) for each in answer.json["data"]}
@@ -218,14 +218,14 @@ def test_d8_an_index_names_every_call(api, path):
         ("GET", "/api/v1/dead_letters", "/api/v1/dead-letters"),
     ],
 )
-def test_d7_an_address_of_another_version_is_told_the_right_one(api, method, path, right):
+def test_an_address_of_another_version_is_told_the_right_one(api, method, path, right):
     answer = api.call(method, path)
     assert (answer.status_code, answer.json["allowed"]) == (404, right)
     assert f"did you mean {right}?" in answer.json["detail"]
 
 
 @pytest.mark.parametrize("path", ["/admin", "/api/v1/nothing", "/favicon.ico", "/" + "a" * 5000])
-def test_d7_an_address_that_is_like_none_is_told_the_index(api, path):
+def test_an_address_that_is_like_none_is_told_the_index(api, path):
     answer = api.get(path)
     assert (answer.status_code, answer.json["allowed"]) == (404, "GET /api/v1 lists all paths")
 

@@ -170,7 +170,7 @@ def test_before_now_is_that_much_before_now(now, unit, number):
             parameters.read_moment(f"-{number}{unit}", now)
 
 
-def test_d7_a_plus_that_became_a_blank_is_told():
+def test_a_plus_that_became_a_blank_is_told():
     with pytest.raises(InputError, match="write \\+ as %2B in a URL"):
         read(("from", "2026-02-28T12:00:00 01:00"))
     for text in ("2026-02-28 12:00", "a b"):

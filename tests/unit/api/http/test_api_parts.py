@@ -133,7 +133,7 @@ class TestAccessLog:
         assert hide_keys(text) == shown
 
     @pytest.mark.parametrize("name", ["key", "token", "apikey", "access_token"])
-    def test_f8_a_key_under_another_name_is_hidden(self, name):
+    def test_a_key_under_another_name_is_hidden(self, name):
         assert hide_keys(f"GET /api/v1/me?{name}=S3CRET&limit=5") == f"GET /api/v1/me?{name}=***&limit=5"
         assert hide_keys(f"GET /x/{new_key('main', None, None, 0.0)[1]}/y") == "GET /x/***/y"
 

@@ -123,7 +123,7 @@ def schemas(node: object) -> Iterator[dict[str, Any]]:
             yield from schemas(value)
 
 
-def test_d8_every_schema_is_one_and_has_its_own_defaults_and_examples(served):
+def test_every_schema_is_one_and_has_its_own_defaults_and_examples(served):
     found = list(schemas(served))
     assert len(found) > 200
     for schema in found:
@@ -147,13 +147,13 @@ def test_every_answer_says_what_its_data_are(served):
     assert [call for call, schema in answers if schema.get("properties") == {"data": {"items": {}}}] == []
 
 
-def test_d8_the_document_itself_is_no_envelope(served):
+def test_the_document_itself_is_no_envelope(served):
     told = served["paths"]["/api/v1/openapi.json"]["get"]["responses"]["200"]["content"]["application/json"]
     assert validator(told["schema"]).is_valid(served)
 
 
 @pytest.mark.parametrize("status", ["400", "414", "431", "500"])
-def test_d8_every_call_may_be_refused_by_the_server_itself(served, status):
+def test_every_call_may_be_refused_by_the_server_itself(served, status):
     for calls in served["paths"].values():
         for call in calls.values():
             assert "application/problem+json" in call["responses"][status]["content"]
@@ -183,7 +183,7 @@ REFUSED: list[dict[str, Any]] = [
 
 
 @pytest.mark.parametrize("facts", REFUSED, ids=str)
-def test_d8_what_the_code_refuses_the_schema_of_an_event_refuses(api, facts):
+def test_what_the_code_refuses_the_schema_of_an_event_refuses(api, facts):
     sent = event(**facts)
     assert api.post("/api/v1/events", sent).status_code == 400
     assert not EVENT.is_valid(sent)
@@ -205,7 +205,7 @@ def test_d8_what_the_code_refuses_the_schema_of_an_event_refuses(api, facts):
     ],
     ids=str,
 )
-def test_d8_what_the_code_takes_without_a_word_the_schema_takes(facts):
+def test_what_the_code_takes_without_a_word_the_schema_takes(facts):
     sent = event(**facts)
     assert normalise(sent, NOW).warnings == []
     assert list(EVENT.iter_errors(sent)) == []
@@ -232,14 +232,14 @@ def each_of(table: list[tuple[str, list[str]]]) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("name", "text"), each_of(WRONG))
-def test_d8_what_the_code_refuses_the_schema_of_a_parameter_refuses(name, text):
+def test_what_the_code_refuses_the_schema_of_a_parameter_refuses(name, text):
     with pytest.raises((ValueError, OverflowError)):
         PARAMETERS[name].read(text, NOW)
     assert not validator(dict(PARAMETERS[name].schema)).is_valid(text)
 
 
 @pytest.mark.parametrize(("name", "text"), each_of(RIGHT))
-def test_d8_what_the_code_takes_the_schema_of_a_parameter_takes(name, text):
+def test_what_the_code_takes_the_schema_of_a_parameter_takes(name, text):
     PARAMETERS[name].read(text, NOW)
     assert validator(dict(PARAMETERS[name].schema)).is_valid(text)
 

@@ -238,7 +238,7 @@ def test_a_broken_body_of_an_action_is_named(api):
     assert (answer.status_code, answer.json["field"]) == (400, "body")
 
 
-def test_a4_an_action_that_is_not_confirmed_can_be_sent_again_under_its_id(api):
+def test_an_action_that_is_not_confirmed_can_be_sent_again_under_its_id(api):
     api.database.documents["a1"] = alarm()
     api.broker.away = "gone"
     answer = api.post("/api/v1/alarms/a1/comment", {"message": "once"}, "operator")
@@ -256,7 +256,7 @@ STEPS = [
 COUNTER = {"type": "statecounter", "t": 3.0, "author": "canopsis", "message": "", "value": 4, "e": "", "counts": {}}
 
 
-def test_b5_steps_are_read_part_by_part_newest_first(api, monkeypatch):
+def test_steps_are_read_part_by_part_newest_first(api, monkeypatch):
     monkeypatch.setattr(resource, "MAX_STEPS_PER_PAGE", 3)
     api.database.documents["a1"] = alarm(_id="a1", steps=[COUNTER, *STEPS[4:]], older="s2")
     api.database.segments["s2"] = {"_id": "s2", "alarm_id": "a1", "older": "s1", "steps": STEPS[2:4]}
@@ -270,14 +270,14 @@ def test_b5_steps_are_read_part_by_part_newest_first(api, monkeypatch):
     assert found == STEPS[::-1]
 
 
-def test_b5_an_alarm_of_before_has_all_its_steps_in_one_part(api):
+def test_an_alarm_of_before_has_all_its_steps_in_one_part(api):
     api.database.documents["a1"] = alarm(_id="a1", steps=STEPS)
     answer = api.get("/api/v1/alarms/a1/steps").json
     assert (answer["total"], answer["older"], answer["data"]) == (6, None, STEPS[::-1])
 
 
 @pytest.mark.parametrize("older", ["nothing", "s9"])
-def test_b5_a_part_of_another_alarm_is_none_of_this_one(api, older):
+def test_a_part_of_another_alarm_is_none_of_this_one(api, older):
     api.database.documents["a1"] = alarm(_id="a1", steps=STEPS)
     api.database.segments["s9"] = {"_id": "s9", "alarm_id": "other", "older": "", "steps": STEPS}
     answer = api.get(f"/api/v1/alarms/a1/steps?older={older}")

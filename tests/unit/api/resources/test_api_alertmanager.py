@@ -118,7 +118,7 @@ class TestClients:
 
 
 @pytest.mark.usefixtures("three")
-def test_c22_the_standard_parameters_and_quoted_names_are_taken(api):
+def test_the_standard_parameters_and_quoted_names_are_taken(api):
     answer = api.get('/api/v2/alerts?muted=true&unprocessed=false&receiver=can.*&filter="alertname"="a"')
     assert answer.status_code == 200
     assert [(each["fingerprint"], each["status"]["mutedBy"]) for each in answer.json] == [("a", [])]

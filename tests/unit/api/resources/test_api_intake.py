@@ -72,7 +72,7 @@ def test_a_long_list_is_cut_into_messages_of_about_a_mebibyte(api):
     assert [each["event_id"] for each in api.broker.events] == [str(number) for number in range(600)]
 
 
-def test_b6_a_list_of_events_is_answered_one_by_one(api):
+def test_a_list_of_events_is_answered_one_by_one(api):
     sent = [event(event_id="a"), event(state=7), event(component=None), event(event_id="d", timestamp=0)]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 207
@@ -89,7 +89,7 @@ def test_b6_a_list_of_events_is_answered_one_by_one(api):
 
 
 @pytest.mark.parametrize("sent", [[event(state=7), event(component=None)], [event(state=7)]])
-def test_b6_when_all_are_refused_it_is_a_400(api, sent):
+def test_when_all_are_refused_it_is_a_400(api, sent):
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 400
     assert (answer.json["index"], answer.json["field"], answer.json["refused"]) == (0, "state", len(sent))
@@ -98,7 +98,7 @@ def test_b6_when_all_are_refused_it_is_a_400(api, sent):
 
 
 @pytest.mark.parametrize("path", [EVENTS, "/event"])
-def test_b6_all_or_nothing_for_who_asks_for_it(api, path):
+def test_all_or_nothing_for_who_asks_for_it(api, path):
     answer = api.post(f"{path}?atomic=true", [event(), event(state=7), event(component=None), event()], "operator")
     assert answer.status_code == 400
     assert api.broker.published == []
@@ -113,7 +113,7 @@ def test_b6_all_or_nothing_for_who_asks_for_it(api, path):
     assert api.post(f"{path}?atomic=true", [event(), event()], "operator").status_code == 202
 
 
-def test_b6_what_is_left_out_is_told_for_each_event(api):
+def test_what_is_left_out_is_told_for_each_event(api):
     sent = [event(event_id="a"), event(event_id="b", perf_data="a=1 b=x", timestamp=[1])]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 202
@@ -123,7 +123,7 @@ def test_b6_what_is_left_out_is_told_for_each_event(api):
     assert api.broker.events[1] == sent[1], "it goes on as it came: the engines mend it the same way"
 
 
-def test_b6_an_id_of_another_form_is_replaced_and_told_and_kept(api):
+def test_an_id_of_another_form_is_replaced_and_told_and_kept(api):
     answer = api.post(EVENTS, event(event_id="a b"), "operator")
     [told] = answer.json["data"]
     assert told["event_id"] == "id0"
@@ -133,13 +133,13 @@ def test_b6_an_id_of_another_form_is_replaced_and_told_and_kept(api):
 
 
 @pytest.mark.parametrize("value", [0, 0.0, ""])
-def test_b6_a_time_that_is_not_known_is_the_time_of_receipt(api, value):
+def test_a_time_that_is_not_known_is_the_time_of_receipt(api, value):
     answer = api.post(EVENTS, event(timestamp=value), "operator")
     assert "warnings" not in answer.json["data"][0]
     assert normalise(api.broker.events[0], NOW + 5).timestamp in {NOW, NOW + 5}
 
 
-def test_b8_a_time_a_day_ahead_is_taken_and_told(api):
+def test_a_time_a_day_ahead_is_taken_and_told(api):
     answer = api.post(EVENTS, event(timestamp=NOW + 90_000), "operator")
     assert answer.status_code == 202
     [text] = answer.json["data"][0]["warnings"]
@@ -147,7 +147,7 @@ def test_b8_a_time_a_day_ahead_is_taken_and_told(api):
     assert api.broker.events[0]["timestamp"] == NOW + 90_000
 
 
-def test_b12_the_scale_of_states_of_a_request(api):
+def test_the_scale_of_states_of_a_request(api):
     sent = [event(event_id="a", state=3), event(event_id="b", state=3, state_scale="nagios")]
     assert api.post(f"{EVENTS}?state_scale=severity", sent, "operator").status_code == 202
     assert [normalise(each, NOW).state for each in api.broker.events] == [2, 3]
@@ -157,7 +157,7 @@ def test_b12_the_scale_of_states_of_a_request(api):
     assert api.post(f"/event?state_scale={'x' * 2000}", sent, "operator").status_code == 400
 
 
-def test_b12_the_scale_of_states_of_a_key(api):
+def test_the_scale_of_states_of_a_key(api):
     key = AuthKey("main", sha256("key of poller"), state_scale="canopsis4")
     api.database.users["poller"] = User(name="poller", roles=["operator"], authkeys=[key])
     api.post(EVENTS, event(state=3), "poller")
@@ -165,7 +165,7 @@ def test_b12_the_scale_of_states_of_a_key(api):
     assert [normalise(each, NOW).state for each in api.broker.events] == [2, 3]
 
 
-def test_b13_a_byte_that_is_not_utf_8_is_replaced_and_told(api):
+def test_a_byte_that_is_not_utf_8_is_replaced_and_told(api):
     data = json.dumps(event(output="caf#", event_id="a")).encode().replace(b"#", b"\xe9")
     for path, body, kind in (
         (EVENTS, data, "application/json"),
@@ -180,7 +180,7 @@ def test_b13_a_byte_that_is_not_utf_8_is_replaced_and_told(api):
         assert (mended.output, len(mended.warnings)) == ("caf\ufffd", 1)
 
 
-def test_d7_a_byte_order_mark_is_taken(api):
+def test_a_byte_order_mark_is_taken(api):
     data = b"\xef\xbb\xbf" + json.dumps(event()).encode()
     assert send_bytes(api, data).status_code == 202
     assert send_bytes(api, data, path="/event").status_code == 202
@@ -189,7 +189,7 @@ def test_d7_a_byte_order_mark_is_taken(api):
     assert len(api.broker.events) == 3
 
 
-def test_b6_all_the_refusals_of_a_long_list_are_known(api):
+def test_all_the_refusals_of_a_long_list_are_known(api):
     answer = api.post(EVENTS, [event(), *[event(state=7)] * 1500], "operator")
     assert answer.status_code == 207
     assert [each["status"] for each in answer.json["data"]] == ["accepted", *["refused"] * 1500]
@@ -203,7 +203,7 @@ def test_an_answer_lists_a_thousand_refusals_and_counts_all(api):
     assert len(answer.json["errors"]) == 1000
 
 
-def test_b6_the_id_of_another_event_is_an_answer_for_that_event_only(api):
+def test_the_id_of_another_event_is_an_answer_for_that_event_only(api):
     sent = [event(event_id="a"), event(event_id="b"), event(event_id="a", state=0)]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 207
@@ -212,7 +212,7 @@ def test_b6_the_id_of_another_event_is_an_answer_for_that_event_only(api):
     assert api.broker.events == [each | {"timestamp": NOW} for each in sent[:2]]
 
 
-def test_b6_the_same_event_twice_counts_once(api):
+def test_the_same_event_twice_counts_once(api):
     answer = api.post(EVENTS, [event(event_id="a")] * 2, "operator")
     assert answer.status_code == 202
     assert [each["event_id"] for each in answer.json["data"]] == ["a", "a"]
@@ -231,7 +231,7 @@ def test_too_many_events_are_refused(api, monkeypatch):
     assert api.post(EVENTS, [event()] * 3, "operator").status_code == 202
 
 
-def test_a4_a_broker_that_does_not_confirm_is_a_503_that_claims_nothing(api):
+def test_a_broker_that_does_not_confirm_is_a_503_that_claims_nothing(api):
     api.broker.away = "no confirm"
     answer = api.post(EVENTS, [event(), event(event_id="own"), event(state=7)], "operator")
     assert answer.status_code == 503

@@ -260,12 +260,12 @@ class TestDeadLetters:
             ({"exchange": "canopsis.dead", "headers": {"x-death": "forged"}}, "canopsis.events", "a.b.c"),
         ],
     )
-    def test_a5_a_letter_goes_to_a_door_that_the_web_server_may_open(self, api, letter, exchange, key):
+    def test_a_letter_goes_to_a_door_that_the_web_server_may_open(self, api, letter, exchange, key):
         api.database.documents["d1"] = LETTER | letter
         assert api.post("/api/v1/dead-letters/d1/replay").status_code == 202
         assert (api.broker.published[0].exchange, api.broker.published[0].routing_key) == (exchange, key)
 
-    def test_a5_what_a_message_cannot_carry_is_left_out(self, api):
+    def test_what_a_message_cannot_carry_is_left_out(self, api):
         strange = "\ufffd" * 255
         headers = {"\\xff" * 255: 1, "good": "é", "large": "x" * 70_000, "late": 1, "CC": "x", "none": None}
         api.database.documents["d1"] = LETTER | {
@@ -283,11 +283,11 @@ class TestDeadLetters:
         )
         assert message.headers == {"good": "é"}
 
-    def test_a5_an_alert_is_no_event(self, api):
+    def test_an_alert_is_no_event(self, api):
         api.database.documents["d1"] = LETTER | {"exchange": "canopsis.alerts"}
         assert api.post("/api/v1/dead-letters/d1/replay").status_code == 409
 
-    def test_a5_a_mended_body_takes_the_place_of_the_bytes(self, api):
+    def test_a_mended_body_takes_the_place_of_the_bytes(self, api):
         api.database.documents["d1"] = LETTER | {"cut_from_bytes": 20_000_000}
         answer = api.post("/api/v1/dead-letters/d1/replay", {"body": '{"a": "é"}'})
         assert answer.status_code == 202
@@ -295,7 +295,7 @@ class TestDeadLetters:
         [[_, user, mended]] = api.database.calls_of(dead_letters.mark_replayed)
         assert (user, mended) == ("some-admin", True)
 
-    def test_a5_a_letter_can_be_discarded(self, api):
+    def test_a_letter_can_be_discarded(self, api):
         api.database.documents["d1"] = LETTER
         assert api.post("/api/v1/dead-letters/d1/discard", {"comment": "a test"}).json["data"] == [
             {"_id": "d1", "status": "discarded"}
@@ -323,7 +323,7 @@ class TestDeadLetters:
         api.post("/api/v1/dead-letters/d1/replay")
         assert api.broker.published[0].message_id == "m-1"
 
-    def test_a4_a_letter_that_is_replayed_after_a_doubtful_answer_is_the_same_message(self, api):
+    def test_a_letter_that_is_replayed_after_a_doubtful_answer_is_the_same_message(self, api):
         api.database.documents["d1"] = LETTER | {"message_id": ""}
         for replays in (None, None, 1):
             api.database.documents["d1"] |= {"replays": replays} if replays else {}

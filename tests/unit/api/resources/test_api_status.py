@@ -40,13 +40,13 @@ def told(api: Api) -> list[tuple[str, str]]:
 class TestStatus:
     """What ``/status`` names."""
 
-    def test_a6_all_is_well_only_when_it_is(self):
+    def test_all_is_well_only_when_it_is(self):
         api = working()
         assert told(api) == []
         assert api.get("/api/v1/status").json["data"][0]["state"] == "well"
         assert api.get("/api/v1/readyz", None).status_code == 200
 
-    def test_a6_blocked_publishers_are_told_and_take_the_web_server_out(self):
+    def test_blocked_publishers_are_told_and_take_the_web_server_out(self):
         api = working()
         api.broker.blocked = "low on disk"
         assert told(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
@@ -55,33 +55,33 @@ class TestStatus:
         assert answer.json["reasons"] == ["rabbitmq-server takes no messages"]
         assert "low on disk" not in answer.text
 
-    def test_a6_a_deleted_queue_and_exchange(self):
+    def test_a_deleted_queue_and_exchange(self):
         api = working()
         del api.broker.waiting["Engine_cleaner_events"]
         api.broker.missing = ("canopsis.dead",)
         assert told(api) == [("down", "exchange canopsis.dead"), ("down", "queue Engine_cleaner_events")]
         assert api.get("/api/v1/readyz", None).json["reasons"] == ["the queue of new events is missing"]
 
-    def test_a6_a_broker_of_several_and_a_migration_that_is_missing(self):
+    def test_a_broker_of_several_and_a_migration_that_is_missing(self):
         api = working()
         api.broker.silent = {"h2:5672": "Connection refused"}
         api.database.version = 0
         assert told(api) == [("down", "the database"), ("degraded", "rabbitmq-server on h2:5672")]
         assert api.get("/api/v1/readyz", None).status_code == 200
 
-    def test_a6_the_chain_of_a_host_without_its_file_is_that_which_the_engines_noted(self):
+    def test_the_chain_of_a_host_without_its_file_is_that_which_the_engines_noted(self):
         api = working(chain=())
         assert told(api) == []
         api.database.noted = {"cleaner": {"queues": ["Engine_x"], "partitions": 0}}
         assert told(api) == [("down", "queue Engine_x")]
 
-    def test_a6_an_instance_of_another_host_that_said_no_goodbye(self):
+    def test_an_instance_of_another_host_that_said_no_goodbye(self):
         api = working()
         api.database.living.append(WORKING[1] | {"_id": "instance:worker:h2:1", "host": "h2", "age": 11.0})
         assert told(api) == [("degraded", "host h2")]
         assert api.get("/api/v1/readyz", None).status_code == 200
 
-    def test_a1_a_process_that_keeps_dying(self):
+    def test_a_process_that_keeps_dying(self):
         api = working()
         api.database.living[0] |= {"starts": [200.0, 100.0, 5.0], "error": "ValueError: year -2"}
         [found] = api.get("/api/v1/status", "reader").json["data"]
@@ -124,7 +124,7 @@ class TestStatus:
         api.database.answers[leases.all_instances] = _away
         assert told(api) == [("down", "mongodb (127.0.0.1:2)")]
 
-    def test_a6_not_ready_when_nobody_reads_new_events_for_longer_than_a_restart_takes(self):
+    def test_not_ready_when_nobody_reads_new_events_for_longer_than_a_restart_takes(self):
         clock = [0.0]
         api = working()
         ready = readiness.Readiness(api.app.extensions["canopsis"].backend, CHAIN, lambda: clock[0])

@@ -32,7 +32,7 @@ def pool(patience: float = 0.01, waiting: int = 4) -> Pool:
 class TestPool:
     """A pool, and leases of it."""
 
-    def test_d2_a_holder_gets_a_share(self):
+    def test_a_holder_gets_a_share(self):
         found = pool()
         found.take("a", 2)
         with pytest.raises(RequestError) as refused:
@@ -97,20 +97,20 @@ class TestPool:
 class TestBodies:
     """What a body may be is known before it is decoded."""
 
-    def test_d2_many_values_are_refused(self, api, monkeypatch):
+    def test_many_values_are_refused(self, api, monkeypatch):
         monkeypatch.setattr(body, "MAX_ELEMENTS", 100)
         answer = api.call("POST", EVENTS, data=b"[" + b"[]," * 60 + b"1]", content_type="application/json")
         assert (answer.status_code, answer.json["field"]) == (413, "body")
         assert "at most 100 values" in answer.json["allowed"]
 
-    def test_d2_so_are_they_in_a_form(self, api, monkeypatch):
+    def test_so_are_they_in_a_form(self, api, monkeypatch):
         monkeypatch.setattr(body, "MAX_ELEMENTS", 100)
         assert api.call("POST", "/event", data={"event": "[" + "[]," * 60 + "1]"}).status_code == 413
 
     @pytest.mark.parametrize(
         ("path", "size"), [("/api/v1/login", 20_000), ("/api/v1/alarms/a/ack", 60_000), (EVENTS, body.MAX_BODY + 1)]
     )
-    def test_d2_each_route_has_its_limit(self, api, path, size):
+    def test_each_route_has_its_limit(self, api, path, size):
         answer = api.call("POST", path, data=b" " * size, content_type="application/json")
         assert (answer.status_code, answer.json["field"]) == (413, "body")
 
@@ -126,12 +126,12 @@ class TestBodies:
         api.get("/api/v1/openapi.json").close()
         assert (site.memory.taken, site.slots.taken) == (0, 0)
 
-    def test_d2_without_memory_it_is_503(self, api):
+    def test_without_memory_it_is_503(self, api):
         api.app.extensions["canopsis"].memory.total = 10
         answer = api.call("POST", EVENTS, data=b"[" + b" " * 100, content_type="application/json")
         assert (answer.status_code, answer.headers["Retry-After"]) == (503, "2")
 
-    def test_d2_what_is_read_of_the_database_takes_memory(self, api):
+    def test_what_is_read_of_the_database_takes_memory(self, api):
         letter = {"_id": "d1", "engine": "alarm", "reason": "no", "received": datetime(2026, 1, 1, tzinfo=UTC)}
         api.database.documents["d1"] = letter | {"body": b"x"}
         api.database.size = 30 << 20
@@ -141,12 +141,12 @@ class TestBodies:
         assert api.get("/api/v1/dead-letters/d1").status_code == 200
         assert api.app.extensions["canopsis"].memory.taken == 0
 
-    def test_d2_a_page_that_ended_early_says_where_to_go_on(self, api):
+    def test_a_page_that_ended_early_says_where_to_go_on(self, api):
         api.database.page = Page(70, [alarm()], next=1)
         assert api.get("/api/v1/alarms").json["next"] == 1
         assert "next" not in api.get("/api/v1/status").json
 
-    def test_d1_health_needs_no_slot(self, api):
+    def test_health_needs_no_slot(self, api):
         api.app.extensions["canopsis"].slots.total = 0
         assert api.get("/api/v1/healthz", None).status_code == 200
 
@@ -154,7 +154,7 @@ class TestBodies:
 class TestWorker:
     """Which connections give way, and what gunicorn says itself."""
 
-    def test_d1_the_oldest_of_the_address_with_the_most_gives_way(self):
+    def test_the_oldest_of_the_address_with_the_most_gives_way(self):
         def conn(address: str, since: float) -> Any:
             return SimpleNamespace(address=address, since=since, timeout=None)
 
@@ -179,7 +179,7 @@ class TestWorker:
             (ValueError("x"), 500),
         ],
     )
-    def test_d8_what_is_no_http_gets_a_problem_without_what_was_sent(self, error, status):
+    def test_what_is_no_http_gets_a_problem_without_what_was_sent(self, error, status):
         found, detail = status_and_detail(error)
         assert found == status
         assert "SECRET" not in detail
@@ -198,14 +198,14 @@ class TestWorker:
             "/x?authkey: SECRET",
         ],
     )
-    def test_d5_a_key_is_hidden(self, text):
+    def test_a_key_is_hidden(self, text):
         assert "SECRET" not in hide_keys(text)
 
     @pytest.mark.parametrize("text", ["GET /x?a=1&b=2 HTTP/1.1", "/authkeys?monkey=1", "http://host/a@b", "a: b"])
-    def test_d5_nothing_else_is_hidden(self, text):
+    def test_nothing_else_is_hidden(self, text):
         assert hide_keys(text) == text
 
-    def test_d5_a_line_of_the_log_has_no_key_and_an_end(self):
+    def test_a_line_of_the_log_has_no_key_and_an_end(self):
         text = "authkey=SECRET " + "x" * 100_000 + " X-Canopsis-Authkey: SECRET"
         line = MaskingFormatter("%(message)s").format(logging.makeLogRecord({"msg": text}))
         assert "SECRET" not in line

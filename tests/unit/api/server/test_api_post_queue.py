@@ -82,7 +82,7 @@ BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "
     ],
     ids=["until they keep up", "never a small post", "not in an outage", "not without a database"],
 )
-def test_f1_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
+def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
     left = list(said)
 
     def instances(*_):
@@ -96,5 +96,5 @@ def test_f1_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
 
 
 @pytest.mark.timeout(30)
-def test_f1_engines_that_stay_behind_refuse_nobody():
+def test_engines_that_stay_behind_refuse_nobody():
     assert backpressure.Backpressure(SimpleNamespace(ask=lambda *_: True)).wait(SMALL_POST + 1) is None

@@ -179,7 +179,7 @@ class TestStatus:
             "\n\nwhat is wrong:\n  mongodb: is FATAL (mongodb is FATAL); do: service mongodb start\n"
         )
 
-    def test_a6_what_the_api_found_is_told_with_its_exit_code(self, api, programs, capsys):
+    def test_what_the_api_found_is_told_with_its_exit_code(self, api, programs, capsys):
         assert programs == PROGRAMS
         blocked = SITE["servers"][0] | {"blocked": "low on disk"}
         problem = {"severity": "down", "where": "queue q", "what": "does not exist", "todo": "restart it"}
@@ -189,13 +189,13 @@ class TestStatus:
         assert out.endswith("\n\nthe site is down:\n  queue q: does not exist; restart it\n")
         assert ["mongodb", "BLOCKED", "6.0.5", "127.0.0.1:1"] in [line.split() for line in out.splitlines()]
 
-    def test_a6_a_site_that_starts_is_not_well(self, api, programs, capsys):
+    def test_a_site_that_starts_is_not_well(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.answer([SITE | {"problems": [{"severity": "starting", "where": "worker", "what": "no partitions yet"}]}])
         assert status.main([]) == 1
         assert capsys.readouterr().out.endswith("\n\nthe site is starting:\n  worker: no partitions yet\n")
 
-    def test_a1_the_end_of_a_log_names_the_cause(self, api, prefix, programs, capsys):
+    def test_the_end_of_a_log_names_the_cause(self, api, prefix, programs, capsys):
         log = prefix.path / "worker.log"
         log.write_text("first\nValueError: year -2\n")
         prefix.etc("engines").mkdir(exist_ok=True)
@@ -205,14 +205,14 @@ class TestStatus:
         assert status.main([]) == 1
         assert f"engine-worker: its log ends with: ValueError: year -2; see {log}" in capsys.readouterr().out
 
-    def test_a6_a_web_server_of_several_that_is_away(self, api, prefix, programs, monkeypatch):
+    def test_a_web_server_of_several_that_is_away(self, api, prefix, programs, monkeypatch):
         assert programs == PROGRAMS
         change(prefix, "client.conf", "url = http://127.0.0.1:8082", "url = http://h1:8082,http://h2:8082")
         monkeypatch.setattr(status.Api, "silent", lambda _self: {"http://h2:8082": "no API"})
         api.answer([SITE])
         assert [p.where for p in status.collect_report(prefix).problems] == ["web server http://h2:8082"]
 
-    def test_a3_what_only_the_broker_knows(self, api, prefix, programs, monkeypatch):
+    def test_what_only_the_broker_knows(self, api, prefix, programs, monkeypatch):
         assert programs == PROGRAMS
         api.answer([SITE])
         queues = [{"name": "q", "messages": 46, "messages_ready": 0, "messages_unacknowledged": 0}]

@@ -37,7 +37,7 @@ def test_alarms_by_their_ids(done, capsys):
     assert capsys.readouterr().out == "ack: 2 alarms, 2 changed, 0 failed\n"
 
 
-def test_d8_an_alarm_by_the_name_that_is_shown_and_a_time_with_its_unit(done):
+def test_an_alarm_by_the_name_that_is_shown_and_a_time_with_its_unit(done):
     found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": "a1"}]}).encode())
     others = done.respond
     done.respond = lambda asked: found if "K7QX" in asked.path else others(asked)

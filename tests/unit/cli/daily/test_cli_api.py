@@ -126,7 +126,7 @@ class TestAlarms:
         assert api.asked[0].path == "/api/v1/alarms"
         assert api.asked[0].query == {"show": "open", "limit": 50}
 
-    def test_b14_what_is_over_is_told_from_what_may_come_back(self, api, capsys):
+    def test_what_is_over_is_told_from_what_may_come_back(self, api, capsys):
         states = {"ok": (0, True), "ongoing": (1, True), "cancelled": (4, True), "resolved": (0, False)}
         api.answer([ALARM | {"status": status, "open": is_open} for status, is_open in states.values()])
         alarms.main(["--show", "all", "state:critical", "component:a b"])
@@ -356,14 +356,14 @@ class TestDeadLetters:
         assert dead_letters.main(["replay", "--all", "--json"]) == 0
         assert json.loads(capsys.readouterr().out) == [{"id": f"l{number}", "error": ""} for number in range(5)]
 
-    def test_a5_replay_with_a_mended_body(self, api, tmp_path):
+    def test_replay_with_a_mended_body(self, api, tmp_path):
         mended = tmp_path / "mended.json"
         mended.write_text('{"component": "é"}')
         api.answer([])
         assert dead_letters.main(["replay", "l1", "--body", str(mended)]) == 0
         assert json.loads(api.asked[0].body or b"") == {"body": '{"component": "é"}'}
 
-    def test_a5_discard(self, api, capsys):
+    def test_discard(self, api, capsys):
         api.answer([])
         assert dead_letters.main(["discard", "l1", "l2", "--comment", "tests"]) == 0
         assert capsys.readouterr().out == "l1: discarded\nl2: discarded\n"

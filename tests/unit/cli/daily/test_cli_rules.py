@@ -225,7 +225,7 @@ def test_try_wants_what_one_kind_is_tried_on(api, capsys, words):
     assert api.asked == []
 
 
-def test_c1_a_file_is_sent_as_it_was_typed(api, tmp_path):
+def test_a_file_is_sent_as_it_was_typed(api, tmp_path):
     api.respond = taken
     (tmp_path / "t.yml").write_text("kind: table\nid: t\nrows: {007: {country: NO, opens: 12:30}}")
     assert rules.main(["apply", str(tmp_path / "t.yml")]) == 0

@@ -61,13 +61,13 @@ class TestChecks:
         names = [kind for kind, _ in steps_of(ended.alarm)]
         assert names == ["stateinc", "statusinc", "statedec", "statusdec", "resolve"]
 
-    def test_a01_one_ok_is_no_alarm(self):
+    def test_one_ok_is_no_alarm(self):
         assert run(check(0, 0, "e1"), check(0, 5, "e2")) == [None, None]
 
-    def test_a04_a_problem_between_two_oks_is_off(self):
+    def test_a_problem_between_two_oks_is_off(self):
         assert alarm_after(*(check(state, 5 * at, f"e{at}") for at, state in enumerate((0, 2, 0)))).status == 0
 
-    def test_a07_the_second_problem_is_ongoing(self):
+    def test_the_second_problem_is_ongoing(self):
         alarm = alarm_after(*(check(state, 4 * at, f"e{at}") for at, state in enumerate((0, 2, 0, 2))))
         assert (alarm.status, alarm.events_count) == (1, 3)
         assert steps_of(alarm)[-2:] == [("stateinc", 2), ("statusinc", 1)]
@@ -83,7 +83,7 @@ class TestChecks:
         alarm = alarm_after(*(check(state, at, f"e{at}") for at, state in enumerate(states[:30])))
         assert Counter(step.type for step in alarm.steps) == {"stateinc": 16, "statusinc": 1, "statedec": 14}
 
-    def test_a02_a22_levels_without_an_ok_are_one_problem(self):
+    def test_levels_without_an_ok_are_one_problem(self):
         assert run(*[check(0, at, f"e{at}") for at in range(5)]) == [None] * 5
         alarm = alarm_after(*[check(state, state, f"e{state}") for state in (1, 2, 3)])
         assert (alarm.status, [value for kind, value in steps_of(alarm) if kind == "stateinc"]) == (1, [1, 2, 3])
@@ -108,20 +108,20 @@ class TestChecks:
 class TestActions:
     ALARM = alarm_after(check(1, 0, "e1"))
 
-    def test_b01_b05_case_10_acknowledged_and_not_any_more(self):
+    def test_case_10_acknowledged_and_not_any_more(self):
         acked = alarm_after(act(Ack, 5, "a1", "canopsis_unit_test"), alarm=self.ALARM)
         assert acked.ack == Mark("canopsis_unit_test", "", NOW + 5)
         free = alarm_after(act(AckRemove, 9, "a2"), alarm=acked)
         assert free.ack is None
         assert [kind for kind, _ in steps_of(free)[-2:]] == ["ack", "ackremove"]
 
-    def test_b05_tickets_outlive_the_acknowledge(self):
+    def test_tickets_outlive_the_acknowledge(self):
         # In 2015 they went with it: the ticket is still open in its system.
         ticket = act(AssocTicket, 6, "t1", ticket="INC-7")
         alarm = alarm_after(act(Ack, 5, "a1"), ticket, act(AckRemove, 9, "a2"), alarm=self.ALARM)
         assert alarm.ticket is not None
 
-    def test_b02_b04_an_acknowledged_alarm_ends_with_its_acknowledge(self):
+    def test_an_acknowledged_alarm_ends_with_its_acknowledge(self):
         acked = alarm_after(act(Ack, 5, "a1"), check(0, 10, "e2"), act(Resolve, 80, "r1"), alarm=self.ALARM)
         assert (acked.open, acked.status, acked.ack) == (False, 0, Mark("ann", "", NOW + 5))
         after = apply(check(1, 90, "e3"), None, RULES, LATER)
@@ -142,18 +142,18 @@ class TestActions:
         alarm = alarm_after(act(Cancel, 5, "c1"), act(Uncancel, 6, "c2"), alarm=self.ALARM)
         assert (alarm.cancel, alarm.status, steps_of(alarm)[-1]) == (None, 1, ("statusdec", 1))
 
-    def test_a19_a_cancelled_alarm_stays_so_until_it_is_resolved(self):
+    def test_a_cancelled_alarm_stays_so_until_it_is_resolved(self):
         # In 2015 an OK ended the cancel: a false alarm that flaps would come back each time.
         alarm = alarm_after(act(Cancel, 5, "c1"), check(1, 6, "e2"), check(0, 7, "e3"), alarm=self.ALARM)
         assert (alarm.status, alarm.state) == (4, 0)
 
-    def test_b07_a_state_that_was_set_stays_until_an_ok(self):
+    def test_a_state_that_was_set_stays_until_an_ok(self):
         alarm = alarm_after(check(2, 0, "e1"), act(ChangeState, 5, "s1", state=1), check(2, 6, "e2"))
         assert (alarm.state, alarm.state_lock) == (1, Mark("ann", "", NOW + 5))
         alarm = alarm_after(check(0, 7, "e3"), alarm=alarm)
         assert (alarm.state, alarm.status, alarm.state_lock) == (0, 0, None)
 
-    def test_b10_a_snooze_of_300_seconds(self):
+    def test_a_snooze_of_300_seconds(self):
         alarm = alarm_after(act(Snooze, 5, "z1", duration=300.0), alarm=self.ALARM)
         assert list(due_events(alarm, RULES, NOW + 304.9)) == []
         (event,) = due_events(alarm, RULES, NOW + 305)

@@ -98,22 +98,22 @@ def test_the_status_cases_of_2015(case, changes, states, apart, status):
 
 
 @pytest.mark.parametrize(("states", "status"), [((2, 0), 0), ((0, 2, 0, 2), 1)])
-def test_a05_and_a08_the_mark_stealthy_ends(states, status):
+def test_and_a08_the_mark_stealthy_ends(states, status):
     assert Life(flaps=OF_2015 | {"shown_for": 2}).checks(*states, apart=1).wait(2).status == status
 
 
-def test_a16_a_problem_long_after_a_short_one_is_an_ordinary_one():
+def test_a_problem_long_after_a_short_one_is_an_ordinary_one():
     life = Life(flaps=OF_2015)
     assert [life.checks(state, apart=apart).status for state, apart in ((2, 1), (0, 1), (2, 1000))] == [1, 2, 1]
 
 
-def test_a19_a_cancelled_alarm_stays_so_where_2015_let_an_ok_end_that():
+def test_a_cancelled_alarm_stays_so_where_2015_let_an_ok_end_that():
     life = Life(flaps=OF_2015).checks(2).do(Cancel)
     assert [life.checks(state).status for state in (1, 0)] == [4, 4]
 
 
 @pytest.mark.parametrize(("last", "status", "words"), [(1, 1, "statedec"), (0, 0, "statedec statusdec")])
-def test_a20_flapping_ends_after_a_calm_and_is_told_once(last, status, words):
+def test_flapping_ends_after_a_calm_and_is_told_once(last, status, words):
     life = Life(flaps={"changes": 2}).checks(2, 0, 2, 0, last).wait(3597)
     assert (life.status, life.alarm.open, life.heard[2:]) == (3, True, ["stateinc statusinc flapping"])
     life.wait(3)

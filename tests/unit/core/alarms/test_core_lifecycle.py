@@ -365,18 +365,18 @@ def test_with_no_delay_an_alarm_is_resolved_at_once():
     assert not alarm_after(check(2, 0, "e1"), act(Cancel, 1, "c1"), act(Resolve, 1, "r1"), rules=rules).open
 
 
-def test_b1_a_late_check_does_nothing_with_none_open():
+def test_a_late_check_does_nothing_with_none_open():
     assert apply(check(2, -600, "e2"), None, newest=NOW) is None
     assert apply(check(2, 0, "e2"), None, newest=NOW) is not None
 
 
-def test_b1_a_late_check_does_nothing_to_an_alarm_that_knows_less():
+def test_a_late_check_does_nothing_to_an_alarm_that_knows_less():
     alarm = alarm_after(check(2, 0, "e1"))
     assert apply(check(0, 50, "e2"), alarm, newest=NOW + 100) is None
     assert changed(check(0, 100, "e2"), alarm, newest=NOW + 100).alarm.state == 0
 
 
-def test_b2_a_check_counts_at_once_when_a_clock_that_was_ahead_is_put_right():
+def test_a_check_counts_at_once_when_a_clock_that_was_ahead_is_put_right():
     ahead = alarm_after(check(2, 10_000, "e1"))
     change = changed(check(0, 5, "e2"), ahead, now=NOW + 6, newest=NOW + 10_000)
     alarm = change.alarm
@@ -385,7 +385,7 @@ def test_b2_a_check_counts_at_once_when_a_clock_that_was_ahead_is_put_right():
     assert list(due_events(alarm, RULES, NOW + 65))
 
 
-def test_b2_the_same_check_puts_the_times_right_too():
+def test_the_same_check_puts_the_times_right_too():
     ahead = alarm_after(check(2, 10_000, "e1"), act(Cancel, 10_001, "c1", output="a test"))
     event = check(2, 5, "e2")
     assert not can_skip_lifecycle(event, ahead, RULES, NOW + 6)
@@ -397,7 +397,7 @@ def test_b2_the_same_check_puts_the_times_right_too():
     assert can_skip_lifecycle(check(2, 7, "e3"), change.alarm, RULES, NOW + 8)
 
 
-def test_b2_only_the_time_that_is_ahead_is_put_right():
+def test_only_the_time_that_is_ahead_is_put_right():
     ahead = alarm_after(check(2, 0, "e1"), act(Cancel, 10_001, "c1"))
     change = changed(check(2, 5, "e2"), msgspec.structs.replace(ahead, updated=NOW), now=NOW + 6)
     assert change.fields == {"last_event", "cancel", "events_count", "wake_at"}
@@ -406,13 +406,13 @@ def test_b2_only_the_time_that_is_ahead_is_put_right():
 
 
 @pytest.mark.parametrize("kind", [Ack, Cancel, Comment])
-def test_b2_operators_stamp_nothing_ahead(kind):
+def test_operators_stamp_nothing_ahead(kind):
     ahead = alarm_after(check(2, 10_000, "e1"))
     change = changed(act(kind, 5, "a1", output="x"), ahead, now=NOW + 6)
     assert {step.t for step in change.steps} == {NOW + 5}
 
 
-def test_b2_an_event_that_is_ahead_itself_is_stamped_with_the_present():
+def test_an_event_that_is_ahead_itself_is_stamped_with_the_present():
     opened = changed(check(2, 900, "e1"), None, now=NOW + 6).alarm
     assert (opened.created, opened.updated, opened.last_event, opened.steps[0].t) == (NOW + 6,) * 4
     later = changed(check(1, 900, "e2"), opened, now=NOW + 7).alarm
@@ -421,7 +421,7 @@ def test_b2_an_event_that_is_ahead_itself_is_stamped_with_the_present():
     assert apply(act(Resolve, 900, "r1"), over, now=NOW + 6) is None
 
 
-def test_b5_every_change_of_state_leaves_a_step():
+def test_every_change_of_state_leaves_a_step():
     alarm = alarm_after(*[check(at % 2 + 1, at, f"e{at}") for at in range(3000)])
     assert len(alarm.steps) == 3001
 
@@ -429,24 +429,24 @@ def test_b5_every_change_of_state_leaves_a_step():
 @pytest.mark.parametrize(
     ("text", "kept"), [("x" * 1024, "x" * 1024), ("x" * 1025, "x" * 1021 + "…"), ("…" * 300, None)]
 )
-def test_b5_the_message_of_a_step_is_bounded_in_bytes(text, kept):
+def test_the_message_of_a_step_is_bounded_in_bytes(text, kept):
     alarm = alarm_after(check(2, 0, "e1", text), check(0, 1, "e2", text))
     assert {step.message for step in alarm.steps} == {kept or text}
     assert alarm.output == alarm.initial_output == text
 
 
-def test_b5_a_message_is_not_cut_within_a_character():
+def test_a_message_is_not_cut_within_a_character():
     message = alarm_after(check(2, 0, "e1", "大" * 4096)).steps[0].message
     assert message == "大" * 340 + "…"
     assert len(message.encode()) <= MAX_MESSAGE
 
 
-def test_b5_what_an_operator_says_is_kept_whole():
+def test_what_an_operator_says_is_kept_whole():
     alarm = alarm_after(check(2, 0, "e1"), act(Comment, 1, "k1", output="大" * 4096))
     assert alarm.steps[-1].message == "大" * 4096
 
 
-def test_b9_soft_states_do_not_open_move_or_close():
+def test_soft_states_do_not_open_move_or_close():
     assert apply(check(2, 0, "e1", state_type=0), None) is None
     alarm = alarm_after(check(2, 0, "e1"))
     assert apply(check(0, 1, "e2", state_type=0), alarm) is None
@@ -454,7 +454,7 @@ def test_b9_soft_states_do_not_open_move_or_close():
     assert can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, RULES, LATER)
 
 
-def test_b9_soft_states_count_where_the_rules_say_so():
+def test_soft_states_count_where_the_rules_say_so():
     alarm = changed(check(2, 0, "e1", state_type=0), None, SOFT).alarm
     assert changed(check(0, 1, "e2", state_type=0), alarm, SOFT).alarm.state == 0
     assert not can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, SOFT, LATER)

@@ -25,7 +25,7 @@ def test_case_20_the_same_state_locks_it_too():
     assert same.state == 1
 
 
-def test_b07_an_ok_of_the_source_unlocks_it():
+def test_an_ok_of_the_source_unlocks_it():
     cured = alarm_after(check(2, 10, "e2"), check(0, 20, "e3"), alarm=LOCKED)
     assert (cured.state, cured.status, cured.state_lock) == (0, 0, None)
     assert steps_of(cured)[-2:] == [("statedec", 0), ("statusdec", 0)]

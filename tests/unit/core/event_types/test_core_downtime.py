@@ -109,7 +109,7 @@ def test_a_later_event_replaces_or_ends_the_window_and_a_repeat_changes_nothing(
     assert apply_downtime(event, window, NOW + after + 5) == window
 
 
-def test_h04_the_latest_end_counts_and_h05_nothing_for_another_entity_or_after_the_end():
+def test_the_latest_end_counts_and_h05_nothing_for_another_entity_or_after_the_end():
     made = [apply_downtime(downtime(downtime_id=each, end=NOW + 100 - each), None, NOW) for each in range(5)]
     windows = build_rule_set(KIND, [document_of(each) for each in made], {})
     assert find_covering_window(windows, {"component": "web1"}, NOW).until == NOW + 100

@@ -19,7 +19,7 @@ def test_case_17_a_ticket_belongs_to_an_alarm():
     assert alarm.updated == ALARM.updated
 
 
-def test_b08_a_declared_one_gets_its_number_later():
+def test_a_declared_one_gets_its_number_later():
     declared = alarm_after(act(DeclareTicket, 5, "t1", output="please"), alarm=ALARM)
     assert declared.ticket == Ticket("ann", "please", NOW + 5)
     known = alarm_after(act(AssocTicket, 9, "t2", "itop", ticket="INC-8"), alarm=declared)

@@ -431,7 +431,7 @@ def test_an_entity_has_one_id_whoever_speaks_of_it(raw):
 
 
 @given(st.dictionaries(texts, json_values, max_size=4))
-def test_b7_extra_values_are_kept_as_they_came(extra):
+def test_extra_values_are_kept_as_they_came(extra):
     assume(not extra.keys() & {*Check.__struct_fields__, "event_type", "perf_data", "state_scale"})
     event = normalise(raw_check() | extra, NOW)
     assert event.extra == extra or event.warnings

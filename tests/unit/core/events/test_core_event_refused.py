@@ -119,7 +119,7 @@ def test_what_is_no_object_is_no_event(raw):
     assert refusal(raw).field == "event"
 
 
-def test_b10_what_is_missing_is_named_all_of_it():
+def test_what_is_missing_is_named_all_of_it():
     error = refusal(raw_check(connector=None, perf_data_array=[{"metric": "a", "value": "x"}]))
     assert (error.field, error.value) == ("connector", "nothing")
     text = "connector: missing; a check event has connector, connector_name, component, state"
@@ -140,7 +140,7 @@ def test_a_large_array_of_small_events_is_taken():
     assert len(decode(body)) == 1200
 
 
-def test_b6_an_event_of_two_mebibytes_is_decoded():
+def test_an_event_of_two_mebibytes_is_decoded():
     assert decode(b'{"a":"' + b"x" * 2 * MAX_EXTRA + b'"}') == [{"a": "x" * 2 * MAX_EXTRA}]
 
 
@@ -200,7 +200,7 @@ DECORATION: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize(("changes", "field"), DECORATION.values(), ids=DECORATION.keys())
-def test_b6_a_check_is_not_lost_for_its_decoration(changes, field):
+def test_a_check_is_not_lost_for_its_decoration(changes, field):
     event = normalise(raw_check(**changes), NOW)
     assert getattr(event, "state", 2) == 2
     assert event.warnings
@@ -227,23 +227,23 @@ def test_b6_a_check_is_not_lost_for_its_decoration(changes, field):
         {"perf_data_array": [{"metric": "a", "value": ""}]},
     ],
 )
-def test_b6_what_is_empty_is_not_known(changes):
+def test_what_is_empty_is_not_known(changes):
     event = normalise(raw_check(**changes), NOW)
     assert event.warnings == []
     assert getattr(event, "state", None) == 2
 
 
-def test_b6_an_id_that_is_a_number_is_its_text():
+def test_an_id_that_is_a_number_is_its_text():
     event = normalise(raw_check(event_id=5), NOW)
     assert (event.event_id, event.warnings) == ("5", ["event_id: 5 is taken as a text"])
 
 
-def test_b6_a_source_cannot_make_warnings():
+def test_a_source_cannot_make_warnings():
     event = normalise(raw_check(warnings=["mine"], sent_timestamp=5), NOW)
     assert (event.warnings, event.sent_timestamp, event.extra) == ([], None, {})
 
 
-def test_b8_both_times_are_kept():
+def test_both_times_are_kept():
     event = normalise(raw_check(timestamp=NOW + 86401), NOW)
     assert (event.timestamp, event.sent_timestamp) == (NOW, NOW + 86401)
     assert to_document(event)["sent_timestamp"] == NOW + 86401
@@ -253,7 +253,7 @@ def test_b8_both_times_are_kept():
 @pytest.mark.parametrize(
     ("scale", "state", "kept"), [("severity", 3, 2), ("severity", 2, 1), ("nagios", 3, 3), ("canopsis4", 3, 2)]
 )
-def test_b12_a_state_is_read_on_its_scale(scale, state, kept):
+def test_a_state_is_read_on_its_scale(scale, state, kept):
     event = normalise(raw_check(state=state, state_scale=scale), NOW)
     assert getattr(event, "state", None) == kept
     assert event.extra == {}
@@ -261,12 +261,12 @@ def test_b12_a_state_is_read_on_its_scale(scale, state, kept):
     assert normalise(again, NOW) == event
 
 
-def test_b12_a_scale_without_a_state_means_nothing():
+def test_a_scale_without_a_state_means_nothing():
     event = normalise(raw_check(event_type="perf", state_scale="severity"), NOW)
     assert event.extra == {"state": 2}
 
 
-def test_b7_labels_are_kept_as_they_came():
+def test_labels_are_kept_as_they_came():
     labels = {"app.kubernetes.io/name": "web", "$where": {"": 1}, "a%2Eb": 1}
     event = normalise(raw_check(labels=labels, **{"x.y": 1}), NOW)
     assert event.extra == {"labels": labels, "x.y": 1}
@@ -286,13 +286,13 @@ BROKEN: dict[str, tuple[bytes, Any]] = {
 
 
 @pytest.mark.parametrize(("body", "raw"), BROKEN.values(), ids=BROKEN.keys())
-def test_b13_one_bad_byte_or_number_does_not_lose_the_others(body, raw):
+def test_one_bad_byte_or_number_does_not_lose_the_others(body, raw):
     assert decode(body) == [raw]
     assert decode(b"[" + body.removeprefix(b"\xef\xbb\xbf") + b",{}]") == [raw, {}]
     assert decode(encode(raw)) == [raw]
 
 
-def test_b13_a_byte_that_is_not_utf_8_is_replaced_and_told():
+def test_a_byte_that_is_not_utf_8_is_replaced_and_told():
     (raw,) = decode(msgspec.json.encode(raw_check()).replace(b"DISK", b"D\xefSK").replace(b"srv1", b"srv\xff"))
     event = normalise(raw, NOW)
     assert (event.component, event.output) == ("srv\ufffd", "D\ufffdSK CRITICAL")
@@ -309,7 +309,7 @@ def test_b13_a_byte_that_is_not_utf_8_is_replaced_and_told():
         (b'{"a":"\xc3\xa9" 5}', "byte 10"),
     ],
 )
-def test_b13_the_place_of_an_error_counts_from_the_start_of_the_body(body, place):
+def test_the_place_of_an_error_counts_from_the_start_of_the_body(body, place):
     with pytest.raises(InvalidEvent) as caught:
         decode(body)
     assert place in caught.value.allowed
@@ -388,12 +388,12 @@ _MARKS = st.sampled_from([*"a1 ='\";,:.@~%U[]", "\u00a0", "\x85", "\udcff", "\ud
 
 
 @given(st.lists(_MARKS, max_size=30).map("".join))
-def test_c1_bytes_that_are_not_utf8_in_measured_values_lose_no_check(text):
+def test_bytes_that_are_not_utf8_in_measured_values_lose_no_check(text):
     listed = [{"metric": "m" + text[:9], "value": 1, "unit": text[:4], "warn": text[:3], "type": text[:2]}]
     checked(normalise(raw_check() | {"perf_data": "x=1" + text, "perf_data_array": listed}, NOW))
 
 
-def test_c1_a_byte_that_is_not_utf8_in_a_unit_is_replaced():
+def test_a_byte_that_is_not_utf8_in_a_unit_is_replaced():
     event = normalise(raw_check() | {"perf_data": "'time tak\udcb3n'=0.2s\udcb8;1 b=5\udcff"}, NOW)
     assert [(item.metric, item.unit) for item in event.perf_data_array] == [
         ("time tak\ufffdn", "s\ufffd"),

@@ -72,7 +72,7 @@ def test_what_can_be_a_name(name):
         "\u0958" * 200,
     ],
 )
-def test_b11_what_cannot_be_a_name(name):
+def test_what_cannot_be_a_name(name):
     assert not is_name(name)
     with pytest.raises(InvalidEvent) as caught:
         CHECKS["name"](name, Warnings())
@@ -94,14 +94,14 @@ def test_b11_what_cannot_be_a_name(name):
         ("web1\u2800", "web1"),
     ],
 )
-def test_b11_a_name_is_trimmed_and_composed(given, name):
+def test_a_name_is_trimmed_and_composed(given, name):
     assert not is_name(given)
     assert kept(CHECKS["name"], given) == (name, [])
     assert kept(CHECKS["resource"], given) == (name, [])
     assert kept(CHECKS["tags"], [given]) == ([name], [])
 
 
-def test_b13_half_of_a_pair_in_a_name_is_replaced_and_told():
+def test_half_of_a_pair_in_a_name_is_replaced_and_told():
     name, [warning] = kept(CHECKS["name"], "a\udce9b")
     assert name == "a\ufffdb"
     assert warning.startswith("component: 'a\\udce9b' is not UTF-8 everywhere")
@@ -114,7 +114,7 @@ def test_a_whole_number_can_be_a_name():
 
 
 @given(any_texts)
-def test_b11_a_name_can_be_stored_and_shown_on_one_line(text):
+def test_a_name_can_be_stored_and_shown_on_one_line(text):
     name = name_of(text)
     assert name == "" or is_name(name)
     name.encode()
@@ -166,7 +166,7 @@ def test_half_of_a_pair_behind_the_cut_is_cut_away():
     assert kept(fields.text_check("output", 10), "x" * 20 + "\ud800") == ("x" * 9 + "…", [])
 
 
-def test_b13_half_of_a_pair_in_a_text_is_replaced_and_told():
+def test_half_of_a_pair_in_a_text_is_replaced_and_told():
     text, [warning] = kept(fields.text_check("output", 10), "a\udcff\ud800")
     assert text == "a\ufffd\ufffd"
     assert "is not UTF-8 everywhere" in warning
@@ -236,7 +236,7 @@ def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
         (str(int(NOW) + 100), "is ahead of the server's clock"),
     ],
 )
-def test_b8_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
+def test_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
     warnings = Warnings()
     assert fields.timestamp(sent, NOW, warnings) == (NOW, float(sent))
     [warning] = warnings.texts()
@@ -245,7 +245,7 @@ def test_b8_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
 
 
 @pytest.mark.parametrize("value", [None, "", 0, "0", 0.0, -0.0])
-def test_b6_a_time_that_is_not_known_is_that_of_receipt(value):
+def test_a_time_that_is_not_known_is_that_of_receipt(value):
     warnings = Warnings()
     assert fields.timestamp(value, NOW, warnings) == (NOW, None)
     assert warnings.texts() == []
@@ -267,7 +267,7 @@ def test_b6_a_time_that_is_not_known_is_that_of_receipt(value):
         "x" * 300,
     ],
 )
-def test_b8_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
+def test_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
     warnings = Warnings()
     assert fields.timestamp(value, NOW, warnings) == (NOW, None)
     [warning] = warnings.texts()
@@ -296,13 +296,13 @@ def test_a_time_in_between_is_kept_to_the_last_digit(value):
         ("critical,critical,ok,ok", [2, 2, 0, 0]),
     ],
 )
-def test_b12_a_scale_says_what_states_mean(scale, states):
+def test_a_scale_says_what_states_mean(scale, states):
     assert fields.is_scale(scale)
     assert [fields.rescaled(state, scale) for state in range(4)] == states
 
 
 @pytest.mark.parametrize("scale", ["", "icinga", "ok,warning,critical", "ok,ok,ok,ok,ok", "a,b,c,d", 5, [], "x" * 300])
-def test_b12_what_is_no_scale_is_refused(scale):
+def test_what_is_no_scale_is_refused(scale):
     with pytest.raises(InvalidEvent) as caught:
         fields.rescaled(2, scale)
     assert caught.value.field == "state_scale"
@@ -310,7 +310,7 @@ def test_b12_what_is_no_scale_is_refused(scale):
 
 
 @pytest.mark.parametrize("key", ["a", "a b", "é", "a$", "-", "x" * 1000, "$a", "a.b", ".", ""])
-def test_b7_keys_are_kept_as_they_came(key):
+def test_keys_are_kept_as_they_came(key):
     value = {key: {key: [{key: 1}]}}
     assert storable(value) == (value, [])
 
@@ -350,7 +350,7 @@ def test_extra_is_kept_as_far_as_it_goes(value):
     assert storable(found) == (found, [])
 
 
-def test_b6_what_is_too_heavy_is_left_out_the_heaviest_first():
+def test_what_is_too_heavy_is_left_out_the_heaviest_first():
     fits = {"mine": [1] * 100_000}
     assert storable(fits) == (fits, [])
     found, [warning] = storable({"small": 1, "mine": [1] * 200_000, "other": "x"})

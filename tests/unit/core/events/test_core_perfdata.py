@@ -146,7 +146,7 @@ def test_items_joined_by_commas_come_apart():
         "a=1\0",
     ],
 )
-def test_c1_what_cannot_be_read_is_named_and_what_stands_around_is_kept(text):
+def test_what_cannot_be_read_is_named_and_what_stands_around_is_kept(text):
     items, warnings = read(text)
     assert items == []
     [warning] = warnings
@@ -174,7 +174,7 @@ def test_c1_what_cannot_be_read_is_named_and_what_stands_around_is_kept(text):
         ("x''y=1 b=2", [("b", 2)], ["x''y=1"]),
     ],
 )
-def test_c1_good_values_survive_beside_bad_ones(text, expected, told):
+def test_good_values_survive_beside_bad_ones(text, expected, told):
     items, warnings = read(text)
     assert simple(items) == expected
     assert len(warnings) == len(told)
@@ -196,13 +196,13 @@ def test_c1_good_values_survive_beside_bad_ones(text, expected, told):
         ("a=1;0:,5;3", PerfData("a", 1, None, None, "3"), "perf_data a warn: '0:,5'"),
     ],
 )
-def test_c1_a_bad_threshold_does_not_cost_its_value(text, expected, told):
+def test_a_bad_threshold_does_not_cost_its_value(text, expected, told):
     items, [warning] = read(f"{text} b=2")
     assert items == [expected, PerfData("b", 2)]
     assert warning.startswith(told)
 
 
-def test_c1_labels_with_blanks_and_without_quotes():
+def test_labels_with_blanks_and_without_quotes():
     items, warnings = read("d:\\ Used=75.4Gb;90;95 Memory usage=1973Mb 'C: x'=1")
     assert items == [
         PerfData("d:\\ Used", 75.4, "Gb", "90", "95"),
@@ -215,7 +215,7 @@ def test_c1_labels_with_blanks_and_without_quotes():
     ]
 
 
-def test_f4_a_label_may_begin_with_a_number():
+def test_a_label_may_begin_with_a_number():
     items, _ = read("5 min avg Load=59%;80;90 15 min avg Load=1%")
     assert items == [PerfData("5 min avg Load", 59, "%", "80", "90"), PerfData("15 min avg Load", 1, "%")]
 
@@ -251,7 +251,7 @@ def test_words_that_cannot_be_seen_are_of_no_label():
         "a=UNKNOWN",
     ],
 )
-def test_c2_a_number_that_is_not_clear_is_told_and_never_stored_wrong(text):
+def test_a_number_that_is_not_clear_is_told_and_never_stored_wrong(text):
     items, [warning] = read(f"{text} b=2")
     assert simple(items) == [("b", 2)]
     assert "is left out" in warning
@@ -272,7 +272,7 @@ def test_an_endless_text_is_read_up_to_a_limit():
     assert simple(items) == [("a", 1)]
 
 
-def test_c1_a_switch_of_many_ports_keeps_all_its_values():
+def test_a_switch_of_many_ports_keeps_all_its_values():
     text = " ".join(f"port{number}=1" for number in range(MAX_ITEMS))
     assert len(parse(text)) == MAX_ITEMS == 4096
     items, [warning] = read(f"{text} one=1 two=x")
@@ -305,7 +305,7 @@ def test_the_warning_names_the_value():
         "1,aaaaaaaa" * 6_000,
     ],
 )
-def test_c1_no_text_takes_long(text):
+def test_no_text_takes_long(text):
     """The grammar must not go back and forth: 60,000 characters would take for ever."""
     _, warnings = read(text)
     assert warnings or text.startswith("a=1")
@@ -313,7 +313,7 @@ def test_c1_no_text_takes_long(text):
 
 
 @given(any_texts)
-def test_c1_any_text_is_read(text):
+def test_any_text_is_read(text):
     items, warnings = read(text)
     assert all(item.metric for item in items)
     assert all(warning.encode() for warning in warnings)
@@ -329,7 +329,7 @@ junk = st.sampled_from(["x=y", "a=", "=5", "m=NaN", '"a text"', "k=1.2.3", "s=1\
 
 
 @given(st.data(), st.lists(st.integers(0, 9), min_size=1, max_size=6))
-def test_c1_every_quoted_value_among_junk_survives(data, values):
+def test_every_quoted_value_among_junk_survives(data, values):
     good = [f"'label {place}'={value}" for place, value in enumerate(values)]
     around = [" ".join([*data.draw(st.lists(junk, max_size=3)), each]) for each in good]
     items, _ = read(" ".join([*around, *data.draw(st.lists(junk, max_size=3))]))
@@ -430,7 +430,7 @@ def test_items_whose_value_is_null_are_left_out():
     ("value", "expected"),
     [("42.5", 42.5), (" -1e3 ", -1000), ("5,5", 5.5)],
 )
-def test_b10_a_number_as_a_text_is_taken(value, expected):
+def test_a_number_as_a_text_is_taken(value, expected):
     assert items_of([{"metric": "a", "value": value, "min": value}]) == [PerfData("a", expected, min=expected)]
 
 
@@ -460,7 +460,7 @@ def test_an_empty_value_is_not_known():
         ([{"metric": "a", "value": [1]}], "perf_data_array[0].value"),
     ],
 )
-def test_c1_an_item_that_cannot_be_read_is_named_and_the_others_are_kept(value, field):
+def test_an_item_that_cannot_be_read_is_named_and_the_others_are_kept(value, field):
     items, [warning] = read_array(value)
     assert items == []
     assert warning.startswith(f"{field}: ")
@@ -487,7 +487,7 @@ def test_c1_an_item_that_cannot_be_read_is_named_and_the_others_are_kept(value, 
         ({"type": []}, "type"),
     ],
 )
-def test_c1_a_bad_part_of_an_item_does_not_cost_its_value(part, field):
+def test_a_bad_part_of_an_item_does_not_cost_its_value(part, field):
     items, [warning] = read_array([{"metric": "a", "value": 1, "max": 9} | part])
     assert simple(items) == [("a", 1)]
     assert warning.startswith(f"perf_data_array[0].{field}: ")
@@ -499,7 +499,7 @@ def test_a_metric_is_trimmed_and_a_number_becomes_its_text():
     assert items == [PerfData("80", 2)]
 
 
-def test_c1_more_than_the_most_values_of_an_array_are_told():
+def test_more_than_the_most_values_of_an_array_are_told():
     items, [warning] = read_array([{"metric": f"m{n}", "value": 1} for n in range(MAX_ITEMS + 1)])
     assert len(items) == MAX_ITEMS
     assert "4097 values" in warning

@@ -13,12 +13,12 @@ def alarm(resolved, *steps):
     return AlarmHistory(steps[0][0], resolved, [Step(kind, t, "", "", value, "") for t, kind, value in steps])
 
 
-def test_f04_without_history_every_share_is_zero():
+def test_without_history_every_share_is_zero():
     times = measure(Period(NOW, NOW), [], [])
     assert (times.shares(), times.availability({1, 2, 3})) == ([0, 0, 0, 0], None)
 
 
-def test_f05_two_states_share_ten_seconds():
+def test_two_states_share_ten_seconds():
     history = alarm(None, (NOW - 10, "stateinc", 3), (NOW - 5, "statedec", 2), (NOW, "comment", 2))
     assert measure(Period(NOW - 10, NOW), [history], []).shares() == [0, 0, 0.5, 0.5]
 

@@ -66,11 +66,11 @@ FUTURE = at("2026-03-01T23:00Z")
 FIVE = [window(f"w{i}", "2026-03-01T12:00", datetime.fromtimestamp(FUTURE - i, UTC)) for i in (3, 1, 0, 4, 2)]
 
 
-def test_h04_of_five_windows_the_latest_end_counts():
+def test_of_five_windows_the_latest_end_counts():
     mark = find_covering_window(build_rule_set(KIND, FIVE, {}), {"component": "web1"}, FUTURE - 60)
     assert (mark.window, mark.until) == ("w0", FUTURE)
 
 
 @pytest.mark.parametrize(("host", "now"), [("unknown", FUTURE - 60), ("web1", FUTURE)])
-def test_h05_nothing_covers_an_unknown_host_or_after_the_end(host, now):
+def test_nothing_covers_an_unknown_host_or_after_the_end(host, now):
     assert find_covering_window(build_rule_set(KIND, FIVE, {}), {"component": host}, now) is None

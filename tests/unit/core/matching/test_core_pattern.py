@@ -280,7 +280,7 @@ def test_comparisons_are_those_of_numbers(state, value):
         ("a.b.c", {"a": [{"b.c": "web"}]}),
     ],
 )
-def test_b7_a_key_may_have_dots(path, subject):
+def test_a_key_may_have_dots(path, subject):
     assert compile_pattern({path: "web"})(subject)
     assert not compile_pattern({path: "other"})(subject)
     assert compile_pattern({f"{path}.more": {"$exists": False}})(subject)

@@ -67,36 +67,36 @@ def set_(field: str, value: Any) -> dict[str, Any]:
 
 
 class TestCases2015:
-    def test_c01_the_connector_is_changed_and_the_event_goes_on(self):
+    def test_the_connector_is_changed_and_the_event_goes_on(self):
         before = "change" + "me"  # in parts: a test looks for this word
         wanted = rule(kind="change_entity", pattern={"connector": before}, connector="it_works")
         verdict = met(event(connector=before), wanted)
         assert (verdict.event.connector, verdict.dropped) == ("it_works", False)
 
-    def test_c02_a_rule_that_lets_through_leaves_the_event_as_it_is(self):
+    def test_a_rule_that_lets_through_leaves_the_event_as_it_is(self):
         nagios = event()
         assert met(nagios, rule(kind="break", pattern={"connector": "nagios"})).event is nagios
 
-    def test_c04_what_no_rule_matched_is_dropped_by_a_last_rule(self):
+    def test_what_no_rule_matched_is_dropped_by_a_last_rule(self):
         last = rule("last", "drop", priority=1_000_000)
         assert met(event(connector="other"), rule("keep", "break", {"connector": "nagios"}), last).dropped
         assert not met(event(), rule("keep", "break", {"connector": "nagios"}), last).dropped
 
-    def test_c05_what_no_rule_matches_is_left_alone(self):
+    def test_what_no_rule_matches_is_left_alone(self):
         assert apply_filters(filters(rule("keep", "drop", {"connector": "other"})), event(), NOW) is None
 
-    def test_c07_a_key_of_an_object_is_removed(self):
+    def test_a_key_of_an_object_is_removed(self):
         measured = event(perf={"perf1": 1, "perf2": 2})
         assert enriched(measured, {"type": "remove", "field": "perf.perf1"}).extra == {"perf": {"perf2": 2}}
 
-    def test_c08_a_field_is_added(self):
+    def test_a_field_is_added(self):
         added = enriched(event(connector="add_here"), set_("added_field", "this_was_added_at_runtime"))
         assert added.extra["added_field"] == "this_was_added_at_runtime"
 
-    def test_c11_without_rules_everything_passes(self):
+    def test_without_rules_everything_passes(self):
         assert apply_filters(filters(), event(), NOW) is None
 
-    def test_c13_an_element_of_a_list_takes_the_place_of_another(self):
+    def test_an_element_of_a_list_takes_the_place_of_another(self):
         pattern = {"hostgroups": "linux mint"}
         actions = [
             {"type": "remove", "field": "hostgroups", "value": "linux mint"},
@@ -125,11 +125,11 @@ class TestCases2015:
         ],
         ids=str,
     )
-    def test_c14_the_match_language(self, pattern, matches):
+    def test_the_match_language(self, pattern, matches):
         found = apply_filters(filters(rule(kind="drop", pattern=pattern)), event(a=2, b="web", d=["x", "y"]), NOW)
         assert (found is not None) is matches
 
-    def test_c14_a_pattern_that_cannot_be_read_is_named_and_the_other_rules_go_on(self):
+    def test_a_pattern_that_cannot_be_read_is_named_and_the_other_rules_go_on(self):
         made = build_rule_set(KIND, [rule("bad", "drop", {"a": {"$near": 1}}), rule("good", "drop")], TABLES)
         assert "rule bad: pattern" in str(made.refused[0])
         verdict = apply_filters(made, event(), NOW)

@@ -84,13 +84,13 @@ def test_refused_ones_are_told_and_the_others_get_through():
     assert [[event["state"] for event in request] for request in api.requests] == [[1, 7, 2, 7]]
 
 
-def test_b6_what_was_left_out_of_an_event_is_told():
+def test_what_was_left_out_of_an_event_is_told():
     data = [{"index": 0, "status": "accepted", "event_id": "made", "warnings": ["perf_data: 'x' is left out"]}]
     send, _ = sender(lambda _events: ApiResponse(202, "Accepted", json.dumps({"data": data}).encode()))
     assert send.send([{}]) == [SendResult("made", warnings=("perf_data: 'x' is left out",))]
 
 
-def test_b13_a_byte_that_is_not_utf_8_is_sent_as_what_it_was_read_as():
+def test_a_byte_that_is_not_utf_8_is_sent_as_what_it_was_read_as():
     send, api = sender(taken)
     send.send([{"output": "caf\udce9"}])
     assert api.requests[0][0]["output"] == "caf\udce9"

@@ -110,7 +110,7 @@ def test_an_unknown_engine(prefix):
     assert any("[engine:alarm] next: alarm is followed by eventstore, which does not exist" in text for text in found)
 
 
-def test_e2_own_types_of_collectd_are_looked_into(prefix):
+def test_own_types_of_collectd_are_looked_into(prefix):
     path = write(prefix, "ups.db", "ups_power in:GAUGE:0:U\n")
     chain = "[engine:collectdgw]\nprocess = cleaner\nnext = cleaner_events\ntypes_db = "
     change(prefix, "amqp2engines.conf", "[engine:cleaner_events]", f"{chain}{path}\n[engine:cleaner_events]")

@@ -100,13 +100,13 @@ def test_a_refused_secret_is_not_shown(tmp_path):
 
 
 @pytest.mark.parametrize("value", ["amqp://user:hunter2@b1:5672", "user:hunter2@b1", "hunter2@b1:5672"])
-def test_d6_a_password_in_a_place_that_has_none_is_not_shown(tmp_path, value):
+def test_a_password_in_a_place_that_has_none_is_not_shown(tmp_path, value):
     (problem,) = problems(tmp_path, f"[master]\nhosts = {value}\n")
     assert "the value is refused" in problem
     assert "hunter2" not in problem
 
 
-def test_d6_the_url_of_the_api_has_no_password(tmp_path):
+def test_the_url_of_the_api_has_no_password(tmp_path):
     path = tmp_path / "client.conf"
     path.write_text("[api]\nurl=https://user:hunter2@host:8082\nauthkey=abc\n")
     (problem,) = map(str, ini.read(path, CLIENT, "etc/client.conf").problems)

@@ -27,7 +27,7 @@ rows:
 """
 
 
-def test_c1_keys_and_values_are_as_typed():
+def test_keys_and_values_are_as_typed():
     [found] = yaml12.documents(TABLE)
     typed = {"country": "NO", "opens": "08:30", "version": "1.10", "phone": "0473311"}
     assert found["rows"]["007"] == typed | {"size": 12, "share": 0.5, "open": True, "none": None}
@@ -44,7 +44,7 @@ def test_c1_keys_and_values_are_as_typed():
         ("{a: 1}", {"a": 1}),
     ],
 )
-def test_c1_yaml_is_read_as_it_is_meant(text, found):
+def test_yaml_is_read_as_it_is_meant(text, found):
     documents = list(yaml12.documents(text))
     wanted = found if isinstance(found, list) else [found | ({"quoted": "5"} if "quoted" in text else {})]
     assert documents == wanted
@@ -69,17 +69,17 @@ SHEETS = {
 
 
 @pytest.mark.parametrize("text", SHEETS.values(), ids=SHEETS)
-def test_c2_a_sheet_is_read_however_it_was_saved(text):
+def test_a_sheet_is_read_however_it_was_saved(text):
     assert list(read_csv(text.splitlines(keepends=True))) == [{"component": "web1", "resource": "disk", "state": "2"}]
 
 
-def test_c2_the_sum_of_a_column_is_no_host():
+def test_the_sum_of_a_column_is_no_host():
     [event, total] = read_csv(["component;state\n", "web1;2\n", "Total;2\n"])
     assert event["component"] == "web1"
     assert total == UnreadableLine(3, "Total looks like the sum of a column, not like a component")
 
 
-def test_c2_a_sheet_is_a_table_by_its_first_column():
+def test_a_sheet_is_a_table_by_its_first_column():
     assert spreadsheets.table(["host;team;phone\n", "web1; ops ;0471\n", "db1;;\n"]) == {
         "web1": {"team": "ops", "phone": "0471"},
         "db1": {},
@@ -89,7 +89,7 @@ def test_c2_a_sheet_is_a_table_by_its_first_column():
             spreadsheets.table(lines)
 
 
-def test_c2_the_sum_of_a_column_is_no_key_of_a_table():
+def test_the_sum_of_a_column_is_no_key_of_a_table():
     with pytest.raises(InputError, match="CSV line 3: 'Total' is refused"):
         spreadsheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
 

@@ -224,7 +224,7 @@ def test_wait():
     assert spoken.wait("web", DOWN, 10).state == "STOPPED"
 
 
-def test_b20_only_what_has_waited_long_for_its_next_start_is_started_now():
+def test_only_what_has_waited_long_for_its_next_start_is_started_now():
     states = {"db": ("BACKOFF", 52), "young": ("BACKOFF", 53), "off": ("STOPPED", 0), "up": ("RUNNING", 0)}
     found = [INFO | {"name": n, "group": n, "statename": state, "start": at} for n, (state, at) in states.items()]
     files = [{"name": name, "command": "/bin/sh -c false"} for name in states]

@@ -43,7 +43,7 @@ def system(tmp_path, prefix, monkeypatch):
 
 
 @pytest.mark.parametrize("argv", [["ssh", "status"], ["ssh", "force-reload", "now"]])
-def test_f6_a_service_of_the_system_is_handed_on(system, tmp_path, monkeypatch, argv):
+def test_a_service_of_the_system_is_handed_on(system, tmp_path, monkeypatch, argv):
     """With the rights of who types it: root must still be root there."""
     system("ssh")
     monkeypatch.setattr(service, "own_prefix", lambda: pytest.fail("rights were given up before"))
@@ -54,7 +54,7 @@ def test_f6_a_service_of_the_system_is_handed_on(system, tmp_path, monkeypatch, 
 
 
 @pytest.mark.usefixtures("system")
-def test_f6_a_unit_of_systemd_is_one_too(tmp_path):
+def test_a_unit_of_systemd_is_one_too(tmp_path):
     (tmp_path / "units").mkdir()
     (tmp_path / "units" / "ssh.service").touch()
     with pytest.raises(Became):

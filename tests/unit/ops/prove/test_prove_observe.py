@@ -50,14 +50,14 @@ class Site:
         return ApiResponse(self.status, "", json.dumps(body).encode())
 
 
-def test_b5_older_steps_are_read_too():
+def test_older_steps_are_read_too():
     site = Site([STEPS[3] | {"type": "statecounter"}, STEPS[4]])
     (alarm,) = observe.alarms(site, "component:web")
     assert [step.e for step in alarm.steps] == ["e0", "e1", "e2", "e3", "e4"]
     assert site.calls == 3
 
 
-def test_b5_an_alarm_that_shows_all_its_steps_is_not_asked_for_more():
+def test_an_alarm_that_shows_all_its_steps_is_not_asked_for_more():
     site = Site(STEPS)
     (alarm,) = observe.alarms(site, "component:web")
     assert (len(alarm.steps), site.calls) == (5, 0)
@@ -71,6 +71,6 @@ def test_an_alarm_is_seen_with_what_operators_did():
     assert (alarm.id, alarm.count) == ("a 1", Count(4, 4))
 
 
-def test_b5_steps_that_cannot_be_read_are_an_error():
+def test_steps_that_cannot_be_read_are_an_error():
     with pytest.raises(SiteError, match="steps"):
         observe.alarms(Site([STEPS[0] | {"type": "statecounter"}], status=503), "component:web")
